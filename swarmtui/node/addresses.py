@@ -32,10 +32,10 @@ class MemberView(Protocol):
 class ManagerAddresses:
     """The managers' addresses, keyed by node ID. `from_host` are those that the host passed at startup."""
 
-    def __init__(self, handed_over: Mapping[str, str]) -> None:
-        self._announced: dict[str, str] = dict(handed_over)  # as last listed by a leader; at first, by the host
+    def __init__(self, from_host: Mapping[str, str]) -> None:
+        self._announced: dict[str, str] = dict(from_host)  # as last listed by a leader; at first, by the host
         self._announced_at = (0, 0)  # the term and index of that list
-        self._from_host = dict(handed_over)
+        self._from_host = dict(from_host)
         self._from_log: dict[str, str] = {}  # the log's addresses when they were last read, to notice a change
 
     def update(self, message: Assignment | SessionEnded) -> bool:

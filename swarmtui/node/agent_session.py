@@ -82,7 +82,7 @@ class ManagerSearch:
         self._send = send
         self._probed_all_at = -math.inf
         self._chosen_manager = ""  # the first manager that returned the leader's answer
-        self._silent: set[str] = set()  # the managers that have not answered their last probe
+        self._silent_managers: set[str] = set()  # the managers that have not answered their last probe
         self._refusal = "no manager is reachable"
         self._answered = trio.lowlevel.ParkingLot()
 
@@ -96,9 +96,9 @@ class ManagerSearch:
         self._chosen_manager = ""
         managers = self._managers_to_probe(managers, is_urgent)
         probed = {manager for manager in managers if self._send(manager, Beat(PROBE_SESSION))}
-        self._silent |= probed
+        self._silent_managers |= probed
         with trio.move_on_after(PROBE_WAIT_S):
-            while probed & self._silent and not self._chosen_manager:
+            while probed & self._silent_managers and not self._chosen_manager:
                 await self._answered.park()
         if not self._chosen_manager:
             raise SessionLost(self._refusal)
@@ -112,7 +112,7 @@ class ManagerSearch:
         if is_urgent and now >= self._probed_all_at + PROBE_ALL_INTERVAL_S:
             self._probed_all_at = now
             return managers
-        responsive = [manager for manager in managers if manager not in self._silent]
+        responsive = [manager for manager in managers if manager not in self._silent_managers]
         return [random.choice(responsive or managers)]
 
     def on_answer(self, manager: str, answer: SessionEnded) -> None:
@@ -121,7 +121,7 @@ class ManagerSearch:
         A probe is a heartbeat for a session that does not exist. The leader answers that the session is unknown, so
         that answer shows that this manager reaches the leader. Any other answer says why it does not.
         """
-        self._silent.discard(manager)
+        self._silent_managers.discard(manager)
         if answer.is_unknown_to_leader or older_wording.is_unknown_to_leader(answer.reason):
             self._chosen_manager = self._chosen_manager or manager
         else:

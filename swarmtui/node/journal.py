@@ -29,9 +29,9 @@ class NodeJournal:
         self._journal = journal
         self._events = events
         self._answers = answers
-        self._seq = 0  # the sequence number of the last event that was written
-        self._mark: Mark | None = None
-        self._members: object = None  # the Raft configuration when the last full report was written
+        self._last_event_seq = 0  # the sequence number of the last event that was written
+        self._last_mark: Mark | None = None
+        self._reported_configuration: object = None  # the Raft configuration when the last full report was written
 
     async def run(self) -> None:
         """Write to the journal after events, and periodically, until cancelled."""
@@ -57,14 +57,14 @@ class NodeJournal:
         """Yield what is new since the last call: events, a summary of the Raft state, and log entries."""
         observers = self._answers.observers
         manager = self._answers.manager
-        while events := observers.events_after(self._seq, report_gap=True):
+        while events := observers.events_after(self._last_event_seq, report_gap=True):
             for event in events:
                 if (saved_mark := observers.mark_saved_for(event)) is not None:
                     yield saved_mark.time, saved_mark
                 yield event.time, event
-            self._seq = events[-1].seq
-        previous = self._mark
-        mark = self._mark = observers.mark(previous)
+            self._last_event_seq = events[-1].seq
+        previous = self._last_mark
+        mark = self._last_mark = observers.mark(previous)
         yield mark.time, mark
         if manager is None:
             return
@@ -74,6 +74,8 @@ class NodeJournal:
             journalled_commit = previous.commit if previous else 0
             first = max(journalled_commit, mark.last - LOG_LINES_MAX) + 1
             yield mark.time, log_lines(core, store, first, mark.last, mark.commit)
-        if core.members.current != self._members:  # the membership changed, so the last report is outdated
-            self._members = core.members.current
+        if (
+            core.members.current != self._reported_configuration
+        ):  # the membership changed, so the last report is outdated
+            self._reported_configuration = core.members.current
             yield from self._full_state_items()

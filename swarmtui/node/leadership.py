@@ -32,7 +32,7 @@ from swarmtui.wire.rules import NOT_LEADER, OVERWRITTEN, WRONG_TERM
 log = logging.getLogger("swarmtui.node")
 
 PROPOSAL_TIMEOUT_S = 30.0  # for the manager's own transactions; a leader usually steps down before this expires
-LOST_RULES = frozenset({NOT_LEADER, WRONG_TERM, OVERWRITTEN})
+LEADERSHIP_LOST_RULES = frozenset({NOT_LEADER, WRONG_TERM, OVERWRITTEN})
 RESTART_DELAY_S = 1.0  # after a manager loop failed unexpectedly
 
 
@@ -59,7 +59,7 @@ class NodeLeadership:
             return outcome.result
         if outcome.fate is Fate.UNKNOWN:
             raise OutcomeUnknown(outcome.reason)
-        if outcome.rule in LOST_RULES:
+        if outcome.rule in LEADERSHIP_LOST_RULES:
             raise LeadershipLost(outcome.reason)
         raise ProposalRefused(outcome.reason)
 

@@ -158,7 +158,7 @@ class ManagerSide:
         )
         self.keeper = LeadershipKeeper(self.consensus, events, election_timeout_s=raft.election_timeout_s)
         self._log_worker = log_worker
-        self._started = NODE_CLOCK.now()
+        self._started_at = NODE_CLOCK.now()
         self._role_since = trio.current_time()
         self._has_followed = False  # whether this node has followed another leader since it started
         self._disk_problem = ""  # low free space or missing permissions; "" if the disk is fine
@@ -167,7 +167,7 @@ class ManagerSide:
         # Drop this reference to the recovered entries, so that the core can free them.
         recovered.storage.restored = attrs.evolve(restored, entries=())
         # While leading: tells the loops when a suspension ended.
-        self._gaps: trio.MemorySendChannel[float] | None = None
+        self._gap_sender: trio.MemorySendChannel[float] | None = None
         self._on_status_change: Callable[[], None] = lambda: None  # called when the Raft status may have changed
 
     def attach(
@@ -299,9 +299,9 @@ class ManagerSide:
 
     def on_gap(self) -> None:
         """Notify the manager's loops that this process was suspended, so that their timeouts start again."""
-        if self._gaps is not None:
+        if self._gap_sender is not None:
             try:
-                self._gaps.send_nowait(NODE_CLOCK.now())
+                self._gap_sender.send_nowait(NODE_CLOCK.now())
             except trio.WouldBlock:
                 return  # the queue is full of earlier suspension notices
 
@@ -361,7 +361,7 @@ class ManagerSide:
             data={"milestone": "leading"},
         )
         gap_sender, gaps = trio.open_memory_channel[float](SUSPENSION_NOTICES_MAX)
-        self._gaps = gap_sender
+        self._gap_sender = gap_sender
         port = self._sessions.open_leader_port()
         try:
             with trio.move_on_after(CLIENTS_FIRST_S):
@@ -377,12 +377,12 @@ class ManagerSide:
                         gaps,
                         manifest=self.manifest,
                         # If another node has led since this one started, this is no cold start.
-                        trust_refusals_from=0.0 if self._has_followed else self._started + STARTUP_GRACE_S,
+                        trust_refusals_from=0.0 if self._has_followed else self._started_at + STARTUP_GRACE_S,
                         members=self.members,
                     )
                 )
         finally:
-            self._gaps = None
+            self._gap_sender = None
             self._sessions.close_leader_port()
 
     async def _watch_disk(self) -> None:

@@ -58,7 +58,7 @@ from swarmtui.wire.listener import serve
 from swarmtui.wire.node_calls import Propose, Proposed
 from swarmtui.wire.responder import Responder, answer_calls
 
-GAP_CHECK_INTERVAL_S = 0.25  # how often to check whether this process was suspended
+SUSPENSION_CHECK_INTERVAL_S = 0.25  # how often to check whether this process was suspended
 TRANSFER_MESSAGES = 5  # messages in a transfer: last entries, their reply, TimeoutNow, vote request, vote
 
 
@@ -185,7 +185,7 @@ class RunningNode:
     async def _detect_suspensions(self) -> None:
         """Detect that this process was paused or the machine slept, by measuring how late a timer fires."""
         while True:
-            due = trio.current_time() + GAP_CHECK_INTERVAL_S
+            due = trio.current_time() + SUSPENSION_CHECK_INTERVAL_S
             await trio.sleep_until(due)
             late_s = trio.current_time() - due
             if late_s > self.manifest.raft.election_timeout_s:

@@ -35,7 +35,7 @@ from swarmtui.wire.codec import prepare
 
 POWER_FD = 0  # standard input, which is the pipe from the host (`power_pipe`)
 # The errors that mean that the node cannot start until the user fixes something.
-UNUSABLE = (
+STARTUP_ERRORS = (
     Damaged,
     DamagedState,
     DirectoryInUse,
@@ -69,7 +69,7 @@ def run(directory: Path, launcher: LauncherLink) -> None:
             trio.run(_run, node_directory, launcher, handover, restrict_keyboard_interrupt_to_checkpoints=True)
     except BaseException as error:
         cause = primary_error(error)
-        if isinstance(cause, UNUSABLE):
+        if isinstance(cause, STARTUP_ERRORS):
             refusal = cause if isinstance(cause, ErrorWithAdvice) else ErrorWithAdvice(str(cause))
             raise CannotStart(refusal.problem, advice=refusal.advice) from None
         if isinstance(cause, OSError):

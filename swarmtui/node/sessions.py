@@ -108,7 +108,9 @@ class SessionRouter:
         self._provide_value = provide_value
         self._leader = ""
         self._port: LeaderPort | None = None
-        self._relayed: dict[str, str] = {}  # on a follower: node ID -> the session that is relayed for that node
+        self._relayed_sessions: dict[
+            str, str
+        ] = {}  # on a follower: node ID -> the session that is relayed for that node
 
     # ---- from agents ----
 
@@ -125,9 +127,9 @@ class SessionRouter:
             self._port.receive(SessionKey(node_id, message.session, self._node_id), message)
         elif has_remote_leader and self._send_to_peer(self._leader, Relay(node_id, message)):
             if isinstance(message, SessionEnded):
-                self._relayed.pop(node_id, None)
+                self._relayed_sessions.pop(node_id, None)
             else:
-                self._relayed[node_id] = message.session
+                self._relayed_sessions[node_id] = message.session
         elif not isinstance(message, SessionEnded):
             self._send_to_agent(node_id, SessionEnded(message.session, "no leader is known", self._leader))
 
@@ -138,9 +140,9 @@ class SessionRouter:
             if not isinstance(message, _FROM_DISPATCHER):
                 self._port.receive(SessionKey(relay.node_id, message.session, manager_id), message)
         elif manager_id == self._leader:
-            if self._relayed.get(relay.node_id) == message.session:
+            if self._relayed_sessions.get(relay.node_id) == message.session:
                 if isinstance(message, SessionEnded):
-                    del self._relayed[relay.node_id]
+                    del self._relayed_sessions[relay.node_id]
                 self._send_to_agent(relay.node_id, message)
         elif not isinstance(message, SessionEnded):
             ended = SessionEnded(message.session, "this manager is not the leader", self._leader)
@@ -192,13 +194,13 @@ class SessionRouter:
                     self._port.on_session_broken(key, "connection closed")
         elif peer_id == self._leader:
             self._end_relays("the connection to the leader was closed")
-        elif peer_id in self._relayed:
-            ended = SessionEnded(self._relayed.pop(peer_id), "connection closed")
+        elif peer_id in self._relayed_sessions:
+            ended = SessionEnded(self._relayed_sessions.pop(peer_id), "connection closed")
             self._send_to_peer(self._leader, Relay(peer_id, ended))
 
     def _end_relays(self, reason: str) -> None:
         """End all sessions that this node relays, so that their agents look for the leader again."""
-        relayed = self._relayed
-        self._relayed = {}
+        relayed = self._relayed_sessions
+        self._relayed_sessions = {}
         for node_id, session in relayed.items():
             self._send_to_agent(node_id, SessionEnded(session, reason, self._leader))

@@ -51,10 +51,10 @@ class Compaction:
         self._events = events
         self._settings = settings
         newest = snapshots.newest()
-        self._last_index = newest.index if newest else 0  # of the last snapshot, even if the disk refused it
-        self._last_bytes = newest.size_bytes if newest else 0
-        self._last_transactions = 0  # `Consensus.transactions_applied` at the last snapshot
-        self._last_time = -math.inf  # when this process began its last snapshot
+        self._snapshot_index = newest.index if newest else 0  # of the last snapshot, even if the disk refused it
+        self._snapshot_bytes = newest.size_bytes if newest else 0
+        self._transactions_at_snapshot = 0  # `Consensus.transactions_applied` at the last snapshot
+        self._snapshot_started_at = -math.inf  # when this process began its last snapshot
         self._recovered_index = 0  # the commit index that was read from the disk
         self._margin = 1.0  # the factor by which this manager raises the limits at which a snapshot is due
         self._wakes_at = math.inf  # when `run` wakes up by itself
@@ -63,9 +63,9 @@ class Compaction:
 
     def on_snapshot_installed(self, mark: SnapshotMark) -> None:
         """Restart the count towards the next snapshot, after installing one from the leader."""
-        self._last_index = mark.index
-        self._last_bytes = mark.size_bytes
-        self._last_transactions = self._consensus.transactions_applied
+        self._snapshot_index = mark.index
+        self._snapshot_bytes = mark.size_bytes
+        self._transactions_at_snapshot = self._consensus.transactions_applied
 
     def on_members_changed(self) -> None:
         """Choose this manager's margin by its rank among the members, so that the managers take turns."""
@@ -84,16 +84,16 @@ class Compaction:
         if index < self._recovered_index:
             return math.inf  # one snapshot at the end of the replay covers all of it
         log = self._consensus.core.log
-        snapshot_index = max(self._last_index, log.base)
+        snapshot_index = max(self._snapshot_index, log.base)
         growth = LogGrowth(
             entries=index - snapshot_index,
-            transactions=self._consensus.transactions_applied - self._last_transactions,
+            transactions=self._consensus.transactions_applied - self._transactions_at_snapshot,
             size_bytes=log.bytes_between(snapshot_index, index),
         )
-        interval_s = snapshot_interval_s(self._settings, growth, self._last_bytes, self._margin)
+        interval_s = snapshot_interval_s(self._settings, growth, self._snapshot_bytes, self._margin)
         if interval_s == math.inf:
             return math.inf
-        return self._last_time + interval_s
+        return self._snapshot_started_at + interval_s
 
     def request_snapshot(self) -> None:
         """Request a snapshot even if none is due."""
@@ -120,7 +120,7 @@ class Compaction:
                 await self._wakeup.wait()
             is_due = self._is_requested or self._due_at(store.index) <= trio.current_time()
             self._is_requested = False  # a request made from now on triggers another snapshot
-            if is_due and store.index > self._last_index:
+            if is_due and store.index > self._snapshot_index:
                 await self._take_snapshot()
 
     async def _take_snapshot(self) -> None:
@@ -128,20 +128,20 @@ class Compaction:
         core = self._consensus.core
         index = store.index
         term = store.term
-        self._last_transactions = self._consensus.transactions_applied
-        self._last_time = trio.current_time()
+        self._transactions_at_snapshot = self._consensus.transactions_applied
+        self._snapshot_started_at = trio.current_time()
         configuration = core.configuration_at(index)
         frozen = store.freeze()
         try:
             mark = await self._worker.run(self._snapshots.save, index, term, configuration, throttled(frozen.chunks()))
         except DiskRefuses as refusal:
-            self._last_index = index  # retry when the next snapshot is due
+            self._snapshot_index = index  # retry when the next snapshot is due
             self._events.emit("raft", f"{refusal}; the log keeps growing until then", term=term, index=index)
             return
         finally:
             self.release(frozen)
-        self._last_index = mark.index
-        self._last_bytes = mark.size_bytes
+        self._snapshot_index = mark.index
+        self._snapshot_bytes = mark.size_bytes
         self._consensus.feed(SnapshotTaken(mark, is_disk_full=bool(self._consensus.proposals.new_data_refusal)))
         self._events.emit(
             "raft",

@@ -64,7 +64,7 @@ class _Peer:
     address: str
     connection: Connection | None = None
     dialled_here: bool = False  # whether this node, and not the peer, opened the connection
-    since: float = 0.0  # when the connection was adopted
+    connected_at: float = 0.0  # when the connection was adopted
     scope: trio.CancelScope = attrs.field(factory=trio.CancelScope)  # cancelling it ends the connection
     redial: Wakeup = attrs.field(factory=Wakeup)  # set when the connection ends or the address changes
     has_dial_task: bool = False  # a task is running that redials this peer
@@ -137,7 +137,7 @@ class Peers:
         peer = self._peers.setdefault(node_id, _Peer(node_id, ""))
         now = trio.current_time()
         if peer.connection is not None:
-            is_race = now - peer.since < RACE_WINDOW_S
+            is_race = now - peer.connected_at < RACE_WINDOW_S
             if (
                 is_race
                 and self._wins_dial_race(node_id, peer.dialled_here)
@@ -150,7 +150,7 @@ class Peers:
         scope = trio.CancelScope()
         peer.connection = connection
         peer.dialled_here = dialled_here
-        peer.since = now
+        peer.connected_at = now
         peer.scope = scope
         self._events.connected(node_id)
         try:
@@ -222,7 +222,7 @@ class Peers:
             else:
                 async with connection:
                     await self.adopt(connection, dialled_here=True)
-                if peer.since > trio.current_time() - REDIAL_FIRST_S:
+                if peer.connected_at > trio.current_time() - REDIAL_FIRST_S:
                     await trio.sleep(REDIAL_FIRST_S)  # the connection ended at once; avoid a tight loop
                 continue
             wait_s = REDIAL_MAX_S if self._can_spare_a_peer() else pause_s

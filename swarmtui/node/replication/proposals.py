@@ -107,13 +107,13 @@ class Proposals:
         self._wall = wall
         self._find_service = find_service
         self._entry_bytes_max = entry_bytes_max
-        self._open: dict[int, list[_OpenEntry]] = {}  # not yet flushed; keyed by term
+        self._open_entries: dict[int, list[_OpenEntry]] = {}  # not yet flushed; keyed by term
         self._flushed: dict[int, list[_OpenEntry]] = {}  # flushed but not yet accepted by the core; keyed by ticket
         self._appended: dict[int, _AppendedEntry] = {}  # appended but not yet applied; keyed by index
         self._displaced: dict[int, list[_AppendedEntry]] = {}  # entries overwritten in the local log; keyed by index
         self._calls: dict[PendingCall, None] = {}  # the undecided calls, as an ordered set
         self._ticket = 0  # numbers each proposal, to match it with the core's Accepted or Refused
-        self._count = 0
+        self._transaction_count = 0
         self._all_decided = Wakeup()
         self._timeouts: dict[PendingCall, tuple[float, float]] = {}  # each submitted call's deadline and timeout
         self._is_abandoned = False
@@ -124,7 +124,7 @@ class Proposals:
     @property
     def count(self) -> int:
         """The total number of transactions in the calls that still await an outcome."""
-        return self._count
+        return self._transaction_count
 
     @property
     def pending_call_count(self) -> int:
@@ -132,10 +132,10 @@ class Proposals:
 
     @property
     def has_unflushed(self) -> bool:
-        return bool(self._open)
+        return bool(self._open_entries)
 
     async def wait_until_all_decided(self) -> None:
-        while self._count:
+        while self._transaction_count:
             await self._all_decided.wait()
 
     # ---- proposing ----
@@ -167,16 +167,16 @@ class Proposals:
             on_decided(())
             return call
         self._calls[call] = None
-        self._count += count
+        self._transaction_count += count
         if self.refusal_reason:
             self._fail_undecided(call, Outcome(Fate.REFUSED, rule="disk", reason=self.refusal_reason))
-        elif self._count > WAITING_MAX:
+        elif self._transaction_count > WAITING_MAX:
             reason = f"{WAITING_MAX} writes are already waiting; try again later"
             self._fail_undecided(call, Outcome(Fate.REFUSED, rule="overload", reason=reason))
         else:
-            entries = self._open.get(term)
+            entries = self._open_entries.get(term)
             if entries is None:
-                entries = self._open[term] = [self._new_entry()]
+                entries = self._open_entries[term] = [self._new_entry()]
             self._add_to_entries(call, bundle, entries)
         self._on_queued()  # `Consensus._step` calls `flush` next, once no disk write is in progress
         return call
@@ -217,8 +217,8 @@ class Proposals:
 
     def flush(self) -> None:
         """Feed all open entries to the core. The driver calls this before it drains the core's effects."""
-        pending = self._open
-        self._open = {}
+        pending = self._open_entries
+        self._open_entries = {}
         time = self._wall()
         for term, open_entries in pending.items():
             entries = [entry for entry in open_entries if entry.slices]
@@ -308,7 +308,7 @@ class Proposals:
     def _withdraw_unflushed(self, call: PendingCall) -> None:
         """Remove a call's unflushed transactions and refuse them, since they were never appended."""
         outcome = Outcome(Fate.REFUSED, rule="timeout", reason="the leader was too busy to accept it in time")
-        for open_entries in self._open.values():
+        for open_entries in self._open_entries.values():
             for entry in open_entries:
                 withdrawn = [call_slice for call_slice in entry.slices if call_slice.call is call]
                 entry.slices = [call_slice for call_slice in entry.slices if call_slice.call is not call]
@@ -338,8 +338,8 @@ class Proposals:
     def _on_transactions_decided(self, call: PendingCall, count: int) -> None:
         call.undecided -= count
         if not call.undecided:
-            self._count -= len(call.outcomes)
-            if not self._count:
+            self._transaction_count -= len(call.outcomes)
+            if not self._transaction_count:
                 self._all_decided.set()
             del self._calls[call]
             call.on_decided(tuple(call.outcomes))  # type: ignore[arg-type]

@@ -24,7 +24,7 @@ class Refusals:
     def __init__(self, events: Events) -> None:
         self._events = events
         self._second = 0  # the whole second of trio's clock to which the two counts belong
-        self._reported = 0
+        self._reported_count = 0
         self._suppressed = 0
 
     def report(self, refusal: RefusedInput) -> None:
@@ -33,12 +33,12 @@ class Refusals:
             if self._suppressed:
                 self._events.emit("refused", f"{self._suppressed} more refused", data={"rule": "flood"})
             self._second = second
-            self._reported = 0
+            self._reported_count = 0
             self._suppressed = 0
-        if self._reported >= EVENTS_PER_SECOND_MAX:
+        if self._reported_count >= EVENTS_PER_SECOND_MAX:
             self._suppressed += 1
             return
-        self._reported += 1
+        self._reported_count += 1
         self._events.emit("refused", str(refusal), data={"rule": refusal.rule, "address": refusal.address})
 
 
