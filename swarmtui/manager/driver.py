@@ -34,17 +34,17 @@ class Driver:
     def __init__(self, reconciler: ControlLoop) -> None:
         self.reconciler = reconciler
         self.tables = reconciler.tables
-        self._in_flight = 0
+        self._in_flight_count = 0
         self._unbatched_keys: set[str] = set()  # keys whose shared transaction failed, which are retried separately
 
     @property
     def deadline(self) -> float | None:
         """When `step` must run next. None while no batch may be proposed, because an outcome must come first."""
-        return self.reconciler.deadline if self._in_flight < IN_FLIGHT_MAX else None
+        return self.reconciler.deadline if self._in_flight_count < IN_FLIGHT_MAX else None
 
     def step(self, moment: Moment) -> Iterator[Batch | None]:
         """Yield the batches to propose now, and None wherever the caller may pause."""
-        if self._in_flight >= IN_FLIGHT_MAX:
+        if self._in_flight_count >= IN_FLIGHT_MAX:
             return  # No work is lost: `step` is called again as soon as a batch finishes.
         decisions: list[Decision] = []
         for decision in self.reconciler.step(moment):
@@ -53,12 +53,12 @@ class Driver:
             else:
                 decisions.append(decision)
         for group in self._group_decisions(decisions):
-            self._in_flight += 1
+            self._in_flight_count += 1
             yield Batch(self, tuple(group), Transaction(operations=_merge_operations(group)))
 
     def on_outcome(self, batch: Batch, verdict: Verdict | None, moment: Moment) -> list[Narration]:
         """Pass a batch's outcome to `ControlLoop.on_outcome`, and return the events to log."""
-        self._in_flight -= 1
+        self._in_flight_count -= 1
         is_done = verdict is Verdict.DONE
         narrations: list[Narration] = []
         for decision in batch.decisions:

@@ -19,7 +19,7 @@ from swarmtui.store import Change, Store
 
 ORPHANED_AFTER_S = 24 * 3600.0
 # How many tasks one transaction can end. Each takes two operations, and one is left for a condition on the node.
-ENDS_MAX = (OPERATIONS_MAX - 1) // 2
+ENDED_TASKS_MAX = (OPERATIONS_MAX - 1) // 2
 
 
 def is_paused(node: Node) -> bool:
@@ -66,7 +66,7 @@ class Orphaner(Reconciler):
             return None
         error = "its node was removed" if node is None else "its node has been down for a day"
         status = TaskStatus(TaskState.ORPHANED, timestamp=moment.wall, message="orphaned", error=error)
-        operations = tuple(operation for task in lost_tasks[:ENDS_MAX] for operation in end_task(task, status))
+        operations = tuple(operation for task in lost_tasks[:ENDED_TASKS_MAX] for operation in end_task(task, status))
         noun = "task" if len(lost_tasks) == 1 else "tasks"
         narration = Narration("node", f"{len(lost_tasks)} {noun} orphaned: {error}", object=key)
-        return Decision((key,), operations, (narration,), more=len(lost_tasks) > ENDS_MAX)
+        return Decision((key,), operations, (narration,), more=len(lost_tasks) > ENDED_TASKS_MAX)

@@ -63,9 +63,9 @@ class RoleManager(Reconciler):
     def __init__(self, store: Store, new_id: Callable[[], str], members: MembersView) -> None:
         super().__init__(store, new_id)
         self._members = members
-        self._in_flight: tuple[str, MembershipRequest] | None = None  # the unanswered request, with its node's ID
-        self._unsent: list[MembershipRequest] = []
-        self._refused: dict[str, _RefusalHistory] = {}
+        self._pending_request: tuple[str, MembershipRequest] | None = None  # the unanswered request, with its node's ID
+        self._unsent_requests: list[MembershipRequest] = []
+        self._refusals: dict[str, _RefusalHistory] = {}
         self._not_before: dict[str, float] = {}  # when a refused request about each node may be repeated
         self._waiting_for: dict[str, str] = {}  # the last "waiting" message logged for each node
         self.narrations: list[Narration] = []
@@ -85,19 +85,19 @@ class RoleManager(Reconciler):
 
     def take_membership_requests(self) -> list[MembershipRequest]:
         """Return and clear the membership changes to request from Raft. Pass each result to `on_membership_result`."""
-        unsent = self._unsent
-        self._unsent = []
+        unsent = self._unsent_requests
+        self._unsent_requests = []
         return unsent
 
     def on_membership_result(self, refusal: MembershipRefusal | None, moment: Moment) -> None:
         """Handle the result of the last request; `refusal` is None if Raft accepted it."""
-        if self._in_flight is None:
+        if self._pending_request is None:
             return
-        key, request = self._in_flight
-        self._in_flight = None
+        key, request = self._pending_request
+        self._pending_request = None
         membership = request.membership
         if refusal is None:
-            self._refused.pop(key, None)
+            self._refusals.pop(key, None)
             self._not_before.pop(key, None)
             self._narrate(str(request), membership, address=membership.address, member=membership.id)
         else:
@@ -107,7 +107,7 @@ class RoleManager(Reconciler):
 
     def _on_refusal(self, key: str, request: MembershipRequest, refusal: MembershipRefusal, moment: Moment) -> None:
         """Log a refusal unless it is routine or was logged before, and schedule the request's retry."""
-        history = self._refused.setdefault(key, _RefusalHistory(""))
+        history = self._refusals.setdefault(key, _RefusalHistory(""))
         if refusal.rule == "leader-leaves":  # the leader was asked to remove itself, and first hands over
             history.handovers += 1
             if history.handovers > 1:
@@ -129,7 +129,7 @@ class RoleManager(Reconciler):
         self, key: str, request: MembershipRequest, refusal: MembershipRefusal, moment: Moment
     ) -> None:
         """Log that another leadership handover has failed, and wait longer before the next attempt."""
-        handovers = self._refused[key].handovers
+        handovers = self._refusals[key].handovers
         wait_s = min(HANDOVER_PAUSE_FIRST_S * 2 ** min(handovers - 2, 10), HANDOVER_PAUSE_MAX_S)
         text = f"postponed: {request}: {refusal.reason}; no manager has taken over yet, retrying in {wait_s:g} s"
         self._narrate(text, request.membership, rule=refusal.rule, reason=refusal.reason)
@@ -183,7 +183,7 @@ class RoleManager(Reconciler):
         if updated != membership:
             self._request(node.id, MoveMember(updated), moment)
         else:
-            self._refused.pop(node.id, None)  # any refused request is obsolete now
+            self._refusals.pop(node.id, None)  # any refused request is obsolete now
             self._not_before.pop(node.id, None)
 
     def _demote(self, node: Node, moment: Moment) -> Decision | None:
@@ -194,7 +194,7 @@ class RoleManager(Reconciler):
             self._remove_member(node.id, node_members, moment)
             return None
         if node.role is NodeRole.WORKER:
-            self._refused.pop(node.id, None)
+            self._refusals.pop(node.id, None)
             return None
         if not memberships.settled:
             self.requeue_at(node.id, moment.now + POLL_INTERVAL_S)
@@ -217,9 +217,9 @@ class RoleManager(Reconciler):
         not_before = self._not_before.get(key, moment.now)
         if moment.now < not_before:
             self.requeue_at(key, not_before)
-        elif self._in_flight is None:
-            self._in_flight = key, request
-            self._unsent.append(request)
+        elif self._pending_request is None:
+            self._pending_request = key, request
+            self._unsent_requests.append(request)
         # Otherwise another request is in flight, and `on_membership_result` marks this key dirty again.
 
     def _log_wait(self, node: Node, text: str, moment: Moment) -> None:

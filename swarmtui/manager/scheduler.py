@@ -37,7 +37,9 @@ from swarmtui.store import Change, Store
 TASKS_PER_DECISION = OPERATIONS_MAX // 2
 """Each task takes up to two operations: its assignment and a check of its node's version."""
 
-_PLANNED = TaskStatus(TaskState.ASSIGNED)  # the status with which a task is counted while its assignment is proposed
+_ASSIGNED_STATUS = TaskStatus(
+    TaskState.ASSIGNED
+)  # the status with which a task is counted while its assignment is proposed
 
 TaskCounts = Mapping[str, tuple[int, int]]
 """Maps a task ID to the task counts of its node at the time of placement: (same service, all services)."""
@@ -52,7 +54,7 @@ class Scheduler(ControlLoop):
     def __init__(self, store: Store, new_id: Callable[[], str]) -> None:
         super().__init__(store, new_id)
         self._usage = ClusterUsage()
-        self._unplaced: set[str] = set()  # IDs of the tasks that fitted no node at the last attempt
+        self._unplaced_ids: set[str] = set()  # IDs of the tasks that fitted no node at the last attempt
 
     def on_change(self, change: Change, moment: Moment) -> None:
         match change.after or change.before:
@@ -75,11 +77,11 @@ class Scheduler(ControlLoop):
         """Update the nodes' usage for a task that changed or was `removed`, and mark the tasks to schedule."""
         if removed:
             self._usage.drop(task.id)
-            self._unplaced.discard(task.id)
+            self._unplaced_ids.discard(task.id)
             self._retry_unplaced()
             return
         if _is_abandoned(task):
-            self._unplaced.discard(task.id)
+            self._unplaced_ids.discard(task.id)
             self.mark_dirty([task.id])
             return
         if task.id in self._pending_keys and task.status.state is TaskState.PENDING:
@@ -93,18 +95,18 @@ class Scheduler(ControlLoop):
             if before.node_id and _frees_room(before, task):
                 self._retry_unplaced()
         if _is_pending(task):
-            if task.id not in self._unplaced:
+            if task.id not in self._unplaced_ids:
                 self.mark_dirty([task.id])
         else:
-            self._unplaced.discard(task.id)
+            self._unplaced_ids.discard(task.id)
 
     def _retry_unplaced(self) -> None:
-        self.mark_dirty(sorted(self._unplaced))
-        self._unplaced.clear()
+        self.mark_dirty(sorted(self._unplaced_ids))
+        self._unplaced_ids.clear()
 
     def rescan(self, moment: Moment) -> None:
         self._usage = ClusterUsage()
-        self._unplaced.clear()
+        self._unplaced_ids.clear()
         for node in self.store.all(Node):
             self._usage.put_node(node)
         for task in self.store.tasks():
@@ -142,7 +144,7 @@ class Scheduler(ControlLoop):
         groups with the same service and spec.
         """
         if not tasks or get_cluster(self.store).shutting_down:
-            self._unplaced.update(task.id for task in tasks)
+            self._unplaced_ids.update(task.id for task in tasks)
             return []
         groups: dict[Version, list[Task]] = {}
         decisions: list[Decision] = []
@@ -222,7 +224,7 @@ class Scheduler(ControlLoop):
     def _mark_unplaced(self, tasks: list[Task], reasons: Iterable[Filter], moment: Moment) -> list[Decision]:
         """Mark tasks that fit no node as unplaced, and write the reason into their statuses if it is new."""
         why = explain(reasons)
-        self._unplaced.update(task.id for task in tasks)
+        self._unplaced_ids.update(task.id for task in tasks)
         unexplained = [task for task in tasks if detail_of(task.status) != why]
         return _set_statuses(unexplained, lambda task: _pending_status(task, why, moment))
 
@@ -271,7 +273,7 @@ def _pending_status(task: Task, why: str, moment: Moment) -> TaskStatus:
 
 
 def _as_assigned(task: Task, node_id: str) -> Task:
-    return attrs.evolve(task, node_id=node_id, status=_PLANNED)
+    return attrs.evolve(task, node_id=node_id, status=_ASSIGNED_STATUS)
 
 
 def _narrate_assignment(placed: Sequence[tuple[Task, NodeUsage]], task_counts: TaskCounts) -> tuple[Narration, ...]:

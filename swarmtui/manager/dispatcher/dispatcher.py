@@ -80,7 +80,9 @@ class Dispatcher:
         self._sessions: dict[str, DispatcherSession] = {}
         self._limit = RegistrationLimit()
         self._effects: list[Effect] = []
-        self._unconfirmed: list[SessionKey] = []  # new sessions, for which no leadership check was requested yet
+        self._unconfirmed_sessions: list[
+            SessionKey
+        ] = []  # new sessions, for which no leadership check was requested yet
         self._dirty_nodes: dict[str, None] = {}  # nodes that may have assignments to send, oldest first
         self._bucket_full_at = float("-inf")  # the time at which the token bucket is full again
         self._is_throttled = False  # whether assignments are waiting for the rate limit
@@ -160,22 +162,22 @@ class Dispatcher:
         also possible while a report of the task's end is on its way to the store.
         """
         session = self._sessions.get(task.node_id)
-        return session is None or not session.has_sent_heartbeat or self._reports.is_end_unstored(task.id)
+        return session is None or not session.has_sent_heartbeat or self._reports.has_unstored_end(task.id)
 
     # ---- drain
 
     def drain(self, moment: Moment) -> list[Effect]:
         """Return the messages, leadership confirmations and probes that are due."""
-        for node_id in self._health.timed_out:
+        for node_id in self._health.timed_out_nodes:
             self._close_session(node_id, "the node's heartbeat timed out")
-        self._health.timed_out.clear()
+        self._health.timed_out_nodes.clear()
         self._send_assignments(moment.now)
-        for key, serial in self._reports.to_acknowledge:
+        for key, serial in self._reports.reports_to_acknowledge:
             self._send(key, ReportReceived(key.session, serial))
-        self._reports.to_acknowledge.clear()
-        if self._unconfirmed:
-            self._effects.append(ConfirmLeadership(tuple(self._unconfirmed)))
-            self._unconfirmed.clear()
+        self._reports.reports_to_acknowledge.clear()
+        if self._unconfirmed_sessions:
+            self._effects.append(ConfirmLeadership(tuple(self._unconfirmed_sessions)))
+            self._unconfirmed_sessions.clear()
         self._effects += [Probe(node_id, address) for node_id, address in self._health.take_due_probes(moment.now)]
         effects = self._effects
         self._effects = []
@@ -226,7 +228,7 @@ class Dispatcher:
         self._sessions[key.node_id] = DispatcherSession(key, message)
         self._health.on_registered(message, moment)
         self._send(key, Registered(key.session, self._term, cluster.agent_heartbeat_s, cluster.node_timeout_s))
-        self._unconfirmed.append(key)
+        self._unconfirmed_sessions.append(key)
 
     def _on_session_ended(self, session: DispatcherSession, reason: str, moment: Moment) -> None:
         del self._sessions[session.key.node_id]

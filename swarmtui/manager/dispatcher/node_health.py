@@ -61,7 +61,7 @@ class NodeHealthMonitor(Reconciler):
     def __init__(self, store: Store, moment: Moment, *, trust_refusals_from: float = 0.0) -> None:
         super().__init__(store, lambda: "")  # this loop creates no records, so it needs no new IDs
         self.silence = SilenceClock()
-        self.timed_out: list[str] = []
+        self.timed_out_nodes: list[str] = []
         """Nodes whose heartbeat timed out. The dispatcher ends their sessions and clears the list."""
         self._registered: dict[str, Register] = {}  # the nodes that have a session, each with its Register message
         self._missing: dict[str, _MissingNode] = {}
@@ -162,7 +162,7 @@ class NodeHealthMonitor(Reconciler):
             return
         for node_id, silent_s in self.silence.pop_expired(moment.now):
             self._set_verdict(node_id, NodeState.DOWN, f"no heartbeat for {silent_s:.1f} s")
-            self.timed_out.append(node_id)
+            self.timed_out_nodes.append(node_id)
 
     @property
     def deadline(self) -> float | None:

@@ -30,11 +30,11 @@ TEXT_LENGTH_MAX = 1000  # in characters, for a status's message and for its erro
 
 @attrs.define(eq=False)
 class _PendingReport:
-    """An unacknowledged report. `unstored` counts its statuses that are not stored yet."""
+    """An unacknowledged report. `unstored_count` counts its statuses that are not stored yet."""
 
     key: SessionKey
     serial: int
-    unstored: int
+    unstored_count: int
 
 
 @attrs.define(eq=False)
@@ -55,10 +55,10 @@ class ReportWriter(ControlLoop):
         super().__init__(store, lambda: "")  # this loop creates no records, so it needs no new IDs
         self._waiting: dict[str, _PendingStatus] = {}  # the statuses that are in no batch yet, keyed by task ID
         self._in_flight: dict[str, dict[str, _PendingStatus]] = {}  # the proposed batches, by their key
-        self._batches = 0
+        self._batch_count = 0
         self._not_before = 0.0  # the earliest time for the next batch
         self._write_singly = False  # set after an invalid batch, to find the bad status by writing one at a time
-        self.to_acknowledge: list[tuple[SessionKey, int]] = []
+        self.reports_to_acknowledge: list[tuple[SessionKey, int]] = []
         """The session and serial number of each report to acknowledge. The dispatcher clears the list."""
 
     def on_change(self, change: Change, moment: Moment) -> None:
@@ -70,13 +70,13 @@ class ReportWriter(ControlLoop):
     def enqueue(self, key: SessionKey, report: StatusReport) -> None:
         """Queue a report's new statuses for the next batch."""
         # The count starts at 1 and is lowered after the loop, so that a report with nothing to store is acknowledged.
-        pending = _PendingReport(key, report.serial, unstored=1)
+        pending = _PendingReport(key, report.serial, unstored_count=1)
         cluster_is_shutting_down = is_shutting_down(self.store)
         for task_id, reported in report.statuses:
             status = with_exit_as_shutdown(reported) if cluster_is_shutting_down else reported
             if not self._should_store(task_id, status, key.node_id):
                 continue
-            pending.unstored += 1
+            pending.unstored_count += 1
             waiting = self._waiting.get(task_id)
             if waiting is None:
                 self._waiting[task_id] = _PendingStatus(_truncate_texts(status), [pending])
@@ -86,7 +86,7 @@ class ReportWriter(ControlLoop):
                     waiting.status = _truncate_texts(status)
         self._on_status_stored(pending)
 
-    def is_end_unstored(self, task_id: str) -> bool:
+    def has_unstored_end(self, task_id: str) -> bool:
         """Whether the task was reported to have ended, and that status is still on its way to the store."""
         batches = (self._waiting, *self._in_flight.values())
         return any(task_id in batch and batch[task_id].status.state.is_terminal for batch in batches)
@@ -102,9 +102,9 @@ class ReportWriter(ControlLoop):
         return _is_newer_status(status, task.status)
 
     def _on_status_stored(self, pending: _PendingReport) -> None:
-        pending.unstored -= 1
-        if pending.unstored == 0:
-            self.to_acknowledge.append((pending.key, pending.serial))
+        pending.unstored_count -= 1
+        if pending.unstored_count == 0:
+            self.reports_to_acknowledge.append((pending.key, pending.serial))
 
     @property
     def deadline(self) -> float | None:
@@ -118,8 +118,8 @@ class ReportWriter(ControlLoop):
             batch = self._take_batch(1 if self._write_singly else OPERATIONS_MAX)
             if not batch:
                 continue
-            self._batches += 1
-            key = f"batch|{self._batches}"
+            self._batch_count += 1
+            key = f"batch|{self._batch_count}"
             self._in_flight[key] = batch
             operations = tuple(Advance(task_id, status=waiting.status) for task_id, waiting in batch.items())
             decisions.append(Decision((key,), operations, alone=True))

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from swarmtui.manager.nodes import ENDS_MAX, end_task
+from swarmtui.manager.nodes import ENDED_TASKS_MAX, end_task
 from swarmtui.manager.reconciler import Decision, Moment, Narration, Reconciler, get_cluster
 from swarmtui.manager.tasks import task_name
 from swarmtui.objects.constraints import meets_placement
@@ -54,7 +54,7 @@ class Enforcer(Reconciler):
             return None
         operations: list[Advance | Require] = [Require(Node.TABLE, node.id, version=node.version)]
         narrations: list[Narration] = []
-        for task, error in evictions[:ENDS_MAX]:
+        for task, error in evictions[:ENDED_TASKS_MAX]:
             status = TaskStatus(
                 TaskState.REJECTED,
                 timestamp=moment.wall,
@@ -65,7 +65,7 @@ class Enforcer(Reconciler):
             operations += end_task(task, status)
             text = f"{task_name(task, node)} evicted from {node.name}: {error}"
             narrations.append(Narration("task", text, object=task.id, data={"name": task.name, "node": node.id}))
-        return Decision((key,), tuple(operations), tuple(narrations), more=len(evictions) > ENDS_MAX)
+        return Decision((key,), tuple(operations), tuple(narrations), more=len(evictions) > ENDED_TASKS_MAX)
 
     def _tasks_to_evict(self, node: Node) -> list[tuple[Task, str]]:
         """Return the tasks that must leave the node, each with the error to record."""

@@ -49,7 +49,7 @@ def drain_step(slots: Slots, slot: Slot) -> SlotStep | None:
         if _is_out_of_restarts(slots, slot, node.spec_version):
             return NO_STEP
         return _begin_move(slots, slot, UpdateOrder.START_FIRST, node.name, ReplacementCause.DRAINED.value)
-    if any(map(slots.is_lost, successors)):
+    if any(map(slots.needs_replacement, successors)):
         return slots.restart(attrs.evolve(slot, runnable=successors))
     if outdated := [task for task in successors if not slots.matches_spec(task)]:
         return SlotStep(set_all_desired(outdated, TaskState.SHUTDOWN))
@@ -148,7 +148,7 @@ def rebalance(slots: Slots, occupied: Iterable[Slot]) -> Rebalance:
 def _abort_reason(slots: Slots, slot: Slot) -> str:
     """Return why this slot's state ends the rebalance, or "" if it can go on."""
     for task in slot.runnable:
-        if slots.is_lost(task):
+        if slots.needs_replacement(task):
             return f"{task.name} exited: {why_ended(task)}" if ended_by_itself(task) else f"{task.name} lost its node"
         if not slots.matches_spec(task):
             return "the service was updated"

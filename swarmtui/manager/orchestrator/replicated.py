@@ -51,7 +51,7 @@ class Orchestrator(Reconciler):
     def __init__(self, store: Store, new_id: Callable[[], str]) -> None:
         super().__init__(store, new_id)
         self._updater = Updater()
-        self._ended_since: dict[str, float] = {}  # see `Slots`
+        self._throttled_since: dict[str, float] = {}  # see `Slots`
 
     def on_change(self, change: Change, moment: Moment) -> None:
         before = change.before
@@ -59,7 +59,7 @@ class Orchestrator(Reconciler):
         match after or before:
             case Task() as task:
                 if after is None:
-                    self._ended_since.pop(task.id, None)
+                    self._throttled_since.pop(task.id, None)
                 if (
                     _affects_slots(before, after)
                     or (_affects_update(before, after) and self._is_replacing_tasks(task.service_id))
@@ -104,7 +104,7 @@ class Orchestrator(Reconciler):
         self.mark_dirty(task.service_id for task in self.store.tasks())
 
     def slots(self, service: Service, moment: Moment) -> Slots:
-        return Slots(self.store, service, get_cluster(self.store), moment, self.new_id, self._ended_since)
+        return Slots(self.store, service, get_cluster(self.store), moment, self.new_id, self._throttled_since)
 
     def stop_all(self, service: Service) -> Decision | None:
         """Shut down all tasks of a stopped service. They are not removed, so its slots keep their history."""
@@ -280,7 +280,7 @@ def _split_surplus(
     running: list[tuple[Slot, list[Task]]] = []  # each slot with its live tasks
     not_running: list[tuple[Slot, list[Task]]] = []
     for number, slot in enumerate(by_number, start=1):
-        live_tasks = [task for task in slot.runnable if not slots.is_lost(task)]
+        live_tasks = [task for task in slot.runnable if not slots.needs_replacement(task)]
         if any(task.status.state is TaskState.RUNNING for task in live_tasks):
             running.append((slot, live_tasks))
         else:

@@ -83,7 +83,7 @@ NO_STEP = SlotStep()
 class Slots:
     """A view of one service's slots for a single reconciliation, with methods that plan changes to them.
 
-    `ended_since` outlives the view, which adds to it. It holds when this leader first saw each task that had ended
+    `throttled_since` outlives the view, which adds to it. It holds when this leader first saw each task that had ended
     before it was told to start (see `_throttled_until`).
     """
 
@@ -94,14 +94,14 @@ class Slots:
         cluster: Cluster,
         moment: Moment,
         new_id: Callable[[], str],
-        ended_since: dict[str, float],
+        throttled_since: dict[str, float],
     ) -> None:
         self.service = service
         self.cluster = cluster
         self.moment = moment
         self._store = store
         self._new_id = new_id
-        self._ended_since = ended_since
+        self._throttled_since = throttled_since
         self._nodes: dict[str, Node | None] = {}
         self._grouped: Iterable[Slot] = ()  # the slots that `group` returned
 
@@ -140,7 +140,7 @@ class Slots:
         leaving = tuple(task for task in tasks if task.desired_state >= TaskState.REMOVE)
         return Slot(key[0], key[1], staying, leaving, runnable, finished)
 
-    def is_lost(self, task: Task) -> bool:
+    def needs_replacement(self, task: Task) -> bool:
         """Whether the task needs a replacement: it has ended, or its node is Down, removed or drained."""
         return restart_cause(task, self.node(task.node_id)) is not None
 
@@ -153,7 +153,7 @@ class Slots:
                 to_replace.append((task, cause))
         if not to_replace:
             return NO_STEP
-        has_live_task = any(not self.is_lost(task) for task in slot.runnable)
+        has_live_task = any(not self.needs_replacement(task) for task in slot.runnable)
         other_keeps_running = sum(map(is_runnable, slot.tasks)) > len(to_replace)
         operations: list[Operation] = []
         narrations: list[Narration] = []
@@ -190,7 +190,7 @@ class Slots:
 
     def _was_throttled(self, task: Task) -> bool:
         """Whether the restart delay was already spent before the replacement's creation (see `_throttled_until`)."""
-        return task.id in self._ended_since
+        return task.id in self._throttled_since
 
     def _throttled_until(self, task: Task, cause: ReplacementCause) -> float:
         """Return when the task may be replaced.
@@ -200,7 +200,7 @@ class Slots:
         """
         if cause is not ReplacementCause.ENDED or task.desired_state is not TaskState.READY:
             return self.moment.now
-        since = self._ended_since.setdefault(task.id, self.moment.now)
+        since = self._throttled_since.setdefault(task.id, self.moment.now)
         return since + delay_s(cause, task, self.node(task.node_id), self.service, self.cluster)
 
     def next_task(self, slot: Slot, *, delay_s: float = 0.0, start_first: bool = False, overlaps: bool = False) -> Task:
@@ -249,7 +249,7 @@ class Slots:
         """
         if self.service.is_job or enabled_health_check(self.service.spec.task_template.container_spec):
             return False
-        return is_replacement or self._is_updating or not all(map(self.is_lost, slot.runnable))
+        return is_replacement or self._is_updating or not all(map(self.needs_replacement, slot.runnable))
 
     def _replaces_server(self, slot: Slot) -> bool:
         """Whether the next task replaces the running task of a server (`_is_server`), or retries such a replacement.

@@ -85,22 +85,22 @@ class Updater:
     """
 
     def __init__(self) -> None:
-        self._finished_at: dict[str, dict[str, float]] = {}  # keyed by service ID, then task ID
+        self._started_or_ended_at: dict[str, dict[str, float]] = {}  # keyed by service ID, then task ID
 
     def forget(self, service_id: str) -> None:
         """Drop the times recorded for a service. Call this only once the store shows that its update is over."""
-        self._finished_at.pop(service_id, None)
+        self._started_or_ended_at.pop(service_id, None)
 
-    def plan(self, slots: Slots, occupied_slots: Iterable[Slot], restarting: Sequence[Slot]) -> UpdatePlan:
+    def plan(self, slots: Slots, idle_slots: Iterable[Slot], restarting: Sequence[Slot]) -> UpdatePlan:
         """Plan the next steps of a service's update.
 
-        `occupied_slots` are the occupied slots that need no other step, in update order. `restarting` are the slots in
+        `idle_slots` are the occupied slots that need no other step, in update order. `restarting` are the slots in
         which a task is being created, restarted or moved. Neither includes slots that are being removed.
         """
         service = slots.service
         if service.wants_none:
             return idle_plan(service)
-        rollout = _Rollout(slots, list(occupied_slots), restarting, self._finished_at.setdefault(service.id, {}))
+        rollout = _Rollout(slots, list(idle_slots), restarting, self._started_or_ended_at.setdefault(service.id, {}))
         if slots.should_skip_monitoring:
             if rollout.is_all_new:
                 self.forget(service.id)
@@ -120,19 +120,19 @@ class _Rollout:
     """Plans the next steps of one service's update.
 
     `idle` are the occupied slots that need no other step, and `restarting` those whose task is being created,
-    restarted or moved. `finished_at` holds when each new task started or ended. `is_all_new` means that no slot has
+    restarted or moved. `started_or_ended_at` holds when each new task started or ended. `is_all_new` means that no slot has
     an outdated task left to replace.
     """
 
     def __init__(
-        self, slots: Slots, idle: Sequence[Slot], restarting: Sequence[Slot], finished_at: dict[str, float]
+        self, slots: Slots, idle: Sequence[Slot], restarting: Sequence[Slot], started_or_ended_at: dict[str, float]
     ) -> None:
         self.status = current_update(slots.service)
         self.config = active_update_config(slots.service)
         self._slots = slots
         self._idle_slots = idle
         self._restarting = restarting
-        self._finished_at = finished_at
+        self._started_or_ended_at = started_or_ended_at
         self._all_slots = (*idle, *restarting)
         stages = [(slot, slot_stage(slots, slot)) for slot in idle]
         # Slots without a node come first. Otherwise their outdated tasks would take the room that other slots free up.
@@ -142,10 +142,12 @@ class _Rollout:
         has_outdated_tasks = bool(self._outdated_restarting) or any(has_old_task(slots, slot) for slot, _ in begun)
         self.is_all_new = not self._next_slots and not has_outdated_tasks
         # The new tasks that have started running or ended, each with the time at which it did.
-        self._finished = [
-            (task, self._finish_time(task)) for task in self._tasks_created_by_update() if _has_started_or_ended(task)
+        self._new_task_times = [
+            (task, self._start_or_end_time(task))
+            for task in self._tasks_created_by_update()
+            if _has_started_or_ended(task)
         ]
-        self._is_new_version_proven = any(self._is_healthy_new_task(task) for task, _ in self._finished)
+        self._is_new_version_proven = any(self._is_healthy_new_task(task) for task, _ in self._new_task_times)
         self._steps: list[SlotStep] = []  # the steps that shut down old tasks whose successors already exist
         self._busy_slots: list[Slot] = []  # the slots that count against `parallelism`
         for slot, stage in begun:
@@ -262,7 +264,7 @@ class _Rollout:
         delay_s = self.config.delay_ns / SECOND_NS
         if self._are_old_tasks_at_risk and not self._is_new_version_proven:
             delay_s = max(delay_s, HEALTHY_AFTER_S)
-        return [when + delay_s for _, when in self._finished if when + delay_s > self._slots.moment.now]
+        return [when + delay_s for _, when in self._new_task_times if when + delay_s > self._slots.moment.now]
 
     def _count_overdue_trials(self) -> int:
         """Count the new tasks whose update delay is over, but whose node has not yet reported a passed trial."""
@@ -270,7 +272,7 @@ class _Rollout:
             return 0
         delay_s = max(self.config.delay_ns / SECOND_NS, HEALTHY_AFTER_S)
         now = self._slots.moment.now
-        return sum(_is_on_trial(task) and when + delay_s <= now for task, when in self._finished)
+        return sum(_is_on_trial(task) and when + delay_s <= now for task, when in self._new_task_times)
 
     def _tasks_created_by_update(self) -> list[Task]:
         """Return the tasks that this update or restart has created to replace outdated ones."""
@@ -285,16 +287,21 @@ class _Rollout:
 
     def _is_healthy_new_task(self, task: Task) -> bool:
         slots = self._slots
-        return is_serving(task) and not awaits_trial(task) and not slots.is_lost(task) and slots.matches_spec(task)
+        return (
+            is_serving(task)
+            and not awaits_trial(task)
+            and not slots.needs_replacement(task)
+            and slots.matches_spec(task)
+        )
 
-    def _finish_time(self, task: Task) -> float:
+    def _start_or_end_time(self, task: Task) -> float:
         """Return the monotonic time at which the task started running or ended.
 
         It is converted from the status's timestamp only once, so that later jumps of the wall clock do not affect
         delays.
         """
         moment = self._slots.moment
-        return self._finished_at.setdefault(task.id, moment.now - max(0.0, moment.wall - task.status.timestamp))
+        return self._started_or_ended_at.setdefault(task.id, moment.now - max(0.0, moment.wall - task.status.timestamp))
 
 
 def _is_on_trial(task: Task) -> bool:
