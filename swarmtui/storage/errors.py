@@ -21,7 +21,7 @@ _ADVICE = {
     errno.EPERM: "restore write permission, for example with chmod -R u+w",
 }
 
-REJOIN = (
+REJOIN_ADVICE = (
     "a manager cannot vote with a damaged log: keep the other managers running, and replace this "
     "one: swarmtui node rm --force {name} && swarmtui swarm join --role manager --name {name}"
 )
@@ -66,7 +66,7 @@ class Damaged(StorageError):
 
     def __init__(self, file: Path, offset: int, reason: str) -> None:
         node_name = file.parent.parent.name  # the file is in the Raft directory, within the node's
-        super().__init__(f"{file} is damaged at byte {offset}: {reason}", advice=REJOIN.format(name=node_name))
+        super().__init__(f"{file} is damaged at byte {offset}: {reason}", advice=REJOIN_ADVICE.format(name=node_name))
         self.file = file
         self.offset = offset
         self.reason = reason

@@ -51,14 +51,14 @@ class LogEnd(Struct, frozen=True):
     torn: str | None = None
 
 
-class Bad(Struct, frozen=True):
+class BadFrame(Struct, frozen=True):
     """A corrupt or missing frame."""
 
     offset: int
     reason: str
 
 
-class Newer(Struct, frozen=True):
+class NewerFrame(Struct, frozen=True):
     """A frame of a format that this version does not know."""
 
     offset: int
@@ -94,7 +94,9 @@ def _apply_mask(body: bytes, mask: int) -> bytes:
     return mixed.to_bytes(len(body), "big")
 
 
-def read_frame(data: bytes, offset: int, number: int, previous: int, seed: int) -> LogFrame | LogEnd | Bad | Newer:
+def read_frame(
+    data: bytes, offset: int, number: int, previous: int, seed: int
+) -> LogFrame | LogEnd | BadFrame | NewerFrame:
     """Read and verify the frame at `offset` of a segment, which must be frame `number`."""
     if len(data) - offset < HEAD_BYTES:
         return LogEnd(offset)
@@ -106,38 +108,40 @@ def read_frame(data: bytes, offset: int, number: int, previous: int, seed: int) 
     if magic != _MAGIC or chain != crc32(data[offset : offset + HEAD_BYTES - 4], seed):
         if _is_zero_to_end(data, offset + HEAD_BYTES):
             return LogEnd(offset, "a frame with an incomplete header")
-        return Bad(offset, "frame header checksum mismatch")
+        return BadFrame(offset, "frame header checksum mismatch")
     if version > FRAME_FORMAT:
-        return Newer(offset, version)
+        return NewerFrame(offset, version)
     if (frame_number, frame_previous) != (number, previous):
-        return Bad(offset, f"frame {frame_number} is out of sequence or from another log (expected frame {number})")
+        return BadFrame(
+            offset, f"frame {frame_number} is out of sequence or from another log (expected frame {number})"
+        )
     start = offset + HEAD_BYTES
     stop = start + length + 1
     if stop > len(data):
-        return Bad(offset, f"a frame of {length} bytes extends past the end of its segment")
+        return BadFrame(offset, f"a frame of {length} bytes extends past the end of its segment")
     if crc32(data[start:stop], frame_previous) != checksum:
         return _classify_bad_checksum(data, offset, stop, number, seed)
     body = data[start : stop - 1]
     return LogFrame(offset, _apply_mask(body, mask) if mask else body, offset + frame_size(length), chain)
 
 
-def _classify_missing_header(data: bytes, offset: int, number: int, seed: int) -> LogEnd | Bad:
+def _classify_missing_header(data: bytes, offset: int, number: int, seed: int) -> LogEnd | BadFrame:
     """Classify an all-zero header as the end of the log, unless its sector has data or a later frame exists."""
     if _is_zero_to_end(data, offset):
         return LogEnd(offset)
     if any(data[offset : _next_sector(offset)]):
-        return Bad(offset, "missing frame header")
+        return BadFrame(offset, "missing frame header")
     later = _find_later_header(data, offset + HEAD_BYTES, number, seed)
     if later is not None:
-        return Bad(offset, f"a frame is missing, but another follows at {later}")
+        return BadFrame(offset, f"a frame is missing, but another follows at {later}")
     return LogEnd(offset, "a frame whose first sector was never written")
 
 
-def _classify_bad_checksum(data: bytes, offset: int, stop: int, number: int, seed: int) -> LogEnd | Bad:
+def _classify_bad_checksum(data: bytes, offset: int, stop: int, number: int, seed: int) -> LogEnd | BadFrame:
     """Classify a checksum mismatch. The frame is torn only if it is the last one and part of it is still zero."""
     later = _find_later_header(data, stop, number, seed)
     if later is not None:
-        return Bad(offset, f"frame checksum mismatch, and another frame follows at {later}")
+        return BadFrame(offset, f"frame checksum mismatch, and another frame follows at {later}")
     if not data[stop - 1]:
         return LogEnd(offset, "a frame whose end was never written")
     start = offset
@@ -146,7 +150,7 @@ def _classify_bad_checksum(data: bytes, offset: int, stop: int, number: int, see
         if not any(data[start:end]):
             return LogEnd(offset, f"a frame whose sector at {start} was never written")
         start = end
-    return Bad(offset, "checksum mismatch in a fully written frame")
+    return BadFrame(offset, "checksum mismatch in a fully written frame")
 
 
 def _is_zero_to_end(data: bytes, start: int) -> bool:

@@ -16,14 +16,14 @@ from swarmtui.raft.messages import SnapshotMark
 from swarmtui.storage.errors import DamagedLog, DiskFailure, DiskRefuses, ForeignDirectory, OutOfSequence, wrap_os_error
 from swarmtui.storage.files import REAL, File, FileOps
 from swarmtui.storage.frames import encode_frame, frame_size
-from swarmtui.storage.records import Image, LogRecord, encode_record
+from swarmtui.storage.records import LogRecord, ReplayedLog, encode_record
 from swarmtui.storage.segments import (
     FILE_HEAD_BYTES,
     SEGMENT_BYTES,
     SEGMENT_BYTES_MIN,
     SEGMENT_FRAMES_MAX,
     TEMPORARY,
-    ReadSegment,
+    ParsedSegment,
     Segment,
     encode_file_head,
     read_log,
@@ -44,7 +44,7 @@ class Tail:
     file: File
     offset: int
     size: int
-    frames: int  # how many frames it has, which is also the next frame's number
+    frame_count: int  # how many frames it has, which is also the next frame's number
     chain: int  # the last frame's header checksum, which the next frame records (see `frames`)
     seed: int  # the segment's seed for header checksums
     filled: int = 0  # the offset up to which blocks have been written, not just allocated
@@ -69,9 +69,9 @@ class RaftStorage:
         self._segments: list[Segment] = []
         self._tail: Tail | None = None
         self._hard_state = HardState()
-        self._last = 0  # the index of the last entry on disk
-        self._head = 0  # the entries up to this index are compacted
-        self._head_written = 0  # the last `_head` that was recorded on disk
+        self._last_index = 0  # the index of the last entry on disk
+        self._compacted_index = 0  # the entries up to this index are compacted
+        self._compacted_index_on_disk = 0  # the last `_compacted_index` that was recorded on disk
         self._introduction: Configuration | None = None  # see `open`
         self.restored: Restored
 
@@ -135,15 +135,15 @@ class RaftStorage:
         return storage
 
     def _recover(self) -> None:
-        image, self._segments, newest = read_log(self.files, self.path, self.node_id)
+        replayed, self._segments, newest = read_log(self.files, self.path, self.node_id)
         self._open_tail(newest)
-        image.drop_compacted()
-        self._hard_state = image.hard_state
-        self._last = image.last
-        self._head = self._head_written = image.head
-        self.restored = self._restore(image)
+        replayed.drop_compacted()
+        self._hard_state = replayed.hard_state
+        self._last_index = replayed.last
+        self._compacted_index = self._compacted_index_on_disk = replayed.head
+        self.restored = self._restore(replayed)
 
-    def _open_tail(self, parsed: ReadSegment) -> None:
+    def _open_tail(self, parsed: ParsedSegment) -> None:
         """Open the newest segment for appending, erase any torn frame, and sync what was recovered."""
         segment = self._segments[-1]
         file = self.files.open(segment.path)
@@ -156,24 +156,24 @@ class RaftStorage:
         file.sync()
         self.files.sync_directory(self.path)
 
-    def _restore(self, image: Image) -> Restored:
+    def _restore(self, replayed: ReplayedLog) -> Restored:
         """Combine the newest snapshot and the recovered entries into Raft's initial state."""
         mark = self.snapshots.newest()
-        entries = tuple(image.entries)
+        entries = tuple(replayed.entries)
         path = self._segments[0].path
         if mark is None:
-            has_never_had_entries = not entries and not image.base and not image.hard_state.commit
+            has_never_had_entries = not entries and not replayed.base and not replayed.hard_state.commit
             if has_never_had_entries and self._introduction is not None:
-                return Restored(image.hard_state, None, self._introduction)
+                return Restored(replayed.hard_state, None, self._introduction)
             if not entries or entries[0].index != 1:
-                raise DamagedLog(path, 0, f"the log starts after index {image.base} and its snapshot is missing")
-            return Restored(image.hard_state, None, self._initial_configuration(entries[0], path), entries)
-        if image.base > mark.index:
-            reason = f"the log starts after index {image.base}, but the newest snapshot is at index {mark.index}"
+                raise DamagedLog(path, 0, f"the log starts after index {replayed.base} and its snapshot is missing")
+            return Restored(replayed.hard_state, None, self._initial_configuration(entries[0], path), entries)
+        if replayed.base > mark.index:
+            reason = f"the log starts after index {replayed.base}, but the newest snapshot is at index {mark.index}"
             raise DamagedLog(path, 0, reason)
         self.snapshots.set_base(mark)
         # Of the snapshot's last entry in `entries`; -1 if they begin right after it.
-        position = mark.index - image.base - 1
+        position = mark.index - replayed.base - 1
         log_has_snapshot_entry = position < len(entries) and (position < 0 or entries[position].term == mark.term)
         if not log_has_snapshot_entry:
             # The process died after receiving a snapshot but before resetting the log, so finish that now.
@@ -182,7 +182,7 @@ class RaftStorage:
             self.discarded.close()  # free the space at once: no write can be waiting yet
             self.notes.append(f"the log was reset to follow the received snapshot at index {mark.index}")
             entries = ()
-        return Restored(image.hard_state, mark, mark.configuration, entries)
+        return Restored(replayed.hard_state, mark, mark.configuration, entries)
 
     def _initial_configuration(self, entry: Entry, path: Path) -> Configuration:
         try:
@@ -201,7 +201,7 @@ class RaftStorage:
         self._raise_if_failed()
         records: list[LogRecord] = []
         hard_state = self._hard_state
-        last = self._last
+        last = self._last_index
         for write in writes:
             if write.truncate_after is not None:
                 last = min(last, write.truncate_after)
@@ -232,7 +232,7 @@ class RaftStorage:
         Raises DiskFailure or DiskRefuses. After a refusal, the next compaction deletes them.
         """
         self._raise_if_failed()
-        self._head = max(self._head, min(index, self._last))
+        self._compacted_index = max(self._compacted_index, min(index, self._last_index))
         obsolete_count = 0
         while obsolete_count < len(self._segments) - 1 and self._segments[obsolete_count].highest <= index:
             obsolete_count += 1
@@ -251,7 +251,7 @@ class RaftStorage:
         tail = self._tail
         if tail is None:
             return 0
-        return 1 - max(tail.offset / tail.size, tail.frames / SEGMENT_FRAMES_MAX)
+        return 1 - max(tail.offset / tail.size, tail.frame_count / SEGMENT_FRAMES_MAX)
 
     @property
     def size_bytes(self) -> int:
@@ -281,20 +281,20 @@ class RaftStorage:
     def _append(self, records: Sequence[LogRecord]) -> None:
         """Write the records as one durable frame, in a new segment if they do not fit into the current one."""
         parts: list[bytes] = []
-        head = self._head
-        if head > self._head_written:
+        head = self._compacted_index
+        if head > self._compacted_index_on_disk:
             parts.extend(encode_record(LogRecord(head=head)))
         for record in records:
             parts.extend(encode_record(record))
         space = frame_size(sum(map(len, parts)))
         tail = self._tail
         assert tail is not None
-        if tail.offset + space > tail.size or tail.frames >= SEGMENT_FRAMES_MAX:
+        if tail.offset + space > tail.size or tail.frame_count >= SEGMENT_FRAMES_MAX:
             full_tail = tail
             tail = self._open_segment(self._segments[-1].number + 1, full_tail.chain, space)
             full_tail.file.close()
         self._write_frame(tail, parts, tail.file.write_durably_at)
-        self._head_written = head
+        self._compacted_index_on_disk = head
         for record in records:
             self._track_record(record)
 
@@ -305,7 +305,7 @@ class RaftStorage:
         The first write to an allocated block also updates the file system's journal, which takes a third of the write's
         time. Writing zeros ahead pays that cost once for many frames.
         """
-        frame, chain = encode_frame(parts, tail.frames, tail.chain, tail.seed)
+        frame, chain = encode_frame(parts, tail.frame_count, tail.chain, tail.seed)
         end = tail.offset + len(frame)
         filled = tail.filled
         if end > filled:
@@ -314,20 +314,20 @@ class RaftStorage:
         write(frame, tail.offset)
         tail.filled = filled
         tail.offset += frame_size(sum(map(len, parts)))
-        tail.frames += 1
+        tail.frame_count += 1
         tail.chain = chain
 
     def _track_record(self, record: LogRecord) -> None:
         """Update the in-memory state for a record that is now durable."""
         if record.reset is not None:
-            self._last = self._head = self._head_written = record.reset
+            self._last_index = self._compacted_index = self._compacted_index_on_disk = record.reset
         if record.truncate is not None:
-            self._last = min(self._last, record.truncate)
+            self._last_index = min(self._last_index, record.truncate)
         if record.hard_state is not None:
             self._hard_state = record.hard_state
         if record.entries:
-            self._last = record.entries[-1].index
-            self._segments[-1].highest = max(self._segments[-1].highest, self._last)
+            self._last_index = record.entries[-1].index
+            self._segments[-1].highest = max(self._segments[-1].highest, self._last_index)
 
     def _open_segment(self, number: int, previous: int, space: int = 0) -> Tail:
         """Create a segment with its opening frame under a temporary name, sync it and rename it into place.
@@ -336,7 +336,9 @@ class RaftStorage:
         """
         path = self.path / segment_name(number)
         temporary = path.with_name(path.name + TEMPORARY)
-        opening = encode_record(LogRecord(opening=self._last, head=self._head, hard_state=self._hard_state))
+        opening = encode_record(
+            LogRecord(opening=self._last_index, head=self._compacted_index, hard_state=self._hard_state)
+        )
         size = max(self._next_segment_bytes(space), FILE_HEAD_BYTES + frame_size(sum(map(len, opening))) + space)
         seed = segment_seed(self.node_id, number, previous)
         file = self.files.create(temporary, size)

@@ -137,7 +137,7 @@ def _decode_entries(records: bytes) -> tuple[Entry, ...]:
 
 
 @attrs.define
-class Image:
+class ReplayedLog:
     """The log as rebuilt from its records: the entries after index `base`, and the hard state."""
 
     base: int = 0

@@ -38,7 +38,7 @@ FIRST_DAY_S = 1_767_225_600  # the start of 2026; no log is older
 INDEXES_PER_SECOND = 100_000  # faster than any log grows on average
 TERMS_PER_SECOND = 1  # more than any cluster's average rate of elections
 
-State = Callable[[int, int], Iterable[bytes]]
+SerializeState = Callable[[int, int], Iterable[bytes]]
 """A function that serializes the state after the log's last entry as a snapshot with the given index and term."""
 
 
@@ -62,7 +62,7 @@ class LogSummary:
     term: int
     snapshot: int  # the newest snapshot's index, or 0
     configuration: Configuration  # the latest configuration, committed or not
-    known: tuple[str, ...]  # sorted IDs of all members that the log or snapshot mentions
+    member_ids: tuple[str, ...]  # sorted IDs of all members that the log or snapshot mentions
 
     @property
     def rank(self) -> tuple[int, int]:
@@ -87,7 +87,7 @@ def summarize_log(restored: Restored) -> LogSummary:
         term=max(restored.hard_state.term, last.term),
         snapshot=snapshot.index if snapshot is not None else 0,
         configuration=configuration,
-        known=tuple(sorted(member_ids)),
+        member_ids=tuple(sorted(member_ids)),
     )
 
 
@@ -98,12 +98,12 @@ def plan_new_epoch(summary: LogSummary, member: Member) -> tuple[int, int, Confi
         raise NoSurvivor(f"{member.name} was removed from the cluster and cannot be used to recover it")
     if before.member(member.id) is None:
         raise NoSurvivor(f"{member.name} is not a member of the configuration in its own log: {before}")
-    removed_ids = (set(summary.known) | set(before.removed)) - {member.id}
+    removed_ids = (set(summary.member_ids) | set(before.removed)) - {member.id}
     configuration = Configuration(voters=(member,), removed=tuple(sorted(removed_ids)))
     return summary.last_index + INDEXES_SKIPPED, summary.term + TERMS_SKIPPED, configuration
 
 
-def begin_epoch(storage: RaftStorage, member: Member, state: State, now: float = 0.0) -> SnapshotMark:
+def begin_epoch(storage: RaftStorage, member: Member, state: SerializeState, now: float = 0.0) -> SnapshotMark:
     """Durably make this log's manager the only voter. Raises NoSurvivor, DiskRefuses or DiskFailure."""
     index, term, configuration = plan_new_epoch(summarize_log(storage.restored), member)
     index_by_now, term_by_now = index_and_term_bounds(now)

@@ -19,8 +19,8 @@ import attrs
 from swarmtui.raft.entries import ENTRY_FORMAT
 from swarmtui.storage.errors import DamagedLog, DirectoryMissing, NewerFormat
 from swarmtui.storage.files import FileOps
-from swarmtui.storage.frames import FRAME_FORMAT, Bad, LogEnd, Newer, read_frame
-from swarmtui.storage.records import Image, MalformedRecord, NewerRecord, decode_records
+from swarmtui.storage.frames import FRAME_FORMAT, BadFrame, LogEnd, NewerFrame, read_frame
+from swarmtui.storage.records import MalformedRecord, NewerRecord, ReplayedLog, decode_records
 
 SEGMENT_FORMAT = 1
 SEGMENT_BYTES = 8 * 1024 * 1024  # the largest size, unless a single frame needs more
@@ -65,7 +65,7 @@ class Segment:
 
 
 @attrs.frozen
-class ReadSegment:
+class ParsedSegment:
     """A parsed segment. `frames` are (offset, body) pairs; the next frame goes at `end`, using `chain` and `seed`.
 
     If the last frame was torn, `torn` describes it and its remains extend to `dirty_end`.
@@ -81,7 +81,7 @@ class ReadSegment:
     dirty_end: int = 0
 
 
-def read_segment(path: Path, data: bytes, node_id: str, number: int) -> ReadSegment:
+def read_segment(path: Path, data: bytes, node_id: str, number: int) -> ParsedSegment:
     """Parse and verify a segment. Raises DamagedLog or NewerFormat."""
     if len(data) < FILE_HEAD_BYTES:
         raise DamagedLog(path, 0, f"it has {len(data)} bytes and no header")
@@ -101,10 +101,10 @@ def read_segment(path: Path, data: bytes, node_id: str, number: int) -> ReadSegm
         frame = read_frame(data, offset, len(frames), chain, seed)
         if isinstance(frame, LogEnd):
             break
-        if isinstance(frame, Bad):
+        if isinstance(frame, BadFrame):
             hint = f" (or it belongs to a node other than {node_id})" if not frames else ""
             raise DamagedLog(path, frame.offset, frame.reason + hint)
-        if isinstance(frame, Newer):
+        if isinstance(frame, NewerFrame):
             raise NewerFormat(path, "frame", frame.format, FRAME_FORMAT)
         frames.append((frame.offset, frame.body))
         offset = frame.next_offset
@@ -112,10 +112,10 @@ def read_segment(path: Path, data: bytes, node_id: str, number: int) -> ReadSegm
     if not frames:
         raise DamagedLog(path, offset, f"its opening frame is missing, or belongs to a node other than {node_id}")
     dirty_end = len(data.rstrip(b"\0")) if frame.torn is not None else 0
-    return ReadSegment(number, previous, seed, tuple(frames), offset, chain, frame.torn, dirty_end)
+    return ParsedSegment(number, previous, seed, tuple(frames), offset, chain, frame.torn, dirty_end)
 
 
-def read_log(files: FileOps, directory: Path, node_id: str) -> tuple[Image, list[Segment], ReadSegment]:
+def read_log(files: FileOps, directory: Path, node_id: str) -> tuple[ReplayedLog, list[Segment], ParsedSegment]:
     """Replay all segments, and return the resulting log, the list of segments and the parsed newest one.
 
     Leftover temporary files are deleted. Raises DirectoryMissing, DamagedLog or NewerFormat.
@@ -131,9 +131,9 @@ def read_log(files: FileOps, directory: Path, node_id: str) -> tuple[Image, list
     numbers = sorted(number for number in candidates if number is not None)
     if not numbers:
         raise DirectoryMissing(directory)
-    image = Image()
+    replayed = ReplayedLog()
     segments: list[Segment] = []
-    newest: ReadSegment | None = None
+    newest: ParsedSegment | None = None
     for position, number in enumerate(numbers):
         path = directory / segment_name(number)
         if number != numbers[0] + position:
@@ -145,10 +145,10 @@ def read_log(files: FileOps, directory: Path, node_id: str) -> tuple[Image, list
             previous_path = directory / segment_name(newest.number)
             raise DamagedLog(previous_path, newest.end, f"frames are missing at its end, but {path.name} follows it")
         newest = following
-        highest = _replay_segment(image, newest, path, is_oldest=position == 0)
+        highest = _replay_segment(replayed, newest, path, is_oldest=position == 0)
         segments.append(Segment(number, path, files.size(path), highest))
     assert newest is not None
-    return image, segments, newest
+    return replayed, segments, newest
 
 
 def _read_file(files: FileOps, path: Path, *, from_disk: bool) -> bytes:
@@ -162,15 +162,15 @@ def _read_file(files: FileOps, path: Path, *, from_disk: bool) -> bytes:
         file.close()
 
 
-def _replay_segment(image: Image, segment: ReadSegment, path: Path, is_oldest: bool) -> int:
-    """Replay a segment's records into the image, and return the highest index reached."""
+def _replay_segment(replayed: ReplayedLog, segment: ParsedSegment, path: Path, is_oldest: bool) -> int:
+    """Replay a segment's records into the log, and return the highest index reached."""
     highest = 0
     for offset, body in segment.frames:
         try:
             for record in decode_records(body):
-                image.replay(record, is_oldest)
+                replayed.replay(record, is_oldest)
                 is_oldest = False
-                highest = max(highest, image.last)
+                highest = max(highest, replayed.last)
         except MalformedRecord as error:
             raise DamagedLog(path, offset, str(error)) from None
         except NewerRecord as error:

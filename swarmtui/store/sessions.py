@@ -46,7 +46,7 @@ class ClientSession:
     used: float
     lowest: int = 1  # the lowest serial whose result the client has not acknowledged
     results: dict[int, StoredResult] = attrs.field(factory=dict)
-    text: int = 0  # total length of the results' texts
+    text_length: int = 0  # total length of the results' texts
 
 
 class Sessions:
@@ -55,7 +55,7 @@ class Sessions:
     def __init__(self) -> None:
         self.clock = 0.0  # the highest timestamp of any entry so far
         self.floor = 0  # the highest `since` of any expired session
-        self._results = 0
+        self._result_count = 0
         self._by_id: OrderedDict[int, ClientSession] = OrderedDict()
 
     def __len__(self) -> int:
@@ -102,12 +102,12 @@ class Sessions:
             results[serial] = result.index
         else:
             results[serial] = result
-            session.text += len(result.text)
-        self._results += 1
-        if len(results) > SESSION_RESULTS_MAX or session.text > SESSION_TEXT_MAX:
+            session.text_length += len(result.text)
+        self._result_count += 1
+        if len(results) > SESSION_RESULTS_MAX or session.text_length > SESSION_TEXT_MAX:
             serials = sorted(session.results)
             self._discard_results(session, 1 + serials[(len(serials) - 1) // 2])  # up to and including the median
-        while self._results > RESULTS_MAX and len(self._by_id) > 1:
+        while self._result_count > RESULTS_MAX and len(self._by_id) > 1:
             self._expire(self._oldest_session())
 
     def _open(self, id: int, since: int) -> ClientSession:
@@ -121,7 +121,7 @@ class Sessions:
 
     def _expire(self, session: ClientSession) -> None:
         del self._by_id[session.id]
-        self._results -= len(session.results)
+        self._result_count -= len(session.results)
         self.floor = max(self.floor, session.since)
 
     def _discard_results(self, session: ClientSession, lowest: int) -> None:
@@ -136,9 +136,9 @@ class Sessions:
         for serial in serials:
             discarded = results.pop(serial, None)
             if discarded is not None:
-                self._results -= 1
+                self._result_count -= 1
                 if type(discarded) is not int:
-                    session.text -= len(discarded.text)  # type: ignore[union-attr]
+                    session.text_length -= len(discarded.text)  # type: ignore[union-attr]
         session.lowest = lowest
 
     # ---- snapshots
@@ -157,7 +157,7 @@ class Sessions:
         for id, since, used, lowest, results in frozen.sessions:
             text_length = sum([len(result.text) for result in results.values() if isinstance(result, Result)])
             self._by_id[id] = ClientSession(id, since, used, lowest, dict(results), text_length)
-            self._results += len(results)
+            self._result_count += len(results)
 
 
 @attrs.frozen

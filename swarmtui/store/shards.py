@@ -41,7 +41,7 @@ class FrozenShards(Mapping[str, KeyValue]):
         self.order = order
         self.preserved = _empty_parts()
         self.is_released = False
-        self.spare: Shards | None = None  # the underlying map, if `thaw` may reuse it
+        self.reusable_map: Shards | None = None  # the underlying map, if `thaw` may reuse it
 
     def __getitem__(self, key: str) -> KeyValue:
         number = hash(key) & _MASK
@@ -70,13 +70,13 @@ class FrozenShards(Mapping[str, KeyValue]):
 
     def thaw(self) -> Shards:
         """Return a mutable map of these rows: the original one if this view came from `finish`, or else a copy."""
-        spare = self.spare
-        self.spare = None
-        if spare is None:
-            spare = Shards()
+        reusable_map = self.reusable_map
+        self.reusable_map = None
+        if reusable_map is None:
+            reusable_map = Shards()
             for block, rows in zip(self.order.blocks, self.rows(), strict=True):
-                spare.extend(list(block), rows)
-        return spare
+                reusable_map.extend(list(block), rows)
+        return reusable_map
 
     def release_incrementally(self) -> Iterator[None]:
         """Release the view's memory in small steps, yielding after each.
@@ -85,7 +85,7 @@ class FrozenShards(Mapping[str, KeyValue]):
         than removed, because a concurrent write may still save a row in it.
         """
         self.is_released = True
-        self.spare = None
+        self.reusable_map = None
         for parts in (self.preserved, self.parts):
             freed_count = 0
             for number in range(PARTS):
@@ -182,5 +182,5 @@ class Shards:
     def finish(self, index: int) -> FrozenShards:
         """Like `freeze`, but the caller gives up this map, so that `thaw` can reuse it without copying."""
         frozen = self.freeze(index)
-        frozen.spare = self
+        frozen.reusable_map = self
         return frozen

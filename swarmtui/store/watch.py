@@ -138,7 +138,7 @@ class History:
     def __init__(self) -> None:
         # (index, changes, size in bytes), oldest first.
         self._entries: deque[tuple[int, Sequence[Change], int]] = deque()
-        self._changes = 0
+        self._change_count = 0
         self._bytes = 0
         self.begins_after = 0  # all changes after this index are retained
         self.without_effect: dict[int, Sequence[int]] = {}  # `add`'s argument of that name, by the entry's index
@@ -151,12 +151,12 @@ class History:
         if without_effect:
             self.without_effect[index] = without_effect
         self._entries.append((index, changes, size))
-        self._changes += len(changes)
+        self._change_count += len(changes)
         self._bytes += size
-        while self._changes > HISTORY_CHANGES_MAX or self._bytes > HISTORY_BYTES_MAX:
+        while self._change_count > HISTORY_CHANGES_MAX or self._bytes > HISTORY_BYTES_MAX:
             self.begins_after, evicted, size = self._entries.popleft()
             self.without_effect.pop(self.begins_after, None)
-            self._changes -= len(evicted)
+            self._change_count -= len(evicted)
             self._bytes -= size
 
     def since(self, after: int) -> list[tuple[int, Sequence[Change]]] | None:
@@ -170,5 +170,5 @@ class History:
         """Drop all retained changes, because a snapshot at `index` has replaced the store."""
         self._entries.clear()
         self.without_effect.clear()
-        self._changes = self._bytes = 0
+        self._change_count = self._bytes = 0
         self.begins_after = index

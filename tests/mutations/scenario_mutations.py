@@ -168,7 +168,7 @@ MUTATIONS = (
         name="S54-damage-taken-for-a-torn-tail",
         rule="a frame that was written whole and does not agree with its checksum is damage, never a torn end",
         file="swarmtui/storage/frames.py",
-        old='    return Bad(offset, "checksum mismatch in a fully written frame")',
+        old='    return BadFrame(offset, "checksum mismatch in a fully written frame")',
         new='    return LogEnd(offset, "a frame that does not agree with its checksum")',
         tests=(f"{STORAGE}test_S54_torn_last_frame_is_cut_off_and_damage_before_a_whole_one_is_refused",),
     ),

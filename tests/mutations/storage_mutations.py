@@ -38,7 +38,7 @@ MUTATIONS = (
         rule="a refused write is retried with the same bytes",
         file="swarmtui/storage/log.py",
         old="            parts.extend(encode_record(LogRecord(head=head)))\n",
-        new="            parts.extend(encode_record(LogRecord(head=head)))\n            self._head_written = head\n",
+        new="            parts.extend(encode_record(LogRecord(head=head)))\n            self._compacted_index_on_disk = head\n",
         tests=REFUSALS,
     ),
     Mutation(
@@ -125,7 +125,7 @@ MUTATIONS = (
         name="damage-taken-for-a-torn-tail",
         rule="every checksum mismatch other than a torn tail is damage",
         file="swarmtui/storage/frames.py",
-        old='    return Bad(offset, "checksum mismatch in a fully written frame")',
+        old='    return BadFrame(offset, "checksum mismatch in a fully written frame")',
         new='    return LogEnd(offset, "a frame that does not agree with its checksum")',
         tests=(*FRAMES, *CRASH),
     ),
@@ -165,8 +165,8 @@ MUTATIONS = (
         name="hard-state-lost-with-its-segment",
         rule="term and vote are never forgotten",
         file="swarmtui/storage/log.py",
-        old="LogRecord(opening=self._last, head=self._head, hard_state=self._hard_state)",
-        new="LogRecord(opening=self._last, head=self._head)",
+        old="LogRecord(opening=self._last_index, head=self._compacted_index, hard_state=self._hard_state)",
+        new="LogRecord(opening=self._last_index, head=self._compacted_index)",
         tests=(*LOG, *CRASH),
     ),
     Mutation(
@@ -370,7 +370,7 @@ MUTATIONS = (
         rule="a last frame that was never written whole is cut off",
         file="swarmtui/storage/frames.py",
         old='            return LogEnd(offset, f"a frame whose sector at {start} was never written")',
-        new='            return Bad(offset, f"a frame whose sector at {start} was never written")',
+        new='            return BadFrame(offset, f"a frame whose sector at {start} was never written")',
         tests=(f"{SCENARIO}S54_torn_last_frame_is_cut_off_and_damage_before_a_whole_one_is_refused",),
     ),
     Mutation(

@@ -331,7 +331,7 @@ MUTATIONS = (
         name="refusal-not-kept",
         rule="a repeat is answered with the first result, a refusal too",
         file="swarmtui/store/sessions.py",
-        old="            results[serial] = result\n            session.text += len(result.text)\n",
+        old="            results[serial] = result\n            session.text_length += len(result.text)\n",
         new="            return\n",
         tests=SESSIONS,
     ),

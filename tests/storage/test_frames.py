@@ -10,10 +10,10 @@ from swarmtui.storage.frames import (
     ALIGNMENT,
     HEAD_BYTES,
     SECTOR,
-    Bad,
+    BadFrame,
     LogEnd,
     LogFrame,
-    Newer,
+    NewerFrame,
     encode_frame,
     frame_size,
     read_frame,
@@ -37,7 +37,7 @@ def segment(some: list[bytes], start: int = 32) -> tuple[bytearray, list[int]]:
     return data, offsets
 
 
-def read_all(data: bytes, start: int = 32) -> tuple[list[bytes], LogEnd | Bad | Newer]:
+def read_all(data: bytes, start: int = 32) -> tuple[list[bytes], LogEnd | BadFrame | NewerFrame]:
     found: list[bytes] = []
     offset, chain = start, SEED
     while True:
@@ -120,7 +120,7 @@ def test_a_flipped_bit_is_damage_or_harmless(some: list[bytes], data: st.DataObj
     at = data.draw(st.integers(32, offsets[-1] + 100))
     whole[at] ^= 1 << data.draw(st.integers(0, 7))
     found, end = read_all(whole)
-    if not isinstance(end, Bad | Newer):
+    if not isinstance(end, BadFrame | NewerFrame):
         assert found == some, (at, end)
 
 
@@ -131,7 +131,7 @@ def test_every_flipped_bit_of_a_small_segment_is_damage_or_harmless() -> None:
         for bit in (0, 3, 7):
             whole[at] ^= 1 << bit
             found, end = read_all(whole)
-            assert isinstance(end, Bad | Newer) or found == some, (at, bit, end)
+            assert isinstance(end, BadFrame | NewerFrame) or found == some, (at, bit, end)
             whole[at] ^= 1 << bit
 
 
@@ -141,7 +141,7 @@ def test_a_zeroed_sector_before_a_whole_frame_is_damage() -> None:
         copy = bytearray(whole)
         copy[sector : sector + SECTOR] = bytes(SECTOR)
         _, end = read_all(copy)
-        assert isinstance(end, Bad), sector
+        assert isinstance(end, BadFrame), sector
         assert "follows at" in end.reason or "missing frame header" in end.reason
 
 
@@ -149,16 +149,16 @@ def test_a_frame_with_the_wrong_number_chain_or_seed_is_bad() -> None:
     frame, _ = encode_frame([b"body"], 5, SEED, SEED)
     data = frame + bytes(1000)
     assert isinstance(read_frame(data, 0, 5, SEED, SEED), LogFrame)
-    assert isinstance(read_frame(data, 0, 4, SEED, SEED), Bad)
-    assert isinstance(read_frame(data, 0, 5, SEED + 1, SEED), Bad)
-    assert isinstance(read_frame(data, 0, 5, SEED, SEED + 1), Bad)
+    assert isinstance(read_frame(data, 0, 4, SEED, SEED), BadFrame)
+    assert isinstance(read_frame(data, 0, 5, SEED + 1, SEED), BadFrame)
+    assert isinstance(read_frame(data, 0, 5, SEED, SEED + 1), BadFrame)
 
 
 def test_a_newer_frame_is_distinguished_from_a_damaged_one(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("swarmtui.storage.frames.FRAME_FORMAT", 9)
     frame, _ = encode_frame([b"body"], 0, SEED, SEED)
     monkeypatch.undo()
-    assert read_frame(frame + bytes(100), 0, 0, SEED, SEED) == Newer(0, 9)
+    assert read_frame(frame + bytes(100), 0, 0, SEED, SEED) == NewerFrame(0, 9)
 
 
 def test_frames_inside_a_value_are_not_mistaken_for_real_ones() -> None:

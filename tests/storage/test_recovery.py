@@ -62,7 +62,7 @@ def test_the_summary_describes_the_recovered_log(survivor: Node) -> None:
     assert (summary.last_index, summary.last_term, summary.commit, summary.term) == (9, 2, 4, 2)
     assert summary.configuration.voters == (N1, N2, N3)
     assert summary.configuration.learners == (N4,)
-    assert summary.known == ("n1", "n2", "n3", "n4")
+    assert summary.member_ids == ("n1", "n2", "n3", "n4")
     assert summary.rank == (2, 9)
 
 

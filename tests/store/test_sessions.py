@@ -386,6 +386,6 @@ def test_any_request_history_matches_the_oracle_and_nothing_is_applied_twice(
                 counts[asked.session, asked.serial] = counts.get((asked.session, asked.serial), 0) + 1
             else:
                 assert (result.verdict, result.index) == (wanted.verdict, wanted.index)
-        assert store._sessions._results == oracle.count()
+        assert store._sessions._result_count == oracle.count()
         assert [id for id, *_ in store._sessions.freeze().sessions] == [id for id, _ in oracle.known]
     assert all(count == 1 for count in counts.values())
