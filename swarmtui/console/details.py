@@ -66,7 +66,7 @@ def _node_lines(node: NodeRow, snapshot: ClusterSnapshot) -> list[str]:
     elif node.is_manager:
         log_range = f"{node.first} to {node.last}, committed {node.commit}, applied {node.applied}"
         fields += [("term", str(node.term)), ("log", log_range)]
-        if (raft_state := snapshot.facts.standings.get(node.name)) is not None:
+        if (raft_state := snapshot.facts.raft_states.get(node.name)) is not None:
             fields.append(("voted for", raft_state.vote or "nobody in this term"))
             if raft_state.follows != node.name:
                 fields.append(("follows", raft_state.follows or "nobody"))

@@ -10,7 +10,7 @@ from swarmtui.explain.entries import describe_truncations, explain_truncation, i
 from swarmtui.explain.event_fields import new_availability
 from swarmtui.explain.explanation import Explanation, join_names
 from swarmtui.explain.facts import Facts
-from swarmtui.explain.faults import REPORT_DELAY_S, is_cause
+from swarmtui.explain.faults import REPORT_DELAY_S, is_fault_or_repair
 from swarmtui.explain.tasks import tasks_in_slot, why_not_replaced
 from swarmtui.objects.events import Event
 from swarmtui.objects.records import Task
@@ -21,7 +21,7 @@ TITLE = "the cluster"
 
 
 def explain_cluster(facts: Facts) -> Explanation:
-    cause = next((event for event in reversed(facts.events) if is_cause(event) or _is_drain(event)), None)
+    cause = next((event for event in reversed(facts.events) if is_fault_or_repair(event) or _is_drain(event)), None)
     since = cause.time - REPORT_DELAY_S if cause is not None else 0.0
     recent = [event for event in facts.events if event.time >= since]
     head = f"At {facts.format_time(cause.time)}: {cause.text}. " if cause is not None else ""
@@ -36,7 +36,7 @@ def explain_cluster(facts: Facts) -> Explanation:
         return attrs.evolve(
             detail, title=TITLE, answer=[*answer, f"{describe_truncations(truncations)}.", displaced_text]
         )
-    win = find_win(recent, facts.standings[facts.leader].term) if facts.leader else None
+    win = find_win(recent, facts.raft_states[facts.leader].term) if facts.leader else None
     if win is not None:
         detail = explain_term(win.term, facts)
         return attrs.evolve(detail, title=TITLE, answer=[*answer, detail.answer[0], displaced_text])
@@ -49,13 +49,13 @@ def _is_drain(event: Event) -> bool:
 
 def _describe_quorum(facts: Facts) -> str:
     """Say who leads, or that nothing can be written without a leader, and which voters do not respond."""
-    silent = [name for name in facts.voters if name not in facts.standings]
+    silent = [name for name in facts.voters if name not in facts.raft_states]
     needs = f"{facts.quorum_size} of {len(facts.voters)} managers"
     missing = f" There is no response from {join_names(silent)}." if silent else ""
     if facts.leader:
-        term = facts.standings[facts.leader].term
+        term = facts.raft_states[facts.leader].term
         return f"{facts.leader} leads term {term} and accepts writes, which need {needs}.{missing}"
-    claimants = [name for name, standing in facts.standings.items() if standing.role == "leader"]
+    claimants = [name for name, raft_state in facts.raft_states.items() if raft_state.role == "leader"]
     claim_note = f" {join_names(claimants)} has not stepped down yet, but cannot commit anything." if claimants else ""
     return (
         f"Nothing can be written or scheduled until {needs} reach one another and have a leader.{missing}{claim_note}"
@@ -68,7 +68,7 @@ def _describe_displaced_tasks(facts: Facts, recent: list[Event]) -> str:
     unreachable_ids = {
         node.id
         for node in facts.nodes.values()
-        if node.name not in facts.standings or node.status.state is not NodeState.READY
+        if node.name not in facts.raft_states or node.status.state is not NodeState.READY
     }
     tasks = [
         task

@@ -170,7 +170,9 @@ def _why_no_winner(term: int, facts: Facts) -> tuple[str, rules.CitedRule]:
 def _known_votes(term: int, facts: Facts) -> dict[str, str]:
     """Return the votes of `term` that the events or the nodes' current states show, by the voter's name."""
     reported = {
-        name: standing.vote for name, standing in facts.standings.items() if standing.term == term and standing.vote
+        name: raft_state.vote
+        for name, raft_state in facts.raft_states.items()
+        if raft_state.term == term and raft_state.vote
     }
     return votes_in_term(facts.events, term) | reported
 
@@ -179,7 +181,7 @@ def _leader_in_term(term: int, facts: Facts) -> str:
     """Return the leader of `term` as reported by itself or a follower, or "" if unknown."""
     if win := find_win(facts.events, term):
         return win.node
-    leaders = [standing.follows for standing in facts.standings.values() if standing.term == term]
+    leaders = [raft_state.follows for raft_state in facts.raft_states.values() if raft_state.term == term]
     leaders += [
         facts.node_name(event.data.get("leader", ""))
         for event in facts.events
@@ -259,7 +261,7 @@ def explain_term(term: int, facts: Facts) -> Explanation:
     events = [event for event in facts.events if event.kind == "election"]
     votes = _known_votes(term, facts)
     win = find_win(events, term)
-    if facts.standings and term > facts.term and not votes:
+    if facts.raft_states and term > facts.term and not votes:
         return Explanation(title, [f"Term {term} has not begun: the current term is {facts.term}."], [rules.ELECTION])
     refusals = _vote_refusals(events, term, win)
     late_voters = _late_voters(events, win) if win else set()
@@ -321,7 +323,7 @@ def _why_no_vote(name: str, term: int, facts: Facts) -> str:
             return "its process was gone"
     if any(event.node == name and event.data.get("rule") == "leader-heard" for event in of_term):
         return "it heard from the winner before any request for its vote"
-    if name not in facts.standings:
+    if name not in facts.raft_states:
         return "no vote is known: it is not responding"
     return "no vote is known: its events show no request"
 
@@ -347,7 +349,7 @@ def _describe_term_without_win(term: int, votes: Mapping[str, str], facts: Facts
 
 def _describe_end_of_leadership(win: Event, facts: Facts) -> str:
     """Say that the winner still leads, or how its leadership ended."""
-    if facts.leader == win.node and facts.standings[win.node].term == win.term:
+    if facts.leader == win.node and facts.raft_states[win.node].term == win.term:
         return "It is still the leader."
     later = [event for event in facts.events if event.time > win.time and new_role(event)]
     next_role_change = next((event for event in later if event.node == win.node), None)
@@ -357,4 +359,4 @@ def _describe_end_of_leadership(win: Event, facts: Facts) -> str:
     next_win = next((event for event in later if new_role(event) == "leader"), None)
     if next_win is not None:
         return f"At {facts.format_time(next_win.time)} {next_win.node} took over, in term {next_win.term}."
-    return "It cannot reach a majority now." if win.node in facts.standings else "It is not responding."
+    return "It cannot reach a majority now." if win.node in facts.raft_states else "It is not responding."

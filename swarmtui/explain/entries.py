@@ -66,8 +66,8 @@ def explain_truncation(event: Event) -> Explanation:
 def explain_entry(index: int, copies: Mapping[str, Copy], facts: Facts) -> Explanation:
     """Explain the entry at `index`. `copies` holds each manager's version of it, by name."""
     title = f"entry {index}"
-    managers = {name: standing for name, standing in facts.standings.items() if standing.role}
-    committed_on = [name for name, standing in managers.items() if standing.commit >= index]
+    managers = {name: raft_state for name, raft_state in facts.raft_states.items() if raft_state.role}
+    committed_on = [name for name, raft_state in managers.items() if raft_state.commit >= index]
     # The managers' copies may differ. Prefer a committed one, then the leader's, then that of the highest term.
     trusted_names = committed_on or [facts.leader]
     candidates = [copies[name] for name in trusted_names if name in copies]
@@ -103,12 +103,12 @@ def explain_entry(index: int, copies: Mapping[str, Copy], facts: Facts) -> Expla
 
 def _why_missing(index: int, managers: Iterable[ReportedRaftState]) -> tuple[str, rules.CitedRule]:
     """Return why no copy of the entry can be shown, and the rule to cite."""
-    standings = list(managers)
-    if standings:
-        last = max(standing.last for standing in standings)
+    raft_states = list(managers)
+    if raft_states:
+        last = max(raft_state.last for raft_state in raft_states)
         if index > last:
             return f"There is no entry {index} yet: the longest log ends at {last}.", rules.COMMIT
-        first = min(standing.first for standing in standings)
+        first = min(raft_state.first for raft_state in raft_states)
         if index < first:
             text = f"Entry {index} was committed and is part of a snapshot now: the logs begin at {first}."
             return text, rules.SNAPSHOT
@@ -121,7 +121,7 @@ def _describe_commit(entry: Copy, copies: Mapping[str, Copy], facts: Facts) -> t
     for name, copy in sorted(committers.items(), key=lambda item: item[1].counted_term):
         majority = f"on disk at {join_names(copy.holders)}: a majority."
         # Version 0.5.0 does not report the commit's term. If the node is still in the entry's term, it was that term.
-        if (copy.counted_term or facts.standings.get(name, ReportedRaftState()).term) == entry.term:
+        if (copy.counted_term or facts.raft_states.get(name, ReportedRaftState()).term) == entry.term:
             return f"It was committed when the leader knew it to be {majority}", [rules.COMMIT]
         if copy.counted_term:
             return (
@@ -170,18 +170,18 @@ def _describe_overwrite(index: int, facts: Facts) -> str:
     return f"{nodes} had a different entry {index}{contents} and discarded it at {facts.format_time(events[0].time)}."
 
 
-def _describe_copy(index: int, entry: Copy, copy: Copy | None, standing: ReportedRaftState | None) -> str:
+def _describe_copy(index: int, entry: Copy, copy: Copy | None, raft_state: ReportedRaftState | None) -> str:
     """Return one manager's row: how its `copy` compares with `entry`, the version that is being explained."""
-    if standing is None:
+    if raft_state is None:
         return "not responding"
-    if index > standing.last:
-        return f"does not have it: its log ends at {standing.last}"
-    if index < standing.first:
+    if index > raft_state.last:
+        return f"does not have it: its log ends at {raft_state.last}"
+    if index < raft_state.first:
         return "has it in its snapshot"
-    if index <= standing.commit:
+    if index <= raft_state.commit:
         return "has it, and knows that it is committed"
     if copy is None:
         return "has not reported its entry"
     if copy.term != entry.term:
         return f"has a different entry from term {copy.term} ({copy.text}), until the leader overwrites it"
-    return f"has it, but its commitIndex is {standing.commit}"
+    return f"has it, but its commitIndex is {raft_state.commit}"

@@ -9,7 +9,7 @@ from swarmtui.explain.entries import describe_truncations, explain_truncation, i
 from swarmtui.explain.event_fields import event_subtype, new_availability
 from swarmtui.explain.explanation import Explanation
 from swarmtui.explain.facts import Facts
-from swarmtui.explain.faults import REPORT_DELAY_S, is_cause
+from swarmtui.explain.faults import REPORT_DELAY_S, is_fault_or_repair
 from swarmtui.explain.nodes import explain_node
 from swarmtui.explain.services import explain_service
 from swarmtui.explain.tasks import explain_task
@@ -121,7 +121,7 @@ def _consequence_rows(fault: Event, facts: Facts) -> list[tuple[str, str]]:
     rows = []
     for event in facts.events:
         after_s = event.time - fault.time
-        if after_s > FOLLOWS_WITHIN_S or (is_cause(event) and after_s > REPORT_DELAY_S):
+        if after_s > FOLLOWS_WITHIN_S or (is_fault_or_repair(event) and after_s > REPORT_DELAY_S):
             break
         if after_s < -REPORT_DELAY_S:
             continue

@@ -30,14 +30,14 @@ class ReportedRaftState:
 class Facts:
     """A cluster at one moment.
 
-    `events` are oldest first. `standings` holds each responding node's Raft state, by name. `leader` is "" unless a
+    `events` are oldest first. `raft_states` holds each responding node's Raft state, by name. `leader` is "" unless a
     leader has a quorum.
     """
 
     now: float
     records: Sequence[Record] = ()
     events: Sequence[Event] = ()
-    standings: Mapping[str, ReportedRaftState] = {}
+    raft_states: Mapping[str, ReportedRaftState] = {}
     voters: Sequence[str] = ()  # the names of the voting managers
     leader: str = ""
     pace: float = 1.0  # factor by which slow motion stretches every timer
@@ -73,7 +73,7 @@ class Facts:
     @property
     def term(self) -> int:
         """The highest term that any responding node reports."""
-        return max((standing.term for standing in self.standings.values()), default=0)
+        return max((raft_state.term for raft_state in self.raft_states.values()), default=0)
 
     def node_name(self, node_id: str) -> str:
         return self.nodes[node_id].name if node_id in self.nodes else node_id[:12]

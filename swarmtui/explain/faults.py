@@ -12,7 +12,7 @@ REPORT_DELAY_S = 0.3  # nodes may notice a fault this long before the host repor
 POWER_STATES = {"kill": "killed", "stop": "stopped", "pause": "paused"}
 
 
-def is_cause(event: Event) -> bool:
+def is_fault_or_repair(event: Event) -> bool:
     """Whether the event begins or ends a fault that can have consequences. A change of slow motion's pace has none."""
     return event.kind == "fault" and event.data.get("kind") != "pace"
 

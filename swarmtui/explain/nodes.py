@@ -18,17 +18,17 @@ TASKS_NAMED = 8
 
 
 def explain_node(name: str, facts: Facts) -> Explanation:
-    standing = facts.standings.get(name)
+    raft_state = facts.raft_states.get(name)
     node = next((node for node in facts.nodes.values() if node.name == name), None)
-    if standing is None:
+    if raft_state is None:
         host_events = [event for event in facts.events if node and event.kind == "host" and event.object == node.id]
         last_report = f" At {facts.format_time(host_events[-1].time)}: {host_events[-1].text}." if host_events else ""
         answer = [f"{name} is not responding.{last_report}"]
         cited = [rules.NODE_DOWN]
-    elif standing.role:
-        role, rule = _describe_role(name, standing, facts)
-        log = f"Its log ends at {standing.last}, and its commitIndex is {standing.commit}."
-        answer = [f"{role} {_describe_vote(name, standing)} {log}"]
+    elif raft_state.role:
+        role, rule = _describe_role(name, raft_state, facts)
+        log = f"Its log ends at {raft_state.last}, and its commitIndex is {raft_state.commit}."
+        answer = [f"{role} {_describe_vote(name, raft_state)} {log}"]
         cited = [rule]
     else:
         answer = [f"{name} is a worker: it runs tasks, and has no log and no vote."]
@@ -70,10 +70,10 @@ def _history_row(event: Event, repeat_count: int, facts: Facts) -> tuple[str, st
     return facts.format_time(event.time), text if repeat_count == 1 else f"{text} ({repeat_count} times in a row)"
 
 
-def _describe_role(name: str, standing: ReportedRaftState, facts: Facts) -> tuple[str, rules.CitedRule]:
-    term = standing.term
+def _describe_role(name: str, raft_state: ReportedRaftState, facts: Facts) -> tuple[str, rules.CitedRule]:
+    term = raft_state.term
     needs = f"{facts.quorum_size} of {len(facts.voters)}"
-    match standing.role:
+    match raft_state.role:
         case "leader" if name == facts.leader:
             win_text = elections.describe_win(facts.events, term)
             if win_text:
@@ -89,17 +89,17 @@ def _describe_role(name: str, standing: ReportedRaftState, facts: Facts) -> tupl
         case "candidate":
             return f"{name} is a candidate in term {term} and needs {needs} votes.", rules.ELECTION
         case "learner":
-            learning = f"{name} replicates the log from {standing.follows or 'the leader'} and is not a voter yet."
+            learning = f"{name} replicates the log from {raft_state.follows or 'the leader'} and is not a voter yet."
             return learning, rules.MEMBERS
-    if not standing.follows:
+    if not raft_state.follows:
         text = f"{name} has no leader in term {term}, and waits for a heartbeat or its election timeout."
         return text, rules.ELECTION
-    return f"{name} follows {standing.follows} in term {term}.", rules.HEARTBEAT
+    return f"{name} follows {raft_state.follows} in term {term}.", rules.HEARTBEAT
 
 
-def _describe_vote(name: str, standing: ReportedRaftState) -> str:
-    if not standing.vote:
-        return f"It has not voted in term {standing.term}."
-    if standing.vote == name:
-        return f"In term {standing.term} it voted for itself."
-    return f"In term {standing.term} it voted for {standing.vote}."
+def _describe_vote(name: str, raft_state: ReportedRaftState) -> str:
+    if not raft_state.vote:
+        return f"It has not voted in term {raft_state.term}."
+    if raft_state.vote == name:
+        return f"In term {raft_state.term} it voted for itself."
+    return f"In term {raft_state.term} it voted for {raft_state.vote}."

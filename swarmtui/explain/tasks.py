@@ -62,7 +62,7 @@ def why_not_replaced(old_task: Task, facts: Facts) -> str:
 def _describe_node_timeout(name: str, facts: Facts) -> str:
     """Describe when the leader will mark this silent node as down."""
     timeout_s = facts.settings.node_timeout_s * facts.pace
-    win = find_win(facts.events, facts.standings[facts.leader].term)
+    win = find_win(facts.events, facts.raft_states[facts.leader].term)
     fault = fault_between(name, facts.leader, facts.now, facts.events)
     if fault is not None and fault.data["kind"] in ("kill", "stop") and facts.settings.death_is_down:
         return f"{name} is marked down once the leader finds its port closed"
@@ -127,7 +127,7 @@ def _describe_status(task: Task, slot: Sequence[Task], facts: Facts) -> tuple[st
     if node is not None and status.state > TaskState.PENDING:
         why = why_not_replaced(task, facts) if task.slot else "it belongs to its node"
         replacement_note = f" It has no running replacement: {why}." if why else ""
-        if node.status.state is not NodeState.READY or node_name not in facts.standings:
+        if node.status.state is not NodeState.READY or node_name not in facts.raft_states:
             state = status.state.word.lower()
             text = f"{name} was last seen {state} on {node_name}, which the managers cannot reach.{replacement_note}"
             return text, rules.NODE_DOWN if facts.leader else rules.MAJORITY

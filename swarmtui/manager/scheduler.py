@@ -26,10 +26,10 @@ from swarmtui.placement.filters import Filter, explain, first_failed_filter
 from swarmtui.placement.node_usage import (
     ClusterUsage,
     NodeUsage,
-    Version,
+    ServiceVersion,
     has_failed,
+    holds_reservations,
     is_active,
-    is_tracked,
     service_version,
 )
 from swarmtui.store import Change, Store
@@ -146,7 +146,7 @@ class Scheduler(ControlLoop):
         if not tasks or get_cluster(self.store).shutting_down:
             self._unplaced_ids.update(task.id for task in tasks)
             return []
-        groups: dict[Version, list[Task]] = {}
+        groups: dict[ServiceVersion, list[Task]] = {}
         decisions: list[Decision] = []
         nodes = self._usage.nodes
         for task in tasks:
@@ -240,9 +240,9 @@ def _set_statuses(tasks: Sequence[Task], status_of: Callable[[Task], TaskStatus]
 
 def _frees_room(before: Task, after: Task) -> bool:
     """Whether a change to a task leaves more room on its node: the task has ended, or is being stopped."""
-    was_tracked = is_tracked(before)
-    if was_tracked != is_tracked(after):
-        return was_tracked
+    held_reservations = holds_reservations(before)
+    if held_reservations != holds_reservations(after):
+        return held_reservations
     return is_active(before) and not is_active(after)
 
 

@@ -19,11 +19,11 @@ FAILURE_WINDOW_S = 300.0
 FAILURES_TOLERATED = 5
 FAILURES_KEPT_MAX = 50
 
-Version = tuple[str, int]
+ServiceVersion = tuple[str, int]
 """A service ID and the version of its spec."""
 
 
-def service_version(task: Task) -> Version:
+def service_version(task: Task) -> ServiceVersion:
     return (task.service_id, task.service_spec_version)
 
 
@@ -31,7 +31,7 @@ def has_failed(task: Task) -> bool:
     return task.status.state in (TaskState.FAILED, TaskState.REJECTED)
 
 
-def is_tracked(task: Task) -> bool:
+def holds_reservations(task: Task) -> bool:
     """Whether the task is assigned and has not ended, so that its reservations count."""
     return TaskState.ASSIGNED <= task.status.state <= TaskState.RUNNING
 
@@ -51,7 +51,7 @@ class NodeUsage:
     _active_by_service: dict[str, int] = attrs.field(factory=dict)
     _nano_cpus: int = 0  # reserved by `tasks`, as is `_memory_bytes`
     _memory_bytes: int = 0
-    _failures: dict[Version, deque[float]] = attrs.field(factory=dict)
+    _failures: dict[ServiceVersion, deque[float]] = attrs.field(factory=dict)
 
     def active_task_count(self, service_id: str) -> int:
         return self._active_by_service.get(service_id, 0)
@@ -65,7 +65,7 @@ class NodeUsage:
     def put(self, task: Task) -> None:
         """Add or update a task. A task that is pending or has ended is not counted."""
         self.drop(task.id)
-        if not is_tracked(task):
+        if not holds_reservations(task):
             return
         self.tasks[task.id] = task
         self._adjust_counts(task, 1)
@@ -87,10 +87,10 @@ class NodeUsage:
             else:
                 del self._active_by_service[task.service_id]
 
-    def record_failure(self, version: Version, now: float) -> None:
+    def record_failure(self, version: ServiceVersion, now: float) -> None:
         self._failures.setdefault(version, deque(maxlen=FAILURES_KEPT_MAX)).append(now)
 
-    def penalty(self, version: Version, now: float) -> int:
+    def penalty(self, version: ServiceVersion, now: float) -> int:
         """Return how many tasks of this version recently failed on the node, or 0 if below `FAILURES_TOLERATED`."""
         times = self._failures.get(version)
         if times is None:

@@ -44,8 +44,8 @@ def election(**more: object) -> list[Event]:
     ]
 
 
-def facts(events=(), **standings: ReportedRaftState) -> Facts:
-    return Facts(100.0, events=events, standings=standings, voters=VOTERS, utc=True)
+def facts(events=(), **raft_states: ReportedRaftState) -> Facts:
+    return Facts(100.0, events=events, raft_states=raft_states, voters=VOTERS, utc=True)
 
 
 def test_every_reason_of_the_core_has_its_rule():

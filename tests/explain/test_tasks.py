@@ -16,8 +16,8 @@ from tests.manager.minicluster import MiniCluster, Program
 
 def facts_of(cluster: MiniCluster) -> Facts:
     records = [record for cls in (Cluster, Node, Service, Task) for record in cluster.store.all(cls)]
-    standings = {name: ReportedRaftState("follower") for name, agent in cluster.agents.items() if agent.alive}
-    return Facts(cluster.moment.wall, records, standings=standings, voters=list(cluster.agents), leader="n3")
+    raft_states = {name: ReportedRaftState("follower") for name, agent in cluster.agents.items() if agent.alive}
+    return Facts(cluster.moment.wall, records, raft_states=raft_states, voters=list(cluster.agents), leader="n3")
 
 
 def reasons(cluster: MiniCluster) -> dict[str, str]:

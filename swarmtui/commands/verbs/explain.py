@@ -120,7 +120,7 @@ async def _gather_facts(context: Context) -> tuple[Facts, TargetView]:
     (status, tables), events = await gather(lambda: gather(cluster.status, fetch_tables), fetch_reports_and_events)
     view = TargetView(status, tables.nodes, tables.services, tables.tasks, tables.stale)
     names = node_names(view)
-    standings = {
+    raft_states = {
         report.name: ReportedRaftState(
             report.raft_role,
             report.term,
@@ -143,10 +143,10 @@ async def _gather_facts(context: Context) -> tuple[Facts, TargetView]:
         records=(*tables.clusters, *tables.nodes, *tables.services, *tables.tasks),
         events=events,
         pace=newest_report.pace if newest_report else 1.0,
-        standings=standings,
+        raft_states=raft_states,
         halted={node.name for node in status.nodes if node.state in ("down", "stopped", "paused")},
         voters=voters,
-        leader=status.leader if status.leader and status.leader in standings else "",
+        leader=status.leader if status.leader and status.leader in raft_states else "",
     )
     return facts, view
 
@@ -169,8 +169,8 @@ async def _entry_explainer(context: Context, index: int, facts: Facts) -> Explai
                 )
 
     async with trio.open_nursery() as nursery:
-        for name, standing in facts.standings.items():
-            if standing.role:
+        for name, raft_state in facts.raft_states.items():
+            if raft_state.role:
                 nursery.start_soon(fetch_entry, name)
     return partial(explain_entry, index, copies)
 
