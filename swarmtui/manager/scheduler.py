@@ -37,9 +37,8 @@ from swarmtui.store import Change, Store
 TASKS_PER_DECISION = OPERATIONS_MAX // 2
 """Each task takes up to two operations: its assignment and a check of its node's version."""
 
-_ASSIGNED_STATUS = TaskStatus(
-    TaskState.ASSIGNED
-)  # the status with which a task is counted while its assignment is proposed
+# The status with which a task is counted while its assignment is proposed.
+_ASSIGNED_STATUS = TaskStatus(TaskState.ASSIGNED)
 
 TaskCounts = Mapping[str, tuple[int, int]]
 """Maps a task ID to the task counts of its node at the time of placement: (same service, all services)."""

@@ -74,8 +74,7 @@ class NodeJournal:
             journalled_commit = previous.commit if previous else 0
             first = max(journalled_commit, mark.last - LOG_LINES_MAX) + 1
             yield mark.time, log_lines(core, store, first, mark.last, mark.commit)
-        if (
-            core.members.current != self._reported_configuration
-        ):  # the membership changed, so the last report is outdated
+        # If the membership has changed, the last report is outdated.
+        if core.members.current != self._reported_configuration:
             self._reported_configuration = core.members.current
             yield from self._full_state_items()

@@ -108,9 +108,8 @@ class SessionRouter:
         self._provide_value = provide_value
         self._leader = ""
         self._port: LeaderPort | None = None
-        self._relayed_sessions: dict[
-            str, str
-        ] = {}  # on a follower: node ID -> the session that is relayed for that node
+        # On a follower: node ID -> the session that is relayed for that node.
+        self._relayed_sessions: dict[str, str] = {}
 
     # ---- from agents ----
 

@@ -38,7 +38,8 @@ MUTATIONS = (
         rule="a refused write is retried with the same bytes",
         file="swarmtui/storage/log.py",
         old="            parts.extend(encode_record(LogRecord(head=head)))\n",
-        new="            parts.extend(encode_record(LogRecord(head=head)))\n            self._compacted_index_on_disk = head\n",
+        new="            parts.extend(encode_record(LogRecord(head=head)))\n"
+        "            self._compacted_index_on_disk = head\n",
         tests=REFUSALS,
     ),
     Mutation(

@@ -256,11 +256,11 @@ MUTATIONS = (
         name="two-stores-take-the-same-rows",
         rule="rows that are read are taken over by one store",
         file="swarmtui/store/shards.py",
-        old="""        spare = self.spare
-        self.spare = None
-        if spare""",
-        new="""        spare = self.spare
-        if spare""",
+        old="""        reusable_map = self.reusable_map
+        self.reusable_map = None
+        if reusable_map""",
+        new="""        reusable_map = self.reusable_map
+        if reusable_map""",
         tests=(*SNAPSHOT, "tests/store/test_shards.py"),
     ),
     Mutation(

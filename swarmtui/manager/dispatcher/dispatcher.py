@@ -80,9 +80,8 @@ class Dispatcher:
         self._sessions: dict[str, DispatcherSession] = {}
         self._limit = RegistrationLimit()
         self._effects: list[Effect] = []
-        self._unconfirmed_sessions: list[
-            SessionKey
-        ] = []  # new sessions, for which no leadership check was requested yet
+        # New sessions, for which no leadership check was requested yet.
+        self._unconfirmed_sessions: list[SessionKey] = []
         self._dirty_nodes: dict[str, None] = {}  # nodes that may have assignments to send, oldest first
         self._bucket_full_at = float("-inf")  # the time at which the token bucket is full again
         self._is_throttled = False  # whether assignments are waiting for the rate limit

@@ -119,9 +119,9 @@ class Updater:
 class _Rollout:
     """Plans the next steps of one service's update.
 
-    `idle` are the occupied slots that need no other step, and `restarting` those whose task is being created,
-    restarted or moved. `started_or_ended_at` holds when each new task started or ended. `is_all_new` means that no slot has
-    an outdated task left to replace.
+    `idle` are the occupied slots that need no other step, and `restarting` those whose task is being created, restarted
+    or moved. `started_or_ended_at` holds when each new task started running or ended. `is_all_new` means that no slot
+    has an outdated task left to replace.
     """
 
     def __init__(

@@ -278,7 +278,7 @@ class StoredDisk(SimulatedDisk):
 
     # ---- a new epoch ----
 
-    def begin_epoch(self, member: Member, state: recovery.State) -> SnapshotMark:
+    def begin_epoch(self, member: Member, state: recovery.SerializeState) -> SnapshotMark:
         """Run `swarm init --force-new-cluster` on a stopped node's storage.
 
         If the power fails meanwhile, the command must either be complete, or have had no effect and work when repeated.
