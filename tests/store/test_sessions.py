@@ -195,7 +195,7 @@ def test_a_session_with_too_long_texts_loses_results(nonempty_log: Log) -> None:
     (session,) = nonempty_log.store._sessions.freeze().sessions
     texts = [len(kept.text) for kept in session[4].values() if isinstance(kept, Result)]
     assert SESSION_TEXT_MAX / 3 < sum(texts) <= SESSION_TEXT_MAX
-    assert nonempty_log.store._sessions._by_id[SESSION].text == sum(texts)
+    assert nonempty_log.store._sessions._by_id[SESSION].text_length == sum(texts)
 
 
 def test_results_of_all_sessions_are_bounded(nonempty_log: Log, monkeypatch: pytest.MonkeyPatch) -> None:
