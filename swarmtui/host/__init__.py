@@ -4,10 +4,12 @@
              |- commands: kill, stop, start, restart, pause, resume, link faults, heal, undo, shut down
              `- published ports: 127.0.0.1:8080 --> running tasks
 
-A node exits when its power pipe (its standard input) closes, and only the host holds the other end. Killing the host
-therefore acts like a power failure, and the next `up` resumes from disk. Each cluster directory has one host, enforced
-by `host.lock`. When the system runs out of processes, descriptors or disk space, the host reports an event and retries
-instead of exiting.
+A node's standard input is a pipe, and only the host holds its other end. It is called the power pipe because it acts as
+the node's power cord: the node exits when it closes. Killing the host therefore acts like a power failure, and the next
+`up` resumes from disk. Likewise, a node's power state says whether it is running, paused, stopped or killed.
+
+Each cluster directory has one host, enforced by `host.lock`. When the system runs out of processes, descriptors or disk
+space, the host reports an event and retries instead of exiting.
 
 The host takes no part in consensus or failure detection. It restarts a node on its own only after a disk failure.
 

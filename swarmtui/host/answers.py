@@ -53,6 +53,7 @@ class CallHandlers:
         self._host = host
 
     def answer(self, call: Call, identity: Identity) -> Coroutine[Any, Any, Answer] | AsyncIterator[Answer]:
+        """Return a coroutine for a call with one response, or an iterator for a stream. Raises CallRejected."""
         power = self._host.power
         match call:
             case host_calls.GetHost():
@@ -97,6 +98,7 @@ class CallHandlers:
                 raise CallRejected("not-here", f"{type(call).__name__} must be sent to a node, not to the host")
 
     def _journal_directory(self, name: str) -> Path:
+        """Return the journal directory of the node with this name, or the host's own for "". Raises CallRejected."""
         if not name:
             return journal_directory(self._host.layout.directory)
         node = self._host.manifest.node(name)
@@ -109,6 +111,7 @@ class CallHandlers:
         return self._host.report()
 
     async def _run_operation(self, operation: Callable[[], Awaitable[str | Done]]) -> Done:
+        """Run an operation unless the cluster is shutting down. Its refusal becomes a response, not an exception."""
         if self._host.is_shutting_down:
             return Done(refused="the cluster is shutting down")
         try:

@@ -63,9 +63,10 @@ def _process_services(view: ManagerView, stack: str) -> list[Service]:
 
 
 def process_ports(view: ManagerView, stack: str = "") -> set[int]:
-    """Return the ports of a stack's process services.
+    """Return the ports of a stack's process services. The stack "" holds the services that belong to no stack.
 
-    A target port is left out while one of its tasks is stopping, because the replacement may bind it on all addresses.
+    A service's target port is omitted while one of its tasks is stopping. The replacement task may bind that port on
+    all addresses, which would fail if the host were listening on it at a bridge address.
     """
     started = (task for task in view.tasks.values() if task.status.state in (TaskState.STARTING, TaskState.RUNNING))
     stopping_service_ids = {task.service_id for task in started if task.desired_state > TaskState.RUNNING}
@@ -108,6 +109,7 @@ class BridgePorts:
         self._changed = changed
         self._save = save
         self._free_slots = min(CONNECTIONS_MAX, descriptors.connection_budget() // 8)
+        # The open listeners, keyed by the bridge's address, the port, and the program's loopback address.
         self._open: dict[tuple[ipaddress.IPv4Interface, int, str], trio.CancelScope] = {}
         self._names: dict[str, str] = {}  # the last written content of each stack's names file
 
@@ -160,6 +162,8 @@ class BridgePorts:
         return FAST_POLL_INTERVAL_S if is_awaited else POLL_INTERVAL_S
 
     def _write_names(self, stack: str, names: str) -> None:
+        """Write a stack's names file if it has changed. `names` holds its bridge addresses and service names."""
+
         def write() -> None:
             with contextlib.suppress(OSError):  # the disk is full; the next poll retries
                 replace_file(stack_file_path(self._directory, NAMES_NAME, stack), names.encode(), durable=False)
@@ -188,6 +192,7 @@ class BridgePorts:
     async def _forward(
         self, client: trio.SocketStream, bridge: ipaddress.IPv4Interface, port: int, address: str
     ) -> None:
+        """Forward a container's connection to the tasks of a published port, or else to the program at `address`."""
         self._free_slots -= 1
         try:
             with client.socket, contextlib.suppress(*BROKEN):

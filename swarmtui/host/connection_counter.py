@@ -41,11 +41,12 @@ class _Port:
     """A port that has had a connection. Its times are on trio's clock."""
 
     service: str
-    visited_at: float
+    visited_at: float  # when the latest connection arrived
     closed_at: float | None = None  # the start of the closed time that has not been reported yet
     tally: _Tally = attrs.field(factory=_Tally)
 
     def count_closed_time(self, now: float) -> None:
+        """Add the time since `closed_at` to the tally, if the port is closed."""
         if self.closed_at is not None:
             self.tally.closed_s += now - self.closed_at
             self.closed_at = now
@@ -78,6 +79,7 @@ class ConnectionCounter:
     # ------------------------------------------------------------------------------------------------------ counting
 
     def begin(self, number: int, service: str) -> Visit:
+        """Record a new connection to the port with this number."""
         now = trio.current_time()
         port = self._ports.get(number)
         if port is None or port.service != service:
@@ -90,11 +92,13 @@ class ConnectionCounter:
         return visit
 
     def reach(self, visit: Visit, task_id: str) -> None:
+        """Record that a task's port accepted the connection. It counts as waiting while that task is paused."""
         visit.task_id = task_id
         if not self._is_paused(task_id):
             self._count_accepted(visit)
 
     def end(self, visit: Visit, *, is_broken: bool) -> None:
+        """Record the end of a connection. `is_broken` says that it was cut short instead of closed normally."""
         if visit not in self._waiting:
             if is_broken:
                 visit.port.tally.broken += 1
@@ -141,6 +145,7 @@ class ConnectionCounter:
         while True:
             await self._has_news.wait()
             now = wall_time()
+            # The next time that lies REPORT_AT_S into a second, and at least INTERVAL_MIN_S from now.
             due = math.ceil(now + INTERVAL_MIN_S - REPORT_AT_S) + REPORT_AT_S
             await trio.sleep(due - now)
             self._has_news = trio.Event()
@@ -179,7 +184,8 @@ class ConnectionCounter:
                 port.closed_at = None
             tally = port.tally
             port.tally = _Tally()
-            if tally == port.tally and not waiting[port]:
+            has_nothing_to_report = tally == port.tally and not waiting[port]  # `port.tally` is now empty
+            if has_nothing_to_report:
                 continue
             count = PortCount(
                 port=number,

@@ -30,6 +30,7 @@ def dependents_limit_s(view: ManagerView) -> float:
     """Return how long `stop_dependents` takes at most for the tasks that run now."""
     running_tasks = _running_tasks(view, lambda node_id: True)
     total_s = 0.0
+    # The first group has no dependencies, so it stops with its nodes.
     for names in _groups(view)[1:]:
         tasks = [task for name in names for task in running_tasks.get(name, ())]
         total_s += max(map(_limit_s, tasks), default=0.0)
@@ -48,8 +49,9 @@ async def stop_dependents(
     `is_node_running(node_id)` checks one node. `on_ended` is called with the name of each service that has exited.
     """
     depends_on = dependency_graph(service.spec for service in view().services.values())
+    # A service's rank is the position of its group in the starting order.
     rank = {name: index for index, names in enumerate(_groups(view())) for name in names}
-    unfinished = {name for name in rank if rank[name]}
+    unfinished = {name for name in rank if rank[name]}  # rank 0 has no dependencies, and stops with its nodes
     deadlines: dict[str, float] = {}  # for each task that was asked to stop
     overdue: list[str] = []
     async with trio.open_nursery() as nursery:
@@ -59,6 +61,7 @@ async def stop_dependents(
             now = trio.current_time()
             still_needed: set[str] = set()
             for name in unfinished:
+                # Services in a cycle have the same rank, and do not wait for each other.
                 still_needed.update(
                     dependency for dependency in depends_on[name] if rank.get(dependency, 0) < rank[name]
                 )

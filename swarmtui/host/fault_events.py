@@ -8,7 +8,10 @@ from swarmtui.host.faults import Fault, FaultKind, FaultTable
 
 
 def fault_events(before: FaultTable, after: FaultTable, why: str = "") -> Iterator[tuple[str, dict[str, object]]]:
-    """Yield the text and data of an event for each fault that began, changed or ended."""
+    """Yield the text and data of an event for each fault that began, changed or ended.
+
+    `why` is added to the text of the faults that ended, as in "time is up".
+    """
     for fault in before.begun_faults(after):
         yield fault.text, _event_data("begin", fault)
     for fault in before.changed_faults(after):

@@ -51,11 +51,11 @@ class Wire:
 
     source: str
     target: str
-    cut_out: bool = False
-    cut_in: bool = False
+    cut_out: bool = False  # whether `source` drops what it would send to `target`
+    cut_in: bool = False  # whether `source` drops what it receives from `target`
     delay_ms: float = 0.0
     jitter_ms: float = 0.0
-    loss: float = 0.0
+    loss: float = 0.0  # the share of messages that is dropped, from 0 to 1
 
     @property
     def delays_or_drops(self) -> bool:
@@ -64,19 +64,21 @@ class Wire:
 
 @attrs.frozen
 class Fault:
+    """One injected fault. `text` describes it in the words of its command, such as `cut n1 n2 --one-way`."""
+
     id: int
     kind: FaultKind
     text: str
     since: float
-    limit_s: float | None
+    limit_s: float | None  # how long it lasts; None if it has no time limit
     nodes: tuple[str, ...]
     wires: tuple[Wire, ...] = ()
     groups: tuple[tuple[str, ...], ...] = ()
     """The sides of a partition. Healed nodes are omitted; nodes that the command did not name are on the last side."""
-    pace: float = 1.0
-    order: str = ""
-    between_services: TrafficRule | None = None
-    stops_timers: bool = False
+    pace: float = 1.0  # the slow-motion factor; 1 is full speed
+    order: str = ""  # an ID shared by the faults of one command, such as `kill n1 n2`, or ""
+    between_services: TrafficRule | None = None  # set only for a fault that names services or slots
+    stops_timers: bool = False  # whether this is `pace stop`
     healed_text: str = ""  # the end of `text`, which lists the nodes that were healed
 
     @property
@@ -113,7 +115,10 @@ class Fault:
         return attrs.evolve(self, wires=wires, nodes=nodes, groups=groups, text=text, healed_text=healed_text)
 
     def without_services(self, healed: Sequence[End], services: Collection[str]) -> Fault | None:
-        """Return this fault with the `healed` services and replicas exempted, or None if it then separates nothing."""
+        """Return this fault with the `healed` services and replicas exempted, or None if it then separates nothing.
+
+        `services` are the names of all existing services.
+        """
         rule = self.between_services
         if rule is None:
             return self
@@ -124,6 +129,7 @@ class Fault:
         rule = attrs.evolve(rule, sides=sides, healed=(*rule.healed, *healed_ends))
         listed_ends = [*rule.healed, *(end for side in sides for end in side)]
         listed_services = {end.name for end in listed_ends if not end.slot}
+        # With `has_rest`, the last side also holds every service that the rule does not list.
         is_last_side_occupied = bool(sides[-1]) or (rule.has_rest and not listed_services.issuperset(services))
         occupied_sides = sum(map(bool, [*sides[:-1], is_last_side_occupied]))
         if occupied_sides < 2:
@@ -155,7 +161,10 @@ class FaultTable:
     def add_power_fault(
         self, kind: FaultKind, node: str, now: float, for_s: float | None = None, order: str = ""
     ) -> FaultTable:
-        """Add a kill, pause or stop, replacing the node's previous one. A repeated fault only gets a new time limit."""
+        """Add a kill, pause or stop, replacing the node's previous one. A repeated fault only gets a new time limit.
+
+        `for_s` is the time limit, and `order` is the ID of the command (see `Fault.order`).
+        """
         self._check_node(node)
         _check_time_limit(for_s)
         existing = next((fault for fault in self.faults if fault.kind is kind and node in fault.nodes), None)
@@ -241,7 +250,10 @@ class FaultTable:
         return attrs.evolve(table, faults=(*table.faults[:-1], attrs.evolve(table.faults[-1], between_services=rule)))
 
     def with_pace(self, pace: float, now: float, for_s: float | None = None, *, stop: bool = False) -> FaultTable:
-        """Set slow motion for all nodes. It replaces any earlier pace fault, so one undo returns to full speed."""
+        """Set slow motion for all nodes. It replaces any earlier pace fault, so one undo returns to full speed.
+
+        With `stop`, the nodes' timers stand still instead of only running slower.
+        """
         if not 1 <= pace <= PACE_MAX:
             raise InvalidFault(f"invalid pace '{pace:g}': must be between 1 and {PACE_MAX}")
         table = self.without_slow_motion()
@@ -482,6 +494,7 @@ def _cut_both_ways(first: str, second: str) -> list[Wire]:
 
 
 def _merge_link_fault(existing: LinkFault | None, wire: Wire, target_id: str, until: float | None) -> LinkFault:
+    """Add one fault's `wire` to the settings of a link. The later deadline wins, and None means never."""
     if existing is None:
         existing = LinkFault(target_id, until=until)
     elif existing.until is not None:

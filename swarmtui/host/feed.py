@@ -89,7 +89,10 @@ class ManagerView:
 
 
 class Feed:
-    """Watches all managers while `run` runs. `best` is the view with the highest index."""
+    """Watches all managers while `run` runs. `newest_view` is the view with the highest index.
+
+    `changed` is called whenever `newest_view` may have changed.
+    """
 
     def __init__(self, managers: Iterable[NodeEntry], calls: WatchCalls, changed: Callable[[], None]) -> None:
         self._calls = calls
@@ -132,6 +135,7 @@ class Feed:
                 await self._managers_changed.wait()
 
     async def _watch_manager(self, node: NodeEntry, scope: trio.CancelScope) -> None:
+        """Keep one manager's view up to date, reconnecting as needed, until `scope` is cancelled."""
         view = self._views.get(node.id) or ManagerView()
         self._views[node.id] = view
         pause_s = FIRST_RETRY_S
@@ -143,6 +147,7 @@ class Feed:
                     pass  # the manager is down or still starting; its view is kept
                 await trio.sleep(pause_s)
                 pause_s = min(1.5 * pause_s, RETRY_S)
+        # The watch is also cancelled when the manager's address changes. Its view is then kept for the next watch.
         if all(node.id != manager.id for manager in self._managers):
             self._last = self.best
             del self._views[node.id]

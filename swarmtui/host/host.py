@@ -97,6 +97,7 @@ class Host:
         self._early_nodes = early_nodes
         self._fork_server = fork_server
         self._command_socket = ""
+        # Finds a node's task processes by their SWARMTUI_TASK variable.
         self._find_marked = partial(find_marked, manifest.id)
         self._network = TaskNetwork(directory, manifest.id, lambda: self._feed.best, self._node_pids, events)
         self.power = NodeControl(
@@ -234,6 +235,7 @@ class Host:
         )
 
     def _journal_facts(self) -> tuple[object, ...]:
+        """Return the host's state for the journal: the manifest, the report and any connection counts."""
         facts = (self.manifest, self.report())
         counts = self.ports.counter.latest
         return facts if counts is None else (*facts, counts)
@@ -358,6 +360,7 @@ class Host:
     # --------------------------------------------------------------------------------------------------------- stopping
 
     def _announce_shutdown_limit(self, limit_s: float) -> None:
+        """Publish how many seconds the shutdown may take, for the commands that wait for it."""
         if self._directory.is_in_place():  # after a rename, another cluster may have this path
             self._try_write(partial(self._presence_files.publish_shutdown_limit, limit_s))
 

@@ -38,9 +38,9 @@ class HostJournal:
         self._events = events
         self._facts = facts
         self._view = view
-        self._seq = 0
+        self._seq = 0  # the sequence number of the last event that was written
         self._written_facts: tuple[object, ...] = ()
-        self._versions: dict[tuple[str, str], int] = {}
+        self._versions: dict[tuple[str, str], int] = {}  # of the written records, by table and ID
         self._changed = trio.Event()
 
     def on_change(self) -> None:
@@ -102,6 +102,7 @@ class HostJournal:
 
 
 async def stream_journal(directory: Path, *, events_only: bool) -> AsyncIterator[JournalPiece]:
+    """Yield the journal in `directory` piece by piece. With `events_only`, omit the lines that are not events."""
     for lines in read_journal(directory):
         yield JournalPiece(b"".join(line for line in lines if not events_only or line_has_class(line, Event)))
         await trio.lowlevel.checkpoint()

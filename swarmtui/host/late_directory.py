@@ -31,7 +31,7 @@ def receive_directory() -> Path | None:
 
 
 def leave_command() -> bool:
-    """Close the connection to the command, and return whether the command was still waiting for this host."""
+    """Close the connection to the command that started this host, and return whether it was still waiting."""
     readable, _, _ = select.select([INPUT], [], [], 0)
     has_given_up = bool(readable)  # the command sends nothing after the directory, so this is an end-of-file
     null = os.open(os.devnull, os.O_RDONLY)

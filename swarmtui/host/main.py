@@ -43,6 +43,11 @@ def main(
     program: str = NODE_PROGRAM,
     warm: tuple[str, ...] = WARM,
 ) -> int:
+    """Run the host and return its exit status.
+
+    The keywords let tests substitute another node. `program` is the module that forked nodes run, and `warm` lists the
+    modules to import before forking. `command` is used where nodes are not forked.
+    """
     argv = [word for word in arguments if word not in TITLE_ROOM]
     if len(argv) != 1:
         print("usage: python -m swarmtui.host DIRECTORY", file=sys.stderr)
@@ -51,7 +56,8 @@ def main(
     if argv == [FROM_INPUT]:
         return _run_early(command, program, warm)
     directory = Path(argv[0]).resolve()
-    if len(argv) < len(arguments):
+    has_title_padding = len(argv) < len(arguments)
+    if has_title_padding:
         _show_in_title(directory)
     if status := _lock(directory):
         return status
@@ -90,6 +96,7 @@ def _lock(directory: Path) -> int:
 
 
 def _serve(directory: Path, command: Command, prepared: Prepared | None) -> int:
+    """Start the fork server, or else the nodes' interpreters, and run the host. Return the exit status."""
     from swarmtui.host.forking.early_nodes import EarlyNodes
 
     fork_server = start_fork_server(prepared) if prepared is not None else None
@@ -113,6 +120,7 @@ def _reset_signals() -> None:
 
 
 def _acquire_lock(descriptor: int) -> bool:
+    """Lock the file, waiting up to LOCK_TIMEOUT_S. Return False if another process still holds the lock."""
     deadline = time.monotonic() + LOCK_TIMEOUT_S
     while True:
         try:

@@ -104,6 +104,7 @@ class NodeClient:
                 await self._call_over_new_connection(node, partial(send_if_first, node))
             head_start.cancel()
 
+        # The manager that worked last comes first.
         ordered = sorted(managers, key=lambda node: node.id != self._last_working_id)
         if not ordered:
             return None
@@ -124,6 +125,7 @@ class NodeClient:
         return await self._call_over_new_connection(node, send_call)
 
     async def _call_over_new_connection(self, node: NodeEntry, use: Callable[[Caller], Awaitable[T]]) -> T:
+        """Connect to the node, run `use` with the connection, and close it. Raises NodeCallFailed."""
         try:
             connection = await dial(node.address, self._credentials, node.id, timeout_s=DIAL_TIMEOUT_S)
         except DialFailed as error:

@@ -47,7 +47,11 @@ class LinkCalls(Protocol):
 
 
 class NodeControl:
-    """Handles the power and fault calls. `run` sends link faults to the nodes and expires faults."""
+    """Handles the power and fault calls. `run` sends link faults to the nodes and expires faults.
+
+    `save` stores the table. `grace_s` returns the longest time that a task of a node may take to stop, given the node's
+    ID. `wall` and `elapsed` are the system clock and a monotonic one.
+    """
 
     def __init__(
         self,
@@ -76,11 +80,12 @@ class NodeControl:
         self._events = events
         self._save = save
         self._grace_s = grace_s
-        self._transfer_s = TRANSFER_TIMEOUTS * manifest.raft.election_timeout_s
+        self._transfer_s = TRANSFER_TIMEOUTS * manifest.raft.election_timeout_s  # for a leader to hand over leadership
         self._wall = wall
         self._elapsed = elapsed
-        self._offset = wall() - elapsed()
+        self._offset = wall() - elapsed()  # changes only if the system clock is set
         self._changed = trio.Event()
+        # The link faults and slow motion that each node is known to have, by node ID.
         self._confirmed = dict.fromkeys(self._ids.values(), SetLinkFaults(()))
         self._pacing = Pacing(self._push_pace, lambda: self.end_slow_motion("the command that requested it has exited"))
         self.supervisors = {node.name: make_supervisor(node, self.startup_faults) for node in manifest.nodes}
@@ -96,6 +101,7 @@ class NodeControl:
         return tuple(map(self._tasks.with_traffic_findings, self._table.reports()))
 
     async def find_faults(self, call: host_calls.GetFaults) -> host_calls.FaultReports:
+        """Return the reports of the active or ended faults with these IDs, after a search for bypasses if asked."""
         if call.scan:
             await self._tasks.survey()
         ids = set(call.ids)
@@ -233,6 +239,7 @@ class NodeControl:
         """Start, change or end slow motion. Raises InvalidFault."""
         pace = step_pace(self._table.pace if call.factor is None else call.factor, call.steps)
         for_s = call.for_s
+        # Slow motion that would not end with its command gets a default time limit, unless it stops the timers.
         if for_s is None and not (call.holder or call.stop):
             for_s = PACE_LIMIT_S
         now = self._now()
@@ -303,6 +310,7 @@ class NodeControl:
                 deadline = self._table.next_expiry
                 remaining_s = float("inf") if deadline is None else max(0.0, deadline - now)
                 with trio.move_on_after(remaining_s):
+                    # If anything changes before the next fault expires, compute the deadline again.
                     await changed.wait()
                     continue
                 await self._tasks.proxy.arrivals.wait_routed()
@@ -340,7 +348,11 @@ class NodeControl:
     # ------------------------------------------------------------------------------------------------------- changes
 
     def _set_table(self, table: FaultTable, why: str = "") -> list[Fault]:
-        """Install and save a new table, and emit an event for each change. Return the faults that ended."""
+        """Install and save a new table, and emit an event for each change. Return the faults that ended.
+
+        `why` is the reason for a change that the host makes by itself. Without it, the events name the user as their
+        source.
+        """
         before = self._table
         self._table = table
         if table == before:
@@ -360,6 +372,7 @@ class NodeControl:
         self._ended.extend(attrs.evolve(report, held=0, ended=self._wall()) for report in reports)
 
     async def _begin_fault(self, table: FaultTable) -> Done:
+        """Install a table whose last fault is new, and wait until that fault applies to the nodes and tasks."""
         self._set_table(table)
         await self._wait_until_nodes_confirm()
         await self._tasks.wait_settled()
@@ -409,6 +422,7 @@ class NodeControl:
                 await changed.wait()
 
     def _find_supervisor(self, name: str) -> NodeSupervisor:
+        """Return the supervisor of the node with this name or ID. Raises InvalidFault."""
         supervisor = self.supervisors.get(self._names.get(name, name))
         if supervisor is None:
             raise InvalidFault(f"no such node: {name}; the nodes are {' '.join(self.supervisors)}")

@@ -20,13 +20,17 @@ from swarmtui.wire.host_calls import ForgetNode, MakeNode, MoveNode, Power
 
 
 class NodeRegistry:
-    """Owns the manifest, which lists this machine's nodes. Implements the `roles.Roles` protocol."""
+    """Owns the manifest, which lists this machine's nodes. Implements the `roles.HostForRoles` protocol.
+
+    Call `set_dependencies` before any other method.
+    """
 
     def __init__(self, layout: Layout, manifest: Manifest, events: EventRing) -> None:
         self.layout = layout
         self.manifest = manifest
         self._events = events
-        self._lock = trio.Lock()
+        self._lock = trio.Lock()  # held during each change of the manifest, also by `roles`
+        # `set_dependencies` assigns the following attributes.
         self._power: NodeControl
         self._feed: Feed
         self._start_supervisor: Callable[[NodeSupervisor], Awaitable[None]]
@@ -39,18 +43,24 @@ class NodeRegistry:
         calls: RoleCalls,
         start_supervisor: Callable[[NodeSupervisor], Awaitable[None]],
     ) -> None:
-        """Store the host's parts that are built after the registry. `start_supervisor` runs a new supervisor."""
+        """Store the parts of the host that are built after the registry, and create `roles`.
+
+        `power` controls the nodes' processes, and `feed` holds the cluster's records. `calls` tells a node that its
+        role has changed. `start_supervisor` runs a new node's supervisor in the host's nursery.
+        """
         self._power = power
         self._feed = feed
         self._start_supervisor = start_supervisor
-        self.roles = RoleKeeper(self, calls, self._events, lambda: self._lock)
+        self.roles = RoleKeeper(self, calls, self._events, self._lock)
 
     # ---------------------------------------------------------------------------------------------------------- queries
 
     def node_record(self, node_id: str) -> Node | None:
+        """Return the cluster's record of the node, or None if the host has not received one."""
         return self._feed.best.nodes.get(node_id)
 
     def power_state(self, node_id: str) -> Power | None:
+        """Return whether the node is running, paused, killed and so on, or None if it is not on this machine."""
         return self._power.power_state(node_id)
 
     def manager_addresses(self) -> dict[str, str]:
@@ -58,7 +68,7 @@ class NodeRegistry:
         return {node.id: node.address for node in self.manifest.managers}
 
     def on_entry_changed(self, manifest: Manifest, entry: NodeEntry) -> None:
-        """Adopt a new manifest in which `entry` has changed."""
+        """Adopt a new manifest in which a node's `entry` has a new role or address, and pass that change on."""
         self.manifest = manifest
         supervisor = self._power.supervisors.get(entry.name)
         if supervisor is not None:
@@ -86,7 +96,7 @@ class NodeRegistry:
                 return f"no such node on this machine: {call.node}"
             supervisor = self._power.supervisors[entry.name]
             await supervisor.remove()
-            await kill_marked(self.manifest.id, entry.id)
+            await kill_marked(self.manifest.id, entry.id)  # kill any task processes that have outlived the node
             self._power.remove_node(entry)
             self.manifest = forget_node(self.layout, self.manifest, entry)
             self._feed.set_managers(self.manifest.managers)

@@ -59,7 +59,10 @@ async def _start_once(spawn: Spawn, layout: NodeLayout) -> NodeRun:
 
 
 def interpret_exit(status: int | None, layout: NodeLayout) -> tuple[Power, ErrorWithAdvice]:
-    """Return the power state and the reason for an unrequested exit, quoting the last line of the node's log."""
+    """Return the power state and the reason for an unrequested exit, quoting the last line of the node's log.
+
+    `status` is the exit status, the negated number of a fatal signal, or None if it is unknown.
+    """
     if status is None:
         return Power.EXITED, ErrorWithAdvice("unknown exit status")
     reason = f"killed by {_signal_name(-status)}" if status < 0 else f"exit status {status}"

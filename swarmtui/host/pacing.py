@@ -30,6 +30,7 @@ class Pacing:
         self._reached = trio.Event()
 
     def set_target(self, pace: float, *, stop: bool = False) -> None:
+        """Set the pace that `run` moves towards; 1 is full speed. With `stop`, the nodes' timers stand still."""
         if pace == 1:
             self.set_holder("")
         if (pace, stop) != (self._pace, self._stops_timers):
@@ -54,7 +55,8 @@ class Pacing:
         return True
 
     async def wait_for_target_pace(self) -> None:
-        if self.stretch != Stretch() or self._pace != 1:
+        is_at_full_speed = self.stretch == Stretch() and self._pace == 1
+        if not is_at_full_speed:
             await self._reached.wait()
 
     async def run(self) -> None:

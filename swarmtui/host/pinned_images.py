@@ -1,7 +1,8 @@
 """Gives each pinned image a tag (`engine.pin_tags`), and removes the tag once no spec needs it.
 
-Removing an image's last tag deletes the image, and the host's view can be old, as when the managers replay their logs.
-So a tag is added as soon as that view needs it, but removed only after a linearizable read. Tags outlive `down`.
+Removing an image's last tag deletes the image, and the host's view of the services can be out of date, as when the
+managers replay their logs. So a tag is added as soon as that view needs it, but removed only after a linearizable read
+has confirmed that no service does. Tags outlive `down`.
 """
 
 from __future__ import annotations

@@ -86,9 +86,10 @@ class PortForwarder:
         return (task.node_id, task.id) in self._drained
 
     def opens_for_members_at(self, published: PortState) -> float:
-        """Return when a port that a kill has closed must reopen, because unhealthy tasks may need each other to start.
+        """Return when a port that a kill has closed must reopen, on trio's clock, or infinity if it need not.
 
-        Without such tasks, return infinity.
+        The members of a clustered program may become healthy only once they reach each other through this port. It
+        therefore reopens when one of its tasks and some other task have both been unhealthy for TARGET_TIMEOUT_S.
         """
         return self._unhealthy.waiting_since(self._unhealthy_targets(published)) + TARGET_TIMEOUT_S
 
@@ -127,7 +128,10 @@ class PortForwarder:
             self.counter.end(visit, is_broken=connection.relay.is_broken)
 
     async def _forward_to_any(self, connection: ProxiedConnection, published: PortState, visit: Visit) -> None:
-        """Forward to the next task that accepts the connection, or give up after TARGET_TIMEOUT_S."""
+        """Forward to the next task that accepts the connection, or give up after TARGET_TIMEOUT_S.
+
+        Once that time is up, one last round tries the unhealthy tasks. A cut restarts the timeout.
+        """
         deadline = trio.current_time() + TARGET_TIMEOUT_S
         if self._is_draining(published.service):  # the new task may have to wait for the old one's drain
             deadline += CONNECTION_DRAIN_S
@@ -138,7 +142,8 @@ class PortForwarder:
             is_overdue = began >= deadline
             candidates = await self._choose_targets(connection, published, is_overdue=is_overdue)
             if published.killed_task and not connection.targets:
-                connection.targets = (published.killed_task,)  # so that a cut hides the kill
+                # If a cut lies between the caller and the killed task, the caller must wait, and not see a reset.
+                connection.targets = (published.killed_task,)
             reachable = await self._proxy.filter_reachable(connection, [target.task for target in candidates])
             if connection.relay.is_cut:
                 await changed.wait()
@@ -173,12 +178,14 @@ class PortForwarder:
     ) -> list[PortTarget]:
         """Return the tasks to try now. `is_overdue` says that the connection has waited as long as it may."""
         if usable := self.usable_targets(published):
+            # An overdue connection has already tried these tasks.
             return [] if is_overdue else usable
         unhealthy = self._unhealthy_targets(published)
         if not unhealthy:
             return []
         caller = await self._find_unhealthy_caller(connection)
         if published.killed_task:
+            # After a kill, only tasks that are unhealthy themselves get through (`unhealthy_callers`).
             return unhealthy if caller else []
         if not is_overdue:
             return self._unhealthy.given_up_on(caller, unhealthy)
@@ -248,6 +255,7 @@ class PortForwarder:
         self._connection_closed = trio.Event()
 
     def _is_draining(self, service: Service) -> bool:
+        """Whether a task of the service is being stopped, and still has open connections."""
         tasks = self._view().tasks
         draining = self._drained & self._forwarded.keys()
         return any(id in tasks and tasks[id].service_id == service.id for _, id in draining)

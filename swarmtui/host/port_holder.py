@@ -17,6 +17,7 @@ from swarmtui.util.threads import run_in_thread
 
 
 async def is_held_by_leaving_task(port: int, view: ManagerView) -> bool:
+    """Whether the program that has this port belongs to a task that is being stopped or replaced."""
     leaving = [task for task in view.tasks.values() if _is_leaving(task, view)]
     configs = (config for task in leaving for config in task.ports)
     if any(config.published_port == port and is_bound_directly(config) for config in configs):

@@ -21,10 +21,10 @@ class PortState(Struct):
     scope: trio.CancelScope
     is_listening: bool = False
     listen_error: str = ""  # why the host cannot listen on it
-    bind_errno: int = 0
+    bind_errno: int = 0  # the errno of `listen_error`
     wait_reason: str = ""  # why new connections have to wait
     unresponsive_task_id: str = ""  # a running task that accepted no connection
     killed_task: Task | None = None  # a task that was killed since the port last reached one
     wait_reported_at: float = float("-inf")  # on trio's clock
-    connections: int = 0
-    round_robin: Iterator[int] = field(default_factory=itertools.count)
+    connections: int = 0  # how many are open
+    round_robin: Iterator[int] = field(default_factory=itertools.count)  # counts up, to choose the task to try first

@@ -62,7 +62,7 @@ class PublishedPorts:
         self._events = events
         self._changed = trio.Event()
         self._published: dict[int, PortState] = {}
-        self._refused: dict[int, PublishedPort] = {}
+        self._refused: dict[int, PublishedPort] = {}  # the ports that cannot be forwarded, such as UDP ones
         spare = descriptors.connection_budget() - slot_limit_for(PeerRole.HOST)
         self._free_slots = min(CONNECTIONS_MAX, spare // 2)  # free connection slots; each takes two descriptors
         self._connection_closed = trio.Event()  # set when a connection has ended
@@ -93,7 +93,10 @@ class PublishedPorts:
         )
 
     def _is_closed(self, published: PortState) -> bool:
-        """Whether the kernel should refuse new connections. During a cut it must not: some callers get no answer."""
+        """Whether the port should be closed after a kill, so that the kernel refuses new connections.
+
+        It stays open during a cut, because a caller that is cut off must get no answer, not even a refusal.
+        """
         if published.killed_task is None or published.service.wants_none or published.service.is_job:
             return False
         if self._forwarder.usable_targets(published) or self._proxy.may_be_cut_off(published.killed_task):
@@ -111,6 +114,7 @@ class PublishedPorts:
         self._forwarder.on_change()
 
     def _note_kills(self) -> None:
+        """Record each task that was killed since the last change on its service's ports, which may then close."""
         services = {id for id, service in self._view().services.items() if service.spec.endpoint_spec.ports}
         tasks = [task for task in self._view().tasks.values() if task.service_id in services]
         undrained = (task for task in tasks if not self._forwarder.is_drained(task))
@@ -119,6 +123,7 @@ class PublishedPorts:
         self._started_task_ids = started_tasks(tasks, self._power)
 
     def _set_killed(self, service_id: str, task: Task | None) -> None:
+        """Record the killed task on all of the service's ports, or clear it with None."""
         for published in self._published.values():
             if published.service.id == service_id:
                 published.killed_task = task
@@ -126,7 +131,8 @@ class PublishedPorts:
     async def drain(self, node_id: str, task_id: str) -> None:
         """Stop forwarding new connections to this task, and wait until its open ones are closed."""
         if task := self._view().tasks.get(task_id):
-            self._set_killed(task.service_id, None)  # an update or a restart holds connections, also after a kill
+            # During an update or a restart, new connections wait for the next task, even if a kill came before.
+            self._set_killed(task.service_id, None)
         await self._forwarder.drain(node_id, task_id)
 
     async def run(self) -> None:
@@ -206,6 +212,7 @@ class PublishedPorts:
                     connections.start_soon(self._serve_connection, client, published)
 
     def _has_free_slot(self, published: PortState) -> bool:
+        """Whether the port may accept a connection: it must use fewer slots than remain free for all ports."""
         return published.connections < self._free_slots
 
     async def _wait_for_capacity(self, published: PortState) -> None:
@@ -249,6 +256,7 @@ class PublishedPorts:
                 published.bind_errno = error.errno or 0
                 await trio.sleep(LISTEN_RETRY_S)
                 continue
+            # A port that merely reopens after a kill is not announced again.
             if published.listen_error or not published.killed_task:
                 text = f"{name}: port {port} is published"
                 self._events.emit("host", text, about=published.service.id, data={"port": port})

@@ -34,9 +34,11 @@ class NodeTree(Protocol):
     def kill_node(self) -> None:
         """Kill only the node, without waiting. Its launcher then kills the tasks."""
 
-    async def crash(self) -> None: ...
+    async def crash(self) -> None:
+        """Kill the node and all its processes at once, as if its machine had lost power."""
 
-    async def freeze(self, marked: Marked) -> None: ...
+    async def freeze(self, marked: Marked) -> None:
+        """Pause the node and all its processes with SIGSTOP."""
 
     async def thaw(self, marked: Marked) -> None:
         """Resume the processes, even if another program paused them. A task that was itself paused stays paused."""
@@ -51,7 +53,8 @@ class SignalledTree:
             raise ProcessLookupError("the process exited immediately")
         self.name = name
         self._node = psutil.Process(pid)
-        self._paused_before: list[psutil.Process] | None = None  # set while the tree is frozen
+        # The processes that were already paused before `freeze`; None while the tree is not frozen.
+        self._paused_before: list[psutil.Process] | None = None
 
     def kill_node(self) -> None:
         send_signal(self._node, signal.SIGKILL)
@@ -68,6 +71,7 @@ class SignalledTree:
         self._paused_before = None
 
     def _paused_alone(self) -> list[psutil.Process]:
+        """Return the processes that were paused on their own, and so must stay paused when the node is resumed."""
         if self._paused_before is not None:
             return self._paused_before
         return paused_alone(self._node)

@@ -10,7 +10,6 @@ lagging follower cannot bring back a past role. A stopped node finds its new fil
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from typing import Protocol
 
 import trio
@@ -47,13 +46,11 @@ class HostForRoles(Protocol):
 class RoleKeeper:
     """Keeps each local node's files and running role consistent with its record."""
 
-    def __init__(
-        self, host: HostForRoles, calls: RoleCalls, events: EventRing, get_lock: Callable[[], trio.Lock]
-    ) -> None:
+    def __init__(self, host: HostForRoles, calls: RoleCalls, events: EventRing, manifest_lock: trio.Lock) -> None:
         self._host = host
         self._calls = calls
         self._events = events
-        self._get_lock = get_lock  # returns the lock that guards the manifest
+        self._manifest_lock = manifest_lock
         self._unnotified: set[str] = set()  # IDs of running nodes that have not yet loaded their new role
         self._failed: dict[str, str] = {}  # the last write error, keyed by node ID
         self._changed = trio.Event()
@@ -81,7 +78,8 @@ class RoleKeeper:
                 await self._changed.wait()
 
     async def _sync_role(self, node_id: str) -> None:
-        async with self._get_lock():
+        """Write the node's new role to disk if it has one, and notify the node if it has yet to load it."""
+        async with self._manifest_lock:
             entry = self._host.manifest.node(node_id)
             record = self._host.node_record(node_id)
             if entry is not None and record is not None and has_new_role(entry, record):

@@ -34,6 +34,7 @@ class ServedDirectory:
         os.close(self._descriptor)
 
     def is_in_place(self) -> bool:
+        """Whether the directory is still at its original path, neither renamed nor deleted."""
         try:
             return self._is_at(self._path)
         except OSError:
@@ -48,6 +49,7 @@ class ServedDirectory:
             return None
 
     def _is_at(self, path: Path) -> bool:
+        """Whether `path` leads to the directory that this object holds open."""
         try:
             return os.path.samestat(os.stat(path), self._stat)
         except (FileNotFoundError, NotADirectoryError):
@@ -55,16 +57,20 @@ class ServedDirectory:
 
 
 class PresenceFiles:
-    """Restores `host.lock`, `host.json` and `cluster.json` if they are lost. Create it while holding the lock.
+    """Restores the files by which commands find the host, if they are lost.
 
-    Nothing is restored while the whole directory is being deleted, or `rm -r` would fail on a non-empty directory.
+    These are `host.lock`, `host.json` and `cluster.json`. Create this object while holding the lock. `report` is called
+    with a message for each restored JSON file.
+
+    A file also goes missing when the user deletes the whole directory. Restoring it then would make `rm -r` fail on a
+    directory that is not empty. So files are restored only once the number of files has stopped falling.
     """
 
     def __init__(self, layout: Layout, report: Callable[[str], None]) -> None:
         self._layout = layout
         self._report = report
-        self._lock = lock_inode(layout.directory)
-        self._info: HostInfo | None = None
+        self._lock = lock_inode(layout.directory)  # the inode of the `host.lock` that this process has locked
+        self._info: HostInfo | None = None  # what `host.json` should contain; None until `publish`
         self._file_count = 0  # the directory's file count at the previous check, or 0 if nothing was missing
 
     def publish(self, address: str, process: ProcessName, command_socket: str) -> None:
@@ -88,7 +94,9 @@ class PresenceFiles:
             return
         previous_count = self._file_count
         self._file_count = _count_files(layout.directory)
-        if not previous_count or self._file_count < previous_count:
+        if not previous_count:
+            return  # The loss is new. The next check will show whether more files are disappearing.
+        if self._file_count < previous_count:
             return  # The whole directory is probably being deleted.
         try:
             self._relock()

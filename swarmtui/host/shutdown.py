@@ -160,7 +160,11 @@ class Shutdown:
             await trio.sleep(CLEAR_RETRY_S)
 
     async def _hold_services(self) -> None:
-        """Stop or hold each service for `up`, and then let the nodes register (`markers.left_out`)."""
+        """Keep all services from starting tasks until `up` has applied the file, if `up` has asked for that.
+
+        The services that `up` did not select are stopped, and the others are held. The nodes register only once this is
+        done (`markers.left_out`).
+        """
         directory = self._layout.directory
         while are_holds_pending(directory) and not self.requested.is_set():
             # The feed cannot be used here: until there is a leader, it may show only a part of the log.

@@ -65,11 +65,16 @@ class NodeCalls(Protocol):
 
 
 FindMarked = Callable[[str], Sequence[psutil.Process]]
-"""A function that finds the processes of a node's tasks, given the node's ID."""
+"""A function that finds the processes of a node's tasks by their SWARMTUI_TASK variable, given the node's ID."""
 
 
 class NodeSupervisor:
-    """Controls one node's process and tracks its power state. Cancelling `run` kills the node."""
+    """Controls one node's process and tracks its power state. Cancelling `run` kills the node.
+
+    `check` prepares the node's directory before each start, and returns why the node cannot start, or None.
+    `startup_faults` and `managers` return the link faults and the managers' addresses to send to a starting node.
+    `changed` is called whenever the power state is set.
+    """
 
     def __init__(
         self,
@@ -97,11 +102,11 @@ class NodeSupervisor:
         self._changed = changed
         self._managers = managers
         self._power = Power.STOPPED
-        self._text = "not started yet"
+        self._text = "not started yet"  # the reason for the power state, or ""
         self._since = wall_time()
         self._power_after_exit = Power.STOPPED  # the power state to enter when the process exits
         self._run: NodeRun | None = None
-        self._log_trouble = ""
+        self._log_trouble = ""  # the last error from truncating the log, so that it is reported only once
         self._restarts = 0  # consecutive restarts after disk failures
         self._lock = trio.Lock()
         self._nursery: trio.Nursery | None = None
@@ -174,7 +179,8 @@ class NodeSupervisor:
                 await self._resume(run)
             self._power_after_exit = Power.STOPPED
             why = await self._request_stop(run, grace_s)
-            if why and not run.ended.is_set() and self._power_after_exit is Power.STOPPED:
+            is_being_killed = self._power_after_exit is not Power.STOPPED  # by a `kill` during the wait above
+            if why and not run.ended.is_set() and not is_being_killed:
                 await self._kill_processes(run, Power.STOPPED, why)
 
     async def kill(self) -> None:
@@ -283,6 +289,7 @@ class NodeSupervisor:
         """Return the power state after the exit, and the reason for it."""
         if self._power_after_exit is Power.EXITED:  # nobody asked for this exit
             return interpret_exit(status, self._layout)
+        # If `_kill_processes` has already entered that state, keep the reason that it gave.
         why = self._text if self._power_after_exit is self._power else ""
         return self._power_after_exit, why
 
@@ -304,6 +311,7 @@ class NodeSupervisor:
         return f"killed after a grace period of {grace_s:g} s"
 
     async def _kill_processes(self, run: NodeRun, power: Power, text: str) -> None:
+        """Kill the node and its tasks, and wait for its exit. It enters the state `power`, for the reason `text`."""
         if not run.ended.is_set():
             self._power_after_exit = power
             self._set_power(power, text, announce=False)  # `_watch_process` emits the event after the exit
@@ -342,6 +350,10 @@ class NodeSupervisor:
     def _set_power(
         self, power: Power, why: ErrorWithAdvice | str, *, announce: bool = True, status: int | None = None
     ) -> None:
+        """Enter a power state, for the reason `why`. `status` is the exit status if the process has just exited.
+
+        A change of state or an exit is reported in an event, unless `announce` is false.
+        """
         has_changed = power is not self._power
         if has_changed:
             self._since = wall_time()

@@ -33,7 +33,7 @@ RETRY_S = 0.25  # while there is no quorum, or the task's node does not respond
 
 @attrs.define
 class _Timer:
-    action: str
+    action: str  # what to undo: "kill" or "pause"
     set_at: float  # seconds since the epoch
     due_at: float  # on trio's clock
 
@@ -72,6 +72,7 @@ class TaskTimers:
                     continue
                 if not await self._try_undo(task_id, timer):
                     timer.due_at = trio.current_time() + RETRY_S
+                # The timer may have been replaced during the call above, and the new one must stay.
                 elif self._timers[task_id] is timer:
                     del self._timers[task_id]
 
@@ -88,6 +89,7 @@ class TaskTimers:
         return await self._try_resume(task)
 
     async def _try_resume(self, task: Task) -> bool:
+        """Resume a paused task. Return False if that must be retried."""
         node = self._manifest().node(task.node_id)
         if node is None:
             return True
@@ -97,6 +99,7 @@ class TaskTimers:
         return False
 
     async def _try_start(self, task: Task) -> bool:
+        """Have a killed task replaced, unless its restart policy has done so. Return False if that must be retried."""
         if task.desired_state <= TaskState.RUNNING or not task.status.state.is_terminal:
             return False  # the leader has yet to learn of the kill, and to apply the restart policy
         view = self._view()

@@ -20,7 +20,7 @@ class UnhealthyCallers:
     """Follows the tasks that run but are not healthy. Callers are task IDs, and times are monotonic seconds."""
 
     def __init__(self) -> None:
-        self._since: dict[str, float] = {}  # by task ID
+        self._since: dict[str, float] = {}  # since when each task has been running without being healthy, by its ID
         self._given_up: set[tuple[str, str]] = set()  # the IDs of a caller and of its target
 
     def update(self, tasks: Iterable[Task], now: float) -> None:
@@ -32,9 +32,11 @@ class UnhealthyCallers:
         return self._since.keys()
 
     def note_given_up(self, caller: str, targets: Sequence[PortTarget]) -> None:
+        """Record that the caller closed a connection while it was waiting for these targets."""
         self._given_up.update((caller, target.task.id) for target in targets)
 
     def given_up_on(self, caller: str, targets: Sequence[PortTarget]) -> list[PortTarget]:
+        """Return those of the targets that the caller has given up on before, and need not wait for again."""
         return [target for target in targets if (caller, target.task.id) in self._given_up]
 
     def waiting_since(self, targets: Sequence[PortTarget]) -> float:

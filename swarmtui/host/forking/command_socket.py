@@ -61,7 +61,7 @@ class CommandSocket:
                 self._listener = socket.socket(fileno=listen_at(self._path))
 
     def accept(self, *, persistent: bool) -> None:
-        """Accept a command's connection and start a warm process to serve it."""
+        """Accept a command's connection and start a warm process to serve it. See `start` for `persistent`."""
         assert self._listener is not None
         try:
             caller, _ = self._listener.accept()
@@ -73,7 +73,10 @@ class CommandSocket:
             self.start(persistent=persistent, first_client=caller)
 
     def start(self, *, persistent: bool, first_client: socket.socket | None = None) -> None:
-        """Fork a warm process unless one is running. It serves the accepted connection `first_client`, if given."""
+        """Fork a warm process unless one is running. It serves the accepted connection `first_client`, if given.
+
+        A `persistent` one keeps running. Any other exits after IDLE_S without a command.
+        """
         if not self.unserved_listeners:
             return
         with contextlib.suppress(OSError), contextlib.ExitStack() as closing:
@@ -103,6 +106,7 @@ class CommandSocket:
         self._warm = None
 
     def _become_warm_process(self, parent: int, first_client: socket.socket | None, idle_s: float | None) -> NoReturn:
+        """Serve commands in the forked child, and exit. `parent` is a pipe that the fork server closes to stop it."""
         status = 1
         try:
             reset_signals()

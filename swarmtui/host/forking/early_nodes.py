@@ -1,7 +1,8 @@
 """Starts the nodes' interpreters before the host's slow imports, on systems that have no fork server.
 
-A node imports its modules and then waits for the first line on its power pipe, without touching its data. The host
-sends that line only after the checks that precede every start of a node (`supervisor`).
+A node's standard input is a pipe from the host, called its power pipe because the node exits when it closes. A node
+imports its modules and then waits for the first line on that pipe, without touching its data. The host sends that line
+only after the checks that precede every start of a node (`supervisor`), so starting the interpreter early is harmless.
 """
 
 from __future__ import annotations
@@ -18,11 +19,11 @@ from swarmtui.util.descriptors import with_original_limit
 
 
 class Interpreter(NamedTuple):
-    """A node's process, the write end of its power pipe, and the file that it logs to."""
+    """A Python process that was started to run a node."""
 
     process: subprocess.Popen[bytes]
-    pipe: int
-    log: os.stat_result
+    pipe: int  # the host's end of the process's standard input
+    log: os.stat_result  # identifies the file that the process logs to
 
     def kill(self) -> None:
         self.process.kill()
@@ -46,17 +47,21 @@ def start_interpreter(command: Sequence[str], log: int) -> Interpreter:
 
 
 def open_log(path: Path) -> int:
+    """Open a node's log for appending, creating it if necessary, and return the descriptor."""
     return os.open(path, os.O_WRONLY | os.O_APPEND | os.O_CREAT | os.O_CLOEXEC, 0o600)
 
 
 class EarlyNodes:
-    """The interpreters that wait for their node's first start."""
+    """The interpreters that were started early, and wait for the host to start their nodes."""
 
     def __init__(self) -> None:
-        self._waiting: dict[Path, Interpreter] = {}
+        self._waiting: dict[Path, Interpreter] = {}  # by the node's directory
 
     def start(self, cluster: Path, command: Callable[[Path], Sequence[str]]) -> None:
-        """Start one for each node's directory. After an error, the node's ordinary start tries again and reports it."""
+        """Start an interpreter for each node in the directory `cluster`. `command` builds its command line.
+
+        Errors are ignored. The node then has no early interpreter, so its ordinary start tries again and reports them.
+        """
         layout = Layout(cluster)
         for directory in sorted(layout.nodes.glob("*")):
             node = layout.node(directory.name)
@@ -67,7 +72,11 @@ class EarlyNodes:
                     self._waiting[node.directory] = start_interpreter(command(node.directory), log)
 
     def take(self, directory: Path, log: int) -> Interpreter | None:
-        """Return this node's interpreter, unless it has exited or the directory was replaced meanwhile."""
+        """Hand over the interpreter of the node in `directory`, or return None if it has no usable one.
+
+        `log` is the descriptor of the node's log, opened just now. If the interpreter writes to another file, the
+        node's directory has been replaced since the interpreter started, so that interpreter is killed.
+        """
         interpreter = self._waiting.pop(directory, None)
         if interpreter is None:
             return None

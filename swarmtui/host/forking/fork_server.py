@@ -50,8 +50,8 @@ WARM = ("swarmtui.node.run", "swarmtui.host.process", "swarmtui.host.forking.pre
 class Prepared(NamedTuple):
     """A program whose modules are all imported, ready to be forked."""
 
-    run: Callable[[list[str]], int]
-    title: str
+    run: Callable[[list[str]], int]  # the program's `main`
+    title: str  # the module name that `ps` shows for a fork
     code_hash: str  # `installed_code_hash()` at import time, or "" if the warm process is disabled
 
 
@@ -101,6 +101,8 @@ def _do_nothing() -> None:
 
 
 class _ForkServer:
+    """The server's loop. `control` is its socket to the host, and the other arguments are those of `Prepared`."""
+
     def __init__(
         self, control: socket.socket, run: Callable[[list[str]], int], title: str, code_hash: str = ""
     ) -> None:
@@ -115,7 +117,7 @@ class _ForkServer:
 
     def serve(self) -> None:
         signal.set_wakeup_fd(self._signal_writer, warn_on_full_buffer=False)
-        signal.signal(signal.SIGCHLD, lambda number, frame: None)
+        signal.signal(signal.SIGCHLD, lambda number, frame: None)  # does nothing, but makes the signal wake the poll
         remove_abandoned()
         while self._run_once():
             self._reap_children()
@@ -139,7 +141,9 @@ class _ForkServer:
             elif not ready and has_several_nodes:
                 commands.start(persistent=True)
             commands.reap_and_restore_socket()
-        return self._control.fileno() not in ready or self._handle_request()
+        if self._control.fileno() in ready:
+            return self._handle_request()
+        return True
 
     def _wait_for_children(self) -> None:
         """Wait briefly for the nodes, which exit along with the host, so that their sockets can be removed."""
@@ -189,6 +193,7 @@ class _ForkServer:
                 self._send({"ended": pid, "status": os.waitstatus_to_exitcode(status)})
 
     def _send(self, message: dict[str, int]) -> bool:
+        """Send a message to the host. Return False if the host has exited."""
         try:
             self._control.send(json.dumps(message).encode())
         except OSError:

@@ -117,11 +117,13 @@ class ForkServerGone(OSError):
 
 
 class ForkedProcess(Struct, eq=False):
+    """A node process that the fork server has forked. It is the server's child, so only the server can reap it."""
+
     pid: int
     pipe: trio.abc.SendStream
     handle: ProcessHandle  # detects the exit even if the fork server is gone
-    allow_reap: Callable[[int], Awaitable[None]]
-    exit_reported: trio.Event = field(default_factory=trio.Event)
+    allow_reap: Callable[[int], Awaitable[None]]  # tells the fork server that it may reap this pid
+    exit_reported: trio.Event = field(default_factory=trio.Event)  # also set when the fork server is gone
     status: int | None = None
 
     def tree(self) -> NodeTree:
@@ -142,7 +144,8 @@ class ForkServer:
 
     def __init__(self, control: socket.socket) -> None:
         self._control = trio.socket.from_stdlib_socket(control)
-        self._forks: dict[int, ForkedProcess] = {}
+        self._forks: dict[int, ForkedProcess] = {}  # by pid
+        # The channel that awaits the response to each request, by the request's number.
         self._pending: dict[int, trio.MemorySendChannel[dict[str, int]]] = {}
         self._last_request = 0
         self._is_gone = False
@@ -191,6 +194,7 @@ class ForkServer:
             await self._send({"seen": pid})
 
     async def _request_fork(self, directory: Path, descriptors: list[int]) -> int:
+        """Have the fork server fork a node, and return its pid. `descriptors` are the node's input and its log."""
         self._last_request += 1
         number = self._last_request
         send, receive = trio.open_memory_channel[dict[str, int]](1)

@@ -23,7 +23,7 @@ class Arrivals:
 
     def __init__(self) -> None:
         self._queues: set[AcceptQueue] = set()
-        self._unrouted: dict[trio.SocketStream, trio.Event] = {}
+        self._unrouted: dict[trio.SocketStream, trio.Event] = {}  # each event is set when its connection is routed
 
     @contextmanager
     def watch(self, listener: trio.SocketListener) -> Iterator[AcceptQueue]:
@@ -59,7 +59,7 @@ class AcceptQueue:
     def __init__(self, listener: trio.SocketListener, arrivals: Arrivals) -> None:
         self._socket = listener.socket
         self._arrivals = arrivals
-        self.accepted = 0
+        self.accepted = 0  # how many connections `accept` has returned
         self._is_stopped = False
         self._changed = trio.Event()
 
@@ -93,6 +93,7 @@ class AcceptQueue:
         self._wake()
 
     async def wait_accepted(self, count: int) -> None:
+        """Wait until `count` connections have been accepted in total, none is waiting, or `stop_waiters` is called."""
         while self.accepted < count and not self._is_stopped and self.count_waiting():
             await self._changed.wait()
 

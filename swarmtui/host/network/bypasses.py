@@ -31,6 +31,8 @@ _OUTSIDER = Task(id=OUTSIDE, service_id=OUTSIDE, service_name=OUTSIDE)  # stands
 
 
 class DirectConnection(Struct, frozen=True):
+    """A connection that bypasses the proxy. `bypass` describes it for a fault's report."""
+
     caller: TaskPlace
     target: TaskPlace
     bypass: Bypass
@@ -42,7 +44,7 @@ class SocketScan(Struct, frozen=True):
     direct: tuple[DirectConnection, ...] = ()
     listening: frozenset[TaskPlace] = frozenset()
     hidden: frozenset[TaskPlace] = frozenset()
-    from_outside: Mapping[Ends, DirectConnection] = {}
+    from_outside: Mapping[Ends, DirectConnection] = {}  # those whose caller is not a task, by socket
 
 
 def scan_task_sockets(index: TaskIndex, containers: Sequence[Container], *, with_outside: bool) -> SocketScan:
@@ -106,11 +108,14 @@ def _direct_connections(
         if remote is None:
             continue
         if local[1] in listening[task.id]:
+            # The task has accepted this connection.
             if caller := owners.get(Ends(remote, local)) or by_address.get(remote[0]):
                 yield ends, caller, task, local[1]
         elif remote[0] in by_address:
+            # The task has connected to a container's own address.
             yield ends, task, by_address[remote[0]], remote[1]
         elif remote[1] in by_engine_port and (remote[0] == local[0] or ip_address(remote[0]).is_loopback):
+            # The task has connected to a port that the engine publishes on this machine.
             yield ends, task, *by_engine_port[remote[1]]
 
 

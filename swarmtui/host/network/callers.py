@@ -28,6 +28,7 @@ class Candidates(Struct, frozen=True):
     ruled_out: frozenset[str] = frozenset()  # services whose connections arrive in another way
 
     def may_be_across(self, rule: TrafficRule, target: TaskPlace) -> bool:
+        """Whether the rule may lie between the unidentified caller and `target`."""
         named_services = set() if rule.is_between_nodes else {end.name for side in rule.sides for end in side}
         return rule.may_separate(self.services | (named_services - self.ruled_out), target)
 
@@ -57,6 +58,7 @@ class Callers:
         return Candidates((OUTSIDE_PLACE, *running), frozenset(services), frozenset(index.services.keys() - services))
 
     async def identify_processes(self, streams: Collection[trio.SocketStream]) -> dict[trio.SocketStream, Caller]:
+        """Identify callers on this machine by the processes that own their sockets."""
         index = self._index()
         sockets = _streams_by_caller_address(streams)
         try:
@@ -72,6 +74,7 @@ class Callers:
         return {ends: tasks.get(pid, NoTask.OUTSIDER) for ends, pid in pids.items()}
 
     async def identify_containers(self, streams: Collection[trio.SocketStream]) -> dict[trio.SocketStream, Caller]:
+        """Identify the callers that came through a bridge by their containers' addresses."""
         index = self._index()
         sockets = _streams_by_caller_address(streams)
         try:

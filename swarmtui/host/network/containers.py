@@ -34,12 +34,12 @@ class Address(Struct, frozen=True):
 class Container:
     """A running container. `task` is None if it belongs to no task that the host knows of.
 
-    `addresses` holds its IPv4 addresses by network ID. `run` identifies its current network interfaces, so it changes
-    at each start.
+    `addresses` holds its IPv4 addresses by network ID, and `all_addresses` also its IPv6 ones. `run` identifies this
+    run of the container: it is made of the container's ID and its network interfaces, so it changes at each start.
     """
 
     id: str
-    engine: str
+    engine: str  # the address of its engine
     task: Task | None
     addresses: Mapping[str, str]
     all_addresses: tuple[Address, ...] = ()

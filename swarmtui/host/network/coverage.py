@@ -31,7 +31,7 @@ _OUTSIDE_SERVICE = Service(id=OUTSIDE, spec=ServiceSpec(OUTSIDE))  # outside cal
 
 
 class Coverage(Struct, frozen=True):
-    """Tells which traffic a fault can affect, given the services and the stacks that use `host.bridge`."""
+    """Tells which traffic a fault can affect, given the services by name and the stacks that use `host.bridge`."""
 
     services: Mapping[str, Service]
     bridged: Collection[str]
@@ -79,6 +79,7 @@ class Coverage(Struct, frozen=True):
             yield from self._shared_network_warnings(rule, places)
         called = {}
         for caller, target in pairs:
+            # The pairs come in both orders. Skip the order that the services' settings show to be the wrong one.
             is_reverse_direction = refers_to(target, caller) and not refers_to(caller, target)
             if not _is_container(caller) and not is_reverse_direction:
                 called[target.name] = target
@@ -91,7 +92,8 @@ class Coverage(Struct, frozen=True):
                 )
 
     def outside_warning(self, rule: TrafficRule) -> str:
-        """Return a warning if the rule isolates services that only callers outside the cluster seem to use."""
+        """Return a warning if the rule isolates services that only callers outside the cluster seem to use, or ""."""
+        # Only a partition that names a single side, as in `partition web`, gets this warning.
         if not rule.has_rest or len(rule.sides) > 2 or rule.sides[-1] or rule.names_outside:
             return ""
         pairs = self._separated_service_pairs(rule, self._possible_task_places(rule))
@@ -104,6 +106,7 @@ class Coverage(Struct, frozen=True):
         )
 
     def _possible_task_places(self, rule: TrafficRule) -> list[TaskPlace]:
+        """Return stand-ins for all possible tasks: one per slot that the rule names, per service, and for outsiders."""
         slots = [TaskPlace("", end.name, end.slot) for side in rule.sides for end in side if end.slot]
         return [*slots, *(TaskPlace("", name, "") for name in (*self.services, OUTSIDE))]
 
@@ -124,12 +127,14 @@ class Coverage(Struct, frozen=True):
         return [(services[caller], services[target]) for caller, target in sorted(names)]
 
     def _goes_through_proxy(self, caller: Service, target: Service) -> bool:
+        """Whether the host forwards the caller's connections to the target, at a published port or a bridge."""
         ports = target.spec.endpoint_spec.ports
         if not _is_container(caller):
             return any(map(is_forwarded, ports))
         return bool(ports) and not _is_container(target) and self._is_bridged(caller)
 
     def _is_bridged(self, service: Service) -> bool:
+        """Whether the service's containers can reach process services through `host.bridge`."""
         spec = service.spec.task_template.container_spec
         return bool(spec.attachments or network_owner(spec.network_mode)) and stack_of(spec.labels) in self.bridged
 

@@ -53,9 +53,9 @@ class Match(enum.Enum):
 class CallerProcess:
     """A caller that this user can inspect. `marks` and `labels` are those of the process and its ancestors."""
 
-    marks: Collection[str] = ()
-    labels: Collection[int] = ()
-    container_id: str = ""
+    marks: Collection[str] = ()  # their values of SWARMTUI_TASK: `cluster/node/task`
+    labels: Collection[int] = ()  # the same as numbers, in case that variable is lost (`launcher.task_labels`)
+    container_id: str = ""  # "" if it runs in no container
 
 
 class BridgePeer(Struct, frozen=True):
@@ -97,6 +97,7 @@ def match_caller(origin: Origin, cluster_id: str, containers: Sequence[Json] | N
 
 
 def _is_marked(process: CallerProcess, cluster_id: str) -> bool:
+    """Whether the process or an ancestor was started as a task of this cluster."""
     has_mark = any(mark.startswith(f"{cluster_id}/") for mark in process.marks)
     return has_mark or any(label_belongs_to(label, cluster_id) for label in process.labels)
 

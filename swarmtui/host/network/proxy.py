@@ -29,6 +29,8 @@ from swarmtui.objects.records import Task
 from swarmtui.objects.traffic import Conditions, TaskPlace, TrafficRule, conditions_between
 from swarmtui.platforms.silence import has_peer_closed
 
+_NO_OBSTACLES = (False, False)  # the result of `_obstacles` for a target that is neither cut off nor refuses
+
 
 @attrs.define(eq=False)
 class ProxiedConnection:
@@ -37,7 +39,7 @@ class ProxiedConnection:
     relay: ByteRelay
     is_from_container: bool
     scope: trio.CancelScope = attrs.field(factory=trio.CancelScope)
-    is_looked_up: bool = False
+    is_looked_up: bool = False  # whether a lookup of its caller has been made, even one that failed
     caller: Caller = None
     candidates: Candidates = Candidates()  # who the caller may be, if the lookup has failed
     was_closed: bool = False  # whether the last lookup found that the caller had closed its socket
@@ -154,7 +156,7 @@ class FaultProxy:
             self.arrivals.mark_routed(connection.relay.client)
         if not self._rules:
             return tasks
-        return [task for task in tasks if _obstacles(self._conditions(connection, task)) == (False, False)]
+        return [task for task in tasks if _obstacles(self._conditions(connection, task)) == _NO_OBSTACLES]
 
     async def forward(self, connection: ProxiedConnection, task: Task, backend: trio.SocketStream) -> None:
         """Relay between the caller and `backend`, a connection to `task`, until both sides are done."""
@@ -174,7 +176,11 @@ class FaultProxy:
         return _is_certainly_across(connection, cuts, self._get_place(connection.targets[0]))
 
     async def is_abandoned(self, connection: ProxiedConnection) -> bool:
-        """Whether the caller has closed the connection. Only a process's half-close can be told apart from that."""
+        """Whether the caller has closed the connection.
+
+        A caller that has only finished sending also sends an end-of-file. For a process, the two cases differ in
+        whether it still owns its socket. For a container they cannot be told apart, so both count as closed.
+        """
         connection.was_cut_off = False
         if connection.is_from_container:
             return has_peer_closed(connection.relay.client.socket)
@@ -189,6 +195,7 @@ class FaultProxy:
         return connection.caller
 
     def _is_affected(self, connection: ProxiedConnection) -> bool:
+        """Whether a fault has one of the connection's targets on a side, so that it matters who the caller is."""
         places = [self._get_place(task) for task in connection.targets]
         return any(rule.side_index(place) is not None for rule in self._rules.values() for place in places)
 
@@ -244,10 +251,12 @@ class FaultProxy:
         return {id: rule for id, rule in rules.items() if _may_be_across(connection, rule, target)}
 
     def _conditions(self, connection: ProxiedConnection, task: Task) -> Conditions:
+        """Return what the faults do to the connection if it goes to this task."""
         target = self._get_place(task)
         rules = self._rules_across(connection, target).values()
         conditions = conditions_between(rules, connection.caller, target)
         refusals = [rule for rule in rules if rule.refuses_calls_to(target)]
+        # A refusal cannot be taken back, so a caller that may not be across the fault is held as by a cut instead.
         if refusals and not connection.relay.has_backend and not _is_certainly_across(connection, refusals, target):
             return replace(conditions, is_cut=True)
         return conditions
@@ -272,6 +281,7 @@ class FaultProxy:
                     self._count(connection, id, effect)
 
     def _count_delay(self, connection: ProxiedConnection, is_outbound: bool) -> None:
+        """Count a delay of the connection's data. Of several faults that delay it, only the latest applies."""
         for target in map(self._get_place, connection.targets):
             rules = self._rules_across(connection, target)
             ids = [id for id, rule in rules.items() if rule.delay_for(target, is_outbound=is_outbound)]
@@ -295,5 +305,8 @@ def _is_certainly_across(connection: ProxiedConnection, rules: Collection[Traffi
 
 
 def _obstacles(conditions: Conditions) -> tuple[bool, bool]:
-    """Order the targets of a new connection: reachable ones first, then those that refuse it, then those cut off."""
+    """Return whether a target is cut off, and whether it refuses the connection.
+
+    As a sort key, this puts reachable targets first, then those that refuse, and then those that are cut off.
+    """
     return conditions.is_cut, conditions.is_refused

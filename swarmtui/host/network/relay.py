@@ -66,7 +66,7 @@ class ByteRelay:
         self._watches_client = watches_client
         self._backend: trio.SocketStream | None = None
         self._conditions = UNAFFECTED
-        self._is_affected = False
+        self._is_affected = False  # whether any fault applies, so that data must go through the queues
         self._directions: tuple[_Direction, ...] = ()
         self._is_waiting = False  # whether data, an end-of-file or a reset waits for the end of the current cut
         self._is_ended_normally = False  # whether the backend has sent its end-of-file, or the client has left
@@ -78,6 +78,7 @@ class ByteRelay:
 
     @property
     def is_refused(self) -> bool:
+        """Whether a fault refuses the connection. During a cut it does not, because no refusal would arrive."""
         return self._conditions.is_refused and not self.is_cut
 
     @property
@@ -108,6 +109,7 @@ class ByteRelay:
         """Make both peers get a reset instead of an end-of-file when the streams are closed."""
         for stream in filter(None, (self.client, self._backend)):
             with suppress(OSError):  # the connection has already ended
+                # Closing a socket that lingers for 0 seconds sends a reset.
                 stream.socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
 
     def set_conditions(self, conditions: Conditions) -> None:
@@ -147,6 +149,7 @@ class ByteRelay:
         await self.wait_open()
 
     async def _read(self, direction: _Direction, deliveries: trio.Nursery, reading: trio.CancelScope) -> None:
+        """Read one direction until its end. Data is passed on at once, or queued while a fault applies."""
         try:
             while True:
                 failing = direction.source  # the stream to blame if the next step raises
@@ -165,11 +168,13 @@ class ByteRelay:
             self._stop_reading(reading, failing)
 
     def _stop_reading(self, reading: trio.CancelScope, failed: trio.SocketStream) -> None:
+        """Stop both readers because the stream `failed` broke. If the client breaks first, that counts as a normal end."""
         if failed is self.client and not reading.cancel_called:
             self._is_ended_normally = True
         reading.cancel()
 
     async def _enqueue(self, direction: _Direction, data: bytes) -> None:
+        """Queue data, and then wait while there is a cut or the queue is full, so that nothing more is read."""
         direction.queue.append(_Chunk(data, trio.current_time(), random.uniform(-1, 1)))
         direction.queued_bytes += len(data) + CHUNK_OVERHEAD_BYTES
         while self.is_cut or direction.queued_bytes >= QUEUE_BYTES_MAX:

@@ -1,7 +1,7 @@
 """Finds the task that a process belongs to, using a snapshot of the tasks. Safe to use from any thread.
 
-A process is matched by its session, its SWARMTUI_TASK variable, or its label (see `agent.launcher.trees`). A process
-with none of these belongs to the same task as its parent.
+A process is matched by its session, its SWARMTUI_TASK variable (its "mark"), or its label, a number that encodes the
+same IDs (see `agent.launcher.task_labels`). A process with none of these belongs to the same task as its parent.
 """
 
 from __future__ import annotations
@@ -61,6 +61,7 @@ class TaskIndex:
             if task is not None:
                 return task
             if process is None or process.zombie:
+                # If the caller itself has exited, its task is unknown. If only an ancestor has, the search just ends.
                 return NoTask.OUTSIDER if generation else NoTask.UNKNOWN
             pid = process.parent
             if pid <= 1:

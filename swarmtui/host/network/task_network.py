@@ -30,8 +30,9 @@ from swarmtui.platforms.connections import Ends
 from swarmtui.util.threads import run_in_thread
 from swarmtui.wire.host_calls import FaultReport
 
-SURVEY_INTERVAL_S = 2.0
-PROBE_MAX_S = 1.5  # swarmtui's client connects to a task directly, but for less than this, to see whether it listens
+SURVEY_INTERVAL_S = 2.0  # between surveys, which are searches for traffic that the active faults miss
+# swarmtui's client probes whether a task listens by connecting to it directly. A probe lasts less than this.
+PROBE_MAX_S = 1.5
 SETTLE_TIMEOUT_S = 30.0  # a fault command returns after this even if an engine has not responded
 BYPASSES_MAX = 100  # the most direct connections recorded per fault
 LOSS_NOT_APPLIED = "loss affects only the nodes' own traffic, not that of their tasks"
@@ -48,12 +49,11 @@ class _AppliedFault:
     rule: TrafficRule
     has_loss: bool
     began: float | None
-    direct: tuple[DirectConnection, ...] = ()
-    gaps: tuple[str, ...] = ()
+    direct: tuple[DirectConnection, ...] = ()  # the connections across the fault that bypass the proxy
+    gaps: tuple[str, ...] = ()  # warnings about other traffic that the fault misses
     affects_containers: bool = False
-    outside_warning: str = (
-        ""  # a warning that it seems meant for callers outside the cluster; dropped once it has an effect
-    )
+    # A warning that the fault seems meant for callers outside the cluster. It is dropped once the fault has an effect.
+    outside_warning: str = ""
     has_unidentified: bool = False  # such a connection does not bypass the fault, so it gets an event but no warning
 
     @property
@@ -178,7 +178,11 @@ class TaskNetwork:
         )
 
     def _count_affected(self, id: int) -> Count | None:
-        """Count the connections that the fault has affected. Return None if they may all have gone unnoticed."""
+        """Count the connections that the fault has affected. Return None if they may all have gone unnoticed.
+
+        The count is incomplete if a container's sockets cannot be read, or if the fault began before this host did. It
+        is then returned only if it shows an effect on a connection that had data to send.
+        """
         fault = self._faults[id]
         direct = self._containers.count_affected(fault.rule, fault.began or -math.inf)
         is_complete = direct is not None and fault.began is not None
@@ -216,6 +220,7 @@ class TaskNetwork:
                 await self._changed.wait()
 
     async def _find_unaffected_traffic(self) -> None:
+        """Update each fault's record of the traffic that it misses, and emit an event for each new warning."""
         index = self._build_task_index()
         places = [index.places[id] for id in index.live]
         separating = set()  # the IDs of the faults that have live tasks on at least two sides

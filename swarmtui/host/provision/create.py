@@ -88,9 +88,10 @@ def create_cluster(
 ) -> Manifest:
     """Create `base/.swarmtui/` from a cluster file. Raises ClusterExists or CreationFailed.
 
-    `files` are the paths that the definition was read from, if any. Without `plant` the cluster starts empty.
-    `former` is an earlier cluster of this directory, whose ID, and with it whose volumes, the new one takes over.
-    `may_replace` decides whether an existing cluster may be replaced.
+    `files` are the paths that the definition was read from, if any. `plant` writes an initial state, such as a
+    backup's, into each manager's directory; without it the cluster starts empty. `former` is an earlier cluster of this
+    directory. The new one takes over its ID, and with that its volumes. `may_replace` decides whether an existing
+    cluster may be replaced.
     """
     base = base.resolve()
     try:
@@ -228,7 +229,10 @@ def repair_node(layout: Layout, node: NodeEntry, manifest: Manifest) -> ErrorWit
     node_layout = layout.node(node.name)
     if error := _wrong_node_error(node_layout, node, manifest):
         return error
-    if node_layout.node_json.exists() and (node.role is NodeRole.WORKER or node_layout.raft_path(node).is_dir()):
+    is_intact = node_layout.node_json.exists() and (
+        node.role is NodeRole.WORKER or node_layout.raft_path(node).is_dir()
+    )
+    if is_intact:
         return None
     if node.role is NodeRole.MANAGER:
         if not node_layout.directory.exists():
@@ -350,7 +354,7 @@ def free_node_port(excluded: Callable[[int], bool]) -> int:
 
 
 def free_port(excluded: Callable[[int], bool], *, claim: bool = False) -> int:
-    """Return a random free port that is not `excluded`. Raises CreationFailed."""
+    """Return a random free port that is not `excluded`. Raises CreationFailed. See `free_node_port` for `claim`."""
     for _ in range(PORT_DRAWS_MAX):
         port = random.choice(NODE_PORTS)
         if not excluded(port) and is_free(port) and is_unclaimed("127.0.0.1", port, claim=claim):

@@ -102,7 +102,8 @@ def change_role(
 ) -> Manifest:
     """Write a node's new role to disk and return the manifest. Raises NodeChangeRefused.
 
-    `version` is the version of the node record that set the role.
+    `promotions` counts how often the node has become a manager, because it gets a new log each time. `version` is the
+    version of the node record that set the role.
     """
     new_entry = attrs.evolve(entry, role=role, promotions=promotions, role_version=version)
     node_layout = layout.node(entry.name)

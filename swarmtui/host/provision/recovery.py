@@ -73,6 +73,7 @@ def lost_managers(directory: Path, off: Collection[str], refused: Collection[str
 
 
 def _describe_missing(layout: Layout, node: NodeEntry) -> str:
+    """Return which part of a manager's data is gone, or "" if none is."""
     node_layout = layout.node(node.name)
     if node_layout.node_json.exists() and node_layout.raft_path(node).is_dir():
         return ""
@@ -154,9 +155,8 @@ def force_new_cluster(directory: Path, name: str) -> Epoch:
                 mark = begin_epoch(storage, member, state, wall_time())
             finally:
                 storage.close()
-            accept_as_current(
-                node_layout.directory
-            )  # After a recovery, this data counts as current even if it is an old copy.
+            # After a recovery, this data counts as current even if it is an old copy.
+            accept_as_current(node_layout.directory)
     except NoSurvivor as error:
         raise RecoveryRefused(str(error)) from None
     except (StorageError, MalformedSnapshot) as error:

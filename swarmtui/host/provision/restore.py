@@ -55,11 +55,12 @@ class Backup:
 
     @property
     def is_copy(self) -> bool:
+        """Whether the state was read from a copied cluster directory, and not from a backup file."""
         return self.path.is_dir()
 
     @property
     def lost_secrets(self) -> list[str]:
-        """The names of the secrets that cannot be decrypted."""
+        """The names of the secrets that cannot be decrypted, because the backup does not include their key."""
         secrets = () if self.head.secrets_key else self.state.tables.get(Secret.TABLE, {}).values()
         return sorted({secret.name for secret in secrets})
 
@@ -215,7 +216,7 @@ class StateWriter:
     """Writes the backup's state into each manager's directory while a cluster is being created."""
 
     backup: Backup
-    _state: Frozen | None = None
+    _state: Frozen | None = None  # built for the first manager, and reused so that all get the same state
 
     def __call__(self, layout: NodeLayout, node: NodeEntry, manifest: Manifest) -> None:
         if self._state is None:

@@ -27,13 +27,13 @@ class ManagerSurvey(Struct, frozen=True, kw_only=True):
     name: str
     id: str
     condition: DirectoryCondition
-    text: str = ""
+    text: str = ""  # why the directory is not intact
     last_index: int = 0
     last_term: int = 0
     commit: int = 0
     term: int = 0
     voters: tuple[str, ...] = ()
-    outgoing: tuple[str, ...] = ()
+    outgoing: tuple[str, ...] = ()  # the voters of the old configuration, during a change of members
 
     @property
     def rank(self) -> tuple[int, int]:

@@ -29,7 +29,7 @@ class _WatchedContainer(Struct):
 
     sender: Sender
     pid: int
-    attempts: int = 0
+    attempts: int = 0  # the value of `proc_net.count_attempts` when its connections were last recorded
 
 
 class CutConnections:
@@ -69,6 +69,7 @@ class CutConnections:
         self._seen.clear()
 
     async def run(self) -> None:
+        """Record a container's connections whenever it has connected or retransmitted, until cancelled."""
         while True:
             self._changed = trio.Event()
             visible = [watched for watched in self._watched.values() if watched.pid]

@@ -26,9 +26,11 @@ class Cuts:
 
     @property
     def is_applied(self) -> bool:
+        """Whether some container blocks an address, or may do so because its last update did not finish."""
         return bool(self._blocked)
 
     def keep_only(self, running: Collection[str]) -> None:
+        """Forget the containers whose `Container.run` is not in `running`."""
         self._blocked = {run: blocked for run, blocked in self._blocked.items() if run in running}
 
     def blocks(self, sender: Sender, receiver: Sender) -> bool:
@@ -37,6 +39,7 @@ class Cuts:
         return reachable <= (self._blocked.get(sender.container.run) or frozenset())
 
     def needs_helper(self, sender: Sender, rules: Sequence[TrafficRule]) -> bool:
+        """Whether the container's blocked addresses must change, which takes a helper container."""
         return self._blocked.get(sender.container.run, frozenset()) != sender.blocked(rules)
 
     async def update(self, sender: Sender, rules: Sequence[TrafficRule]) -> None:

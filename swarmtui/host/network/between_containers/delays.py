@@ -55,6 +55,7 @@ class Delays:
                 self._running.pop(run).scope.cancel()
 
     def needs_helper(self, sender: Sender, rules: Sequence[TrafficRule]) -> bool:
+        """Whether a helper must be started, because the container has packets to delay but no helper yet."""
         return sender.container.run not in self._running and bool(sender.delayed(rules))
 
     async def update(self, sender: Sender, rules: Sequence[TrafficRule]) -> None:

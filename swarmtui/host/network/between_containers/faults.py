@@ -58,21 +58,19 @@ class ContainerFaults:
         self._get_place = get_place
         self._report = report
         self._rules: Sequence[TrafficRule] = ()  # the active cuts and delays, oldest first
-        self._owners: dict[Address, TaskPlace] = {}
+        self._owners: dict[Address, TaskPlace] = {}  # the task that has, or last had, each address
         self._cuts = Cuts(cluster_id)
         self._delays = Delays(cluster_id)
-        self._polled_runs: set[str] | None = (
-            None  # the `Container.run` values at the last poll; None if no rule is active
-        )
+        # The `Container.run` values at the last poll; None if no rule is active.
+        self._polled_runs: set[str] | None = None
         self._polled_rules: set[TrafficRule] = set()
-        self._late_starts: dict[
-            TrafficRule, TaskPlace | None
-        ] = {}  # the last container that started unaffected by each rule
+        # For each rule, the last container that could exchange packets across it while starting.
+        self._late_starts: dict[TrafficRule, TaskPlace | None] = {}
         self._awaiting_resume: set[str] = set()  # the `Container.run` values of paused ones that could not be updated
         self._pulled_images: set[str] = set()  # a helper image is pulled at most once per change of the faults
         self._lock = trio.StrictFIFOLock()
         self._changed = trio.Event()
-        self._settled = trio.Event()
+        self._settled = trio.Event()  # set once a poll has handled the latest rules
         self._settled.set()
         self.failure = ""  # the error of the last poll, or ""
 
@@ -159,6 +157,7 @@ class ContainerFaults:
                 await self._changed.wait()
 
     async def _poll(self, rules: Sequence[TrafficRule]) -> None:
+        """Apply the rules once, and record a failure in `failure`. Without rules, also forget all counts."""
         failure = ""
         try:
             if rules or self._cuts.is_applied or self._delays.is_applied:
@@ -192,6 +191,7 @@ class ContainerFaults:
             needing_helper = [sender for sender in ready if effect.needs_helper(sender, rules)]
             new_updates += [(effect, sender) for sender in needing_helper if self._is_new(sender)]
             problem = await self._ensure_image({sender.container.engine for sender in needing_helper}, effect.IMAGE)
+            # Without the helper image, update only the containers that need no new helper.
             updates += [(effect, sender) for sender in ready if not (problem and sender in needing_helper)]
             image_problem = image_problem or problem
         self._polled_runs = running
@@ -235,6 +235,7 @@ class ContainerFaults:
         return [Sender(container, places.get(container.run), peers(container)) for container in containers]
 
     async def _update_all(self, updates: Iterable[tuple[Cuts | Delays, Sender]], rules: Sequence[TrafficRule]) -> None:
+        """Run the updates concurrently. Raises _UpdateFailed if one fails for a container that still runs unpaused."""
         failures: dict[str, str] = {}
         helpers = trio.CapacityLimiter(HELPERS_MAX)
 

@@ -38,6 +38,7 @@ class Sender(Struct, frozen=True):
         return bool(is_peer and self.place and other.place and rule.separates(self.place, other.place))
 
     def _receivers(self, rule: TrafficRule) -> list[str]:
+        """Return the addresses of the peers across the rule, if it affects what this container sends to them."""
         if self.place is None:
             return []
         across = (ip for ip, peer in self.peers.items() if rule.separates(self.place, peer))

@@ -26,12 +26,14 @@ class _SeenConnection(Struct, frozen=True):
 
 
 class SeenConnections:
+    """The connections that containers were seen to have to tasks, and when each was last seen."""
+
     def __init__(self) -> None:
-        self._seen: dict[
-            frozenset[tuple[str, int]], _SeenConnection
-        ] = {}  # by both addresses, so that each counts once
+        # The key holds both addresses, so that a connection counts once even if it is seen from both ends.
+        self._seen: dict[frozenset[tuple[str, int]], _SeenConnection] = {}
 
     def add(self, sender: Sender, local: tuple[str, int], remote: tuple[str, int], is_active: bool = True) -> None:
+        """Record one of the sender's connections. `is_active` says whether it has something to send."""
         if sender.place is not None and remote[0] in sender.peers and len(self._seen) < CONNECTIONS_MAX:
             key = frozenset((local, remote))
             now = trio.current_time()
