@@ -90,7 +90,7 @@ class ClusterFile:
     nodes: tuple[NodeDefinition, ...]
     services: Mapping[str, ServiceSpec]
     sources: tuple[ValueSource, ...] = ()  # sources of the secrets and configs
-    nodes_named: bool = True  # false if the file sets no nodes and the defaults apply
+    nodes_named: bool = True  # whether the nodes were chosen, by name or by count; false if the defaults apply
     inactive_services: tuple[str, ...] = ()  # defined but not selected, such as those of an inactive profile
     builds: Mapping[str, Build] = {}  # images to build, by service
     service_profiles: frozenset[str] = frozenset()  # every profile that a service names
@@ -147,9 +147,11 @@ def parse_project(
 ) -> ClusterFile:
     """Merge and parse a project's files; later files override earlier ones. Raises InvalidClusterFile.
 
-    `name` is the default cluster name. `managers` and `workers` come from the command line and override the files.
-    Services in `named` activate their profiles. `for_all` holds variables for every task. `image_prefix` replaces
-    `name` in the names of built images.
+    `name` is the default cluster name, and `name_override` replaces even one that the files set. `image_prefix`
+    replaces `name` in the names of built images. `managers` and `workers` come from the command line and override the
+    files. The services in `named`, which the command line names, activate their profiles. For `for_all`, see
+    `ServiceInputs`. `is_stack` selects the defaults of `docker stack deploy` instead of Compose's. A Compose file or
+    Procfile without an active service is an error, unless `may_be_empty` is set.
     """
     problems = Problems()
     reader = ProjectReader(environment, read_file, problems)
@@ -229,6 +231,7 @@ def combine_errors(errors: list[InvalidClusterFile], root: Located, show_files: 
 
 
 def _with_location(error: InvalidClusterFile, root: Located, show_files: bool) -> InvalidClusterFile:
+    """Return the error with the file and line of its key filled in. An option such as `--managers` has neither."""
     line = error.line
     file = error.file
     if not file and error.key and not error.key.startswith("--"):
@@ -266,6 +269,7 @@ def _read_cluster(
         agent_heartbeat_s=heartbeat_s,
         node_timeout_s=timeout_s,
         restart_delay_s=cluster.read("restart_delay", parse_duration_s, profile.restart_delay_s),
+        # A delay that the file sets is used as it is, without backoff.
         restart_delay_max_s=0.0 if "restart_delay" in cluster else profile.restart_delay_max_s,
         restart_delay_after_death_s=cluster.read(
             "restart_delay_after_death", parse_duration_s, profile.restart_delay_after_death_s
@@ -336,6 +340,7 @@ def _parse_timer_s(value: Any) -> float:
 
 
 def _read_agent_timers(cluster: FileTable, profile: Profile) -> tuple[float, float]:
+    """Return the agents' heartbeat interval and the node timeout, in seconds."""
     heartbeat_s = cluster.read("agent_heartbeat", _parse_timer_s, profile.agent_heartbeat_s)
     timeout_s = cluster.read("node_timeout", _parse_timer_s, profile.node_timeout_s)
     if timeout_s < heartbeat_s * 2 and not cluster.problems.errors:

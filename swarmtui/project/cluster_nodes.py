@@ -52,6 +52,11 @@ def read_nodes(
     has_counts: bool,
     managers_default: int,
 ) -> tuple[NodeDefinition, ...]:
+    """Read the nodes from the `[cluster]` table and the whole file, `top`. Raises InvalidClusterFile.
+
+    `managers` and `workers` are the counts from the command line, if any. `has_counts` says whether that or the file
+    gives a count. If not, the `[nodes.NAME]` tables list all nodes, provided that there are any.
+    """
     tables = {
         key: FileTable(value, f"nodes.{key}", NODE_KEYS, top.problems) for key, value in named_tables(top, "nodes")
     }
@@ -118,6 +123,7 @@ def _count_with_override(option: str, option_value: int | None, file_value: int)
 
 
 def _read_node(name: str, table: FileTable, role: NodeRole, labels: Mapping[str, str]) -> NodeDefinition:
+    """Read one node's table. `role` and `labels` are the defaults."""
     try:
         check_name(name, "node name")
     except ValueError as error:

@@ -18,7 +18,7 @@ class ChainTooLong(InvalidClusterFile):
 
 
 class ExtendsScope(Struct, frozen=True):
-    """The services that a file can extend. `tagged` holds the file's own services, with their merge tags."""
+    """The services that a file can extend. `tagged` holds its own, still with their `!reset` and `!override` tags."""
 
     services: Mapping[str, Located]
     tagged: Mapping[str, Located]
@@ -31,7 +31,10 @@ OpenScope = Callable[[Located, str], ExtendsScope]
 def resolve_extends(
     name: str, scope: ExtendsScope, open_scope: OpenScope, chain: tuple[tuple[str, str], ...] = ()
 ) -> Located:
-    """Return the service merged over all its bases. Raises InvalidClusterFile."""
+    """Return the service merged over all its bases. Raises InvalidClusterFile.
+
+    `chain` holds the file and name of each service that has led to this one, in order to detect a cycle.
+    """
     service = scope.services[name]
     reference = service.get("extends")
     if reference is None or reference.value is None:

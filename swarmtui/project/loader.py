@@ -99,7 +99,10 @@ class ProjectReader:
     def _parse_documents(
         self, file: FileText, directory: str, environment: Mapping[str, str], *, only_services: bool = False
     ) -> list[Located]:
-        """Parse a file into documents, and interpolate their variables except in commands."""
+        """Parse a file into documents, and interpolate their variables except in commands.
+
+        With `only_services`, the other top-level keys of a YAML file are dropped, as `extends` needs nothing else.
+        """
         source = SourceFile(file.name, directory, environment, is_procfile(file))
         self.names.append(file.name)
         if source.is_procfile:
@@ -152,6 +155,7 @@ class ProjectReader:
         if not isinstance(entry.value, str):
             return entry
         if message := invalid_utf8_message(entry.value):
+            # Quote only the end of the message, which has the invalid byte and the advice, but not the line.
             self.refuse(entry, key, f"contains invalid UTF-8 {message[message.rindex('(') :]}")
             return entry
         try:
@@ -188,6 +192,7 @@ class ProjectReader:
         return root.with_entries(services=root.table()["services"].with_value(extended)) if services else root
 
     def _load_extends_scope(self, name: Located, key: str) -> ExtendsScope:
+        """Load the services of the file that `name`, the `file` of an `extends`, refers to. `key` is for errors."""
         path = _project_path(name.source, str(name.plain()))
         if (name.source, path) not in self._scopes:
             file = self._load_file(path, name, key)

@@ -1,4 +1,7 @@
-"""Chooses a project's name: that of its cluster, or else the one that the command states, or else its directory's."""
+"""Chooses a project's name: that of its cluster, or else the one that the command states, or else its directory's.
+
+A command states a name through `-p`, COMPOSE_PROJECT_NAME or the `name` in its files (`stated_name`).
+"""
 
 from __future__ import annotations
 
@@ -16,6 +19,8 @@ from swarmtui.project.stated_name import NAME_VARIABLE, compose_name, read_state
 
 
 class Naming(Struct, frozen=True):
+    """The names that were chosen for a project."""
+
     override: str = ""  # a cluster name that overrides the one in the files
     compose_project: str = ""  # the Compose project name; "" without a Compose file
 
@@ -30,7 +35,8 @@ def choose_project_name(
 ) -> Naming:
     """Choose the project's name. Raises ValueError if it is invalid.
 
-    `requested` is the value of -p. `cluster` is the project's own cluster, whose name it keeps.
+    `requested` is the value of -p, and `directory` is the name of the project's directory. `cluster` is the project's
+    existing cluster, if any, whose name it keeps.
     """
     stated = read_stated_name(files, environment, requested)
     if cluster is not None:

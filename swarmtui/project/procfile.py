@@ -63,6 +63,7 @@ def read_procfile(text: str, source: SourceFile) -> Located:
             command = as_plain_text(command).replace("$", "$$")  # the shell must receive the command unchanged
             service = {
                 "command": ["sh", "-c", command],
+                # Templates that each task fills in. Slots start at 1, so the first task gets `port`.
                 "environment": {"PORT": f"{{{{add {port - 1} .Task.Slot}}}}", "PS": f"{name}.{{{{.Task.Slot}}}}"},
                 "stdin_open": True,  # asset watchers such as `esbuild --watch` exit at the end of their input
             }

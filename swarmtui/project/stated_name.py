@@ -24,8 +24,10 @@ _MAY_HAVE_NAME = re.compile(r"\bname\W*[:=]", re.IGNORECASE)
 
 
 class StatedName(Struct, frozen=True):
+    """A project name that was given explicitly, and not derived from the directory."""
+
     name: str  # empty if a file's `name` is an unset variable
-    source: str  # for messages
+    source: str  # where it was given: the option, the variable, or "the name in FILE"
     literal_in: str = ""  # the file in which the name is written out; "" if it is from no file, or uses a variable
 
     @property
@@ -33,7 +35,11 @@ class StatedName(Struct, frozen=True):
         return self.source not in (NAME_OPTION, NAME_VARIABLE)
 
     def is_name_of(self, cluster: Manifest, directory: str) -> bool:
-        """Whether this names the cluster. If no Compose file created that, its directory's name matches too."""
+        """Whether this is the name of the cluster, or of its Compose project.
+
+        A cluster that was not created from a Compose file has no such project. The name of the project's `directory`
+        takes its place, as it would in Compose.
+        """
         project = cluster.compose_project or compose_name(directory) or cluster.name
         return self.name == cluster.name or compose_name(self.name) == project
 
@@ -46,6 +52,7 @@ def read_stated_name(files: Sequence[FileText], environment: Mapping[str, str], 
     if is_compose and environment.get(NAME_VARIABLE):
         return StatedName(environment[NAME_VARIABLE], NAME_VARIABLE)
     for file in reversed(files):
+        # The name of a Compose project comes only from its YAML files.
         if _MAY_HAVE_NAME.search(file.text) and (is_yaml(file.name) or not is_compose):
             with suppress(InvalidClusterFile, InvalidInterpolation):  # reported when the whole project is read
                 for written in _written_names(file):

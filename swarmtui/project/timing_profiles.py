@@ -22,7 +22,7 @@ class Profile:
     node_timeout_s: float
     restart_delay_s: float
     restart_delay_max_s: float  # limit of the backoff; 0 disables it
-    restart_delay_after_death_s: float
+    restart_delay_after_death_s: float  # for a task that was lost with its node
 
 
 PROFILES: Mapping[str, Profile] = {

@@ -22,6 +22,7 @@ def is_url(context: str) -> bool:
 
 
 def _value_if_true(word: str) -> Callable[[Any], list[str]]:
+    """Return a reader for a boolean key, which gives the flag the value `word` if it is true and omits it otherwise."""
     return lambda value: [word] if as_flag(value) else []
 
 
@@ -31,6 +32,7 @@ def _platform_if_single(value: Any) -> list[str]:
     return platforms if len(platforms) == 1 else []
 
 
+# For each key, the reader of its values and the flag that is passed once per value.
 BUILD_FLAGS: Mapping[str, tuple[Callable[[Any], list[str]], str]] = {
     "cache_from": (texts, "--cache-from"),
     "cache_to": (texts, "--cache-to"),
@@ -54,6 +56,7 @@ BUILD_FLAGS: Mapping[str, tuple[Callable[[Any], list[str]], str]] = {
     ),
 }
 CONTEXT_FLAG = "--build-context"
+# The optional flags that are dropped if buildx is not available.
 BUILDX_EXTRAS = {"--allow", "--cache-to", "--no-cache-filter", "--provenance", "--sbom"}
 
 
@@ -78,9 +81,9 @@ class References(Struct):
     """Resolves the secrets and services that a build refers to, and collects what the build depends on."""
 
     root: Located
-    default_image: Callable[[str], str]
-    variables: dict[str, str] = field(default_factory=dict)
-    services: list[str] = field(default_factory=list)
+    default_image: Callable[[str], str]  # returns the name of a service's built image
+    variables: dict[str, str] = field(default_factory=dict)  # the values of the variables that the build needs
+    services: list[str] = field(default_factory=list)  # the services whose images it needs
 
     def find(self, kind: str, name: str) -> Located:
         """Return the definition of the project's secret or service of this name. Raises ValueError."""
@@ -148,6 +151,7 @@ def _secret_flag(value: Any, references: References) -> BuildFlag:
 
 
 def _context_flags(item: Located, references: References) -> Iterator[BuildFlag]:
+    """Yield a flag for each of the `additional_contexts`: a service's image, a URL or a local path."""
     for name, place, entry in _located_pairs(item):
         if not place:
             raise ValueError(f"{name} has no value: expected NAME=PATH")

@@ -32,6 +32,8 @@ _pull_policy = pattern_reader(
 def with_container_options(
     spec: ContainerSpec, table: FileTable, read_file: Callable[[str], str] | None, environment: Mapping[str, str]
 ) -> ContainerSpec:
+    """Return `spec` with the container-only keys of the service's `table` applied."""
+
     def read(name: str) -> str:
         if read_file is None:
             raise ValueError(f"{name!r} cannot be read here")

@@ -85,7 +85,10 @@ def check_dependencies(services: Mapping[str, ServiceSpec], problems: Problems) 
 
 
 def with_inherited_files(services: Mapping[str, ServiceSpec]) -> dict[str, ServiceSpec]:
-    """Give each service the secrets and configs of those in its `volumes_from`, whose copies end with their tasks."""
+    """Give each service the secrets and configs of the services in its `volumes_from`.
+
+    It gets copies of its own, because the other service's copies are deleted when that service's task ends.
+    """
     result = dict(services)
     for name in chain.from_iterable(topological_groups(services, dependency_graph(services.values()))):
         template = services[name].task_template
@@ -114,6 +117,7 @@ def convert_awaited_to_jobs(services: Mapping[str, ServiceSpec]) -> dict[str, Se
 
 
 def _as_job(spec: ServiceSpec) -> ServiceSpec:
+    """Return the spec with the restart condition `on-failure`, if it would otherwise restart after any exit."""
     template = spec.task_template
     if template.restart_policy.condition is not RestartCondition.ANY:
         return spec

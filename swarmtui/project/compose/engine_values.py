@@ -63,6 +63,7 @@ def one_of(*words: str) -> Callable[[Any], str]:
 
 
 def check_table(value: Any, known_keys: Collection[str], required: Collection[str] = ()) -> Json:
+    """Return `value` if it is a table with only known or `x-` keys, and all `required` ones. Raises ValueError."""
     if not isinstance(value, dict):
         raise ValueError(f"must be a table, not {describe_value(value)}")
     for key in value:
@@ -146,6 +147,7 @@ def read_ulimits(value: Any) -> list[Json]:
         sides = ("soft", "hard")
         limit_by_side = check_table(limit, sides, sides) if isinstance(limit, dict) else dict.fromkeys(sides, limit)
         soft, hard = (integer_reader(-1)(limit_by_side[side]) for side in sides)
+        # A limit of -1 means unlimited.
         if hard != -1 and not 0 <= soft <= hard:
             raise ValueError(f"the soft limit of {name} ({soft}) exceeds its hard limit ({hard})")
         limits.append({"Name": name, "Soft": soft, "Hard": hard})
@@ -161,7 +163,7 @@ def _read_device(value: Any) -> Json:
         target = ""
         permissions = ""
     else:
-        source, target, permissions, *_ = *read_text(value).split(":", 2), "", ""
+        source, target, permissions, *_ = *read_text(value).split(":", 2), "", ""  # missing parts are ""
     if not source or not set(permissions) <= set("rwm"):
         raise ValueError(
             f"invalid device {describe_value(value)}: expected a form such as /dev/ttyUSB0:/dev/ttyUSB0:rwm"
@@ -170,11 +172,13 @@ def _read_device(value: Any) -> Json:
 
 
 def read_devices(value: Any) -> list[Json]:
+    """Read the entries of `devices` that are paths. Of several with the same target, the last wins."""
     by_target = {device["PathInContainer"]: device for device in map(_read_device, as_list(value))}
     return [device for device in by_target.values() if not _CDI_NAME.fullmatch(device["PathOnHost"])]
 
 
 def read_cdi_devices(value: Any) -> list[Json]:
+    """Read the entries of `devices` that are CDI names, such as `nvidia.com/gpu=all`, as one device request."""
     names = [
         device["PathOnHost"]
         for device in map(_read_device, as_list(value))

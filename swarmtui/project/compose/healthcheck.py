@@ -38,7 +38,10 @@ _TEST_HINT = 'use a shell command, or a list such as ["CMD", "pg_isready"]'
 
 
 def read_health(table: FileTable, has_image: bool) -> HealthConfig | None:
-    """Read a service's `healthcheck` table, or return None if it has none."""
+    """Read a service's `healthcheck` table, or return None if it has none.
+
+    With `has_image`, the table may omit the test, because the image may define one.
+    """
     if "healthcheck" not in table:
         return None
     health = table.table("healthcheck", HEALTH_KEYS)

@@ -44,6 +44,7 @@ def ignored_key_warnings(paths: Iterable[str], services: Mapping[str, ServiceSpe
     """Return warnings for the ignored keys at `paths`, such as `services.web.volumes[0].bind`."""
     grouped: dict[tuple[str, str], list[str]] = {}
     for path in sorted(paths):
+        # A service's name may contain dots, so take the longest one that matches. A top-level key has the name "".
         name = max((name for name in services if path.startswith(f"services.{name}.")), key=len, default="")
         key = path.removeprefix(f"services.{name}.")
         general_key = re.sub(r"\[\d+\]", "", key)

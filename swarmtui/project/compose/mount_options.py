@@ -61,6 +61,7 @@ def to_long_options(options: str, kind: MountType) -> dict[str, Any]:
 
 
 def with_mount_options(mount: Mount, table: FileTable) -> Mount:
+    """Return the mount with the options for its type from `table`. Options for other types are recorded as ignored."""
     mount_type = mount.type.value
     ignored = {key for key in OPTION_KEYS if key != mount_type and table.raw(key)}
     table.table(mount_type, keys_below(MOUNT_KEYS, f"{mount_type}."))  # called only to reject unknown keys

@@ -46,7 +46,7 @@ def with_networks(
         with top.problems.collecting():
             declared[key] = _read_network(key, FileTable(value, f"networks.{key}", _DEFINITION_KEYS, top.problems))
     result = dict(services)
-    owners: dict[tuple[str, str], str] = {}
+    owners: dict[tuple[str, str], str] = {}  # the service that uses each fixed address, by network and address
     for name, spec in services.items():
         network_keys = {key: value for key, value in top.raw("services")[name].items() if key.lower() in NETWORK_KEYS}
         table = FileTable(network_keys, f"services.{name}", NETWORK_KEYS, top.problems)
@@ -72,6 +72,10 @@ def _with_network_settings(
     services: Mapping[str, ServiceSpec],
     warnings: list[str],
 ) -> ServiceSpec:
+    """Return a container service with its networks, its links and the dependencies that they imply.
+
+    `declared` holds the project's top-level networks. Warnings are appended to `warnings`.
+    """
     mode, attachments = _read_mode_and_networks(table, declared)
     peer = network_owner(mode)
     if peer in services and not services[peer].task_template.is_container:
@@ -105,12 +109,14 @@ def _with_network_settings(
         warnings.append(f"ports are not published because {why}")
         connected = attrs.evolve(connected, endpoint_spec=EndpointSpec())
     why = why_limited_to_one_task(connected)
+    # Report this only if the networks are the cause. `read_service` has reported any other.
     if why and not why_limited_to_one_task(spec):
         table.refuse("networks", why)
     return connected
 
 
 def _why_no_ports(container: ContainerSpec) -> str:
+    """Return why the container cannot publish ports, or "" if it can."""
     mode = container.network_mode
     if mode in ("host", "none") or mode.startswith((SERVICE_MODE, CONTAINER_MODE)):
         return f"its network_mode is {mode}"
@@ -122,6 +128,7 @@ def _why_no_ports(container: ContainerSpec) -> str:
 def _read_mode_and_networks(
     table: FileTable, declared: Mapping[str, NetworkSpec]
 ) -> tuple[str, tuple[NetworkAttachment, ...]]:
+    """Return the service's network mode and its networks. With a mode, it has no networks."""
     if mode := table.text("network_mode", ""):
         if mode in (SERVICE_MODE, CONTAINER_MODE):
             table.refuse("network_mode", f"needs a name after {mode!r}")

@@ -99,6 +99,7 @@ def _parse_process_port(text: str | int) -> PortConfig:
     match = _FLEXIBLE_PORT.fullmatch(str(text).strip())
     if match is None or not (match["published"] or match["address"]):
         return parse_port(text)
+    # Parse the address and the target with a placeholder for the published port.
     port = parse_port(f"{match['address'] or ''}{EPHEMERAL_PORTS[0]}:{match['target']}")
     if match["published"] in ("", "0"):
         return attrs.evolve(port, published_range=EPHEMERAL_PORTS)
@@ -186,7 +187,7 @@ def normalize_ports(ports: Located, key: str, is_container: bool, reader: Projec
     """Rewrite a Compose file's ports into `cluster.toml` form, expanding ranges and dropping duplicates.
 
     In a Compose file, `8000` is the port on which the program listens. A process's ports lose any wildcard address, and
-    its UDP ports are dropped because they need no forwarding.
+    its UDP ports are dropped because they need no forwarding. `key` is the path of `ports`, for warnings.
     """
     normalized: list[Located] = []
     items = ports.value if isinstance(ports.value, list) else [ports]
@@ -197,7 +198,7 @@ def normalize_ports(ports: Located, key: str, is_container: bool, reader: Projec
             continue
         written = str(port.value)
         text = with_published_port(written)
-        is_completed = text != written
+        is_completed = text != written  # whether the file gave only a target port
         if not is_container:
             text = _ANY_ADDRESS.sub("", text)
             if text.endswith("/udp"):
@@ -208,6 +209,7 @@ def normalize_ports(ports: Located, key: str, is_container: bool, reader: Projec
         if is_completed and not _is_port(last_target):
             expanded = [written]  # keep the original, so that the error quotes it
         elif is_completed and is_container:
+            # The published port was filled in only to expand a range. For a container, any free one will do.
             expanded = [_without_published_port(short_form) for short_form in expanded]
         normalized += [port.with_value(short_form) for short_form in expanded]
     return list({_port_identity(port.plain()): port for port in normalized}.values())
@@ -226,6 +228,7 @@ def _port_identity(port: Any) -> tuple[str, ...]:
 
 
 def _without_published_port(text: str) -> str:
+    """Remove the published port: `80:80` becomes `80`, and `127.0.0.1:80:80` becomes `127.0.0.1::80`."""
     *address, _, target = text.rsplit(":", 2)
     return "::".join((*address, target))
 

@@ -23,6 +23,7 @@ def read_resources(service: FileTable, deploy: FileTable) -> ResourceRequirement
     reservations = resources.table("reservations", ("cpus", "memory", "devices"), ("pids", "generic_resources"))
 
     def read_limit(key: str, service_key: str, parse: Callable[[Any], int]) -> int:
+        """Read a limit that may be given as `key` under `limits`, or as `service_key` on the service. 0 means none."""
         amount = limits.read(key, parse, 0)
         short_amount = service.read(service_key, parse, 0)
         if amount and short_amount and amount != short_amount:

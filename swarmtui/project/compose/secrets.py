@@ -58,7 +58,8 @@ def read_sources(top: FileTable, environment: Mapping[str, str]) -> tuple[ValueS
                 value = {}
             table = FileTable(value, f"{kind}s.{key}", (*origins, "name", "labels"), top.problems, _UNSUPPORTED_KEYS)
             source = read_source(kind, key, table, environment)
-            if sum(map(bool, (source.file, source.variable, source.external, "content" in table))) != 1:
+            origin_count = sum(map(bool, (source.file, source.variable, source.external, "content" in table)))
+            if origin_count != 1:
                 top.problems.add(table.path, f"needs exactly one of {', '.join(origins)}")
             if any((other.kind, other.name.lower()) == (kind, source.name.lower()) for other in sources):
                 top.problems.add(table.path, f"another {kind} is already named {source.name}")
@@ -107,6 +108,7 @@ def read_references(service: FileTable, kind: str, sources: Sequence[ValueSource
 
 
 def _rename_reference(reference: FileReference, name: str) -> FileReference:
+    """Return the reference with the name that its secret or config has in the cluster, keeping the file's as `key`."""
     if name == reference.name:
         return reference
     return attrs.evolve(reference, name=name, key=reference.key or reference.name)
@@ -121,6 +123,7 @@ def read_reference(table: FileTable) -> FileReference:
 
 
 def secret_variables(sources: Iterable[ValueSource]) -> set[str]:
+    """Return the names of the variables from which secrets take their values."""
     return {source.variable for source in sources if source.variable and source.kind == SECRET}
 
 

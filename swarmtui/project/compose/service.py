@@ -64,8 +64,8 @@ ReadFile = Callable[[str], str]
 class ServiceInputs:
     """The variables, files, secrets and configs that a service may refer to.
 
-    `for_all` holds the variables that every service receives instead of those of `.env`, if that was replaced.
-    `notes` collects warnings, as an ordered set.
+    `for_all` is None unless the project's `.env` was replaced. It then holds the variables that every process service
+    receives instead of those of `.env`. `notes` collects warnings, as an ordered set.
     """
 
     environment: Mapping[str, str]
@@ -121,6 +121,7 @@ def read_service(name: str, value: object, path: str, inputs: ServiceInputs, pro
 
 
 def _read_process(table: FileTable, inputs: ServiceInputs) -> ContainerSpec:
+    """Read the spec of a service that runs as a process. Its `entrypoint` and `command` are joined into `args`."""
     no_args: tuple[str, ...] = ()
     args = table.read("entrypoint", read_program, no_args)
     read_command = read_argv if args else read_program
@@ -136,6 +137,7 @@ def _read_process(table: FileTable, inputs: ServiceInputs) -> ContainerSpec:
     )
     if named_volumes != spec.mounts:  # a process uses the machine's files directly, so other mounts are ignored
         table.problems.skipped.update(table.at(key) for key in ("volumes", "tmpfs") if key in table)
+    # A process cannot mount a volume at its target. Unless it is told the volume's path, it will write elsewhere.
     if any(not mount.read_only for mount in named_volumes) and not _mentions_a_volume(spec):
         table.problems.skipped.add(table.at("volumes") + ".target")
     skip_container_options(table)
@@ -172,6 +174,7 @@ def _read_container(table: FileTable, inputs: ServiceInputs) -> ContainerSpec:
 
 
 def _with_common_keys(table: FileTable, spec: ContainerSpec, *, is_container: bool) -> ContainerSpec:
+    """Return `spec` with the settings that processes and containers have in common."""
     directory = table.text("working_dir", "")
     texts = (
         ("command", spec.args),
@@ -262,6 +265,7 @@ def read_env_files(table: FileTable, inputs: ServiceInputs) -> dict[str, str]:
 
 
 def _load_env_file(name: object, syntax: object, inputs: ServiceInputs, earlier: Mapping[str, str]) -> dict[str, str]:
+    """Read one env file. `syntax` is its `format`, and `earlier` holds the variables of the files before it."""
     if not isinstance(name, str):
         raise ValueError(f"must be a file name or a list of file names, not {describe_value(name)}")
     if inputs.read_file is None:

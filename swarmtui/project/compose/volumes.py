@@ -83,6 +83,7 @@ def volume_names(root: Located) -> dict[str, str]:
 
 
 def is_path(source: str) -> bool:
+    """Whether a mount's source is a path, and not the name of a volume."""
     return source.startswith((".", "/", "~"))
 
 
@@ -123,6 +124,7 @@ def _read_long_mount(value: object, path: str, problems: Problems) -> Mount:
     return attrs.evolve(
         mount,
         source=name or source,
+        # A volume with a name of its own is not this project's alone, but only an external one must already exist.
         external=external or bool(name),
         must_exist=external,
         driver="" if external or driver == "local" else driver,

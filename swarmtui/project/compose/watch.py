@@ -36,7 +36,7 @@ class WatchRule:
     ignore: tuple[str, ...] = ()
     include: tuple[str, ...] = ()
     target: str = ""
-    command: tuple[str, ...] = ()
+    command: tuple[str, ...] = ()  # run in the container after copying, for `sync+exec`
     initial_sync: bool = False
     exec_flags: tuple[str, ...] = ()  # flags of `docker exec` for `command`
     exec_env: Mapping[str, str] = attrs.field(default={}, hash=False)

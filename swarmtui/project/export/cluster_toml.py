@@ -34,7 +34,7 @@ def effective_tables(file: ClusterFile) -> dict[str, Any]:
     for name, spec in file.services.items():
         if not spec.task_template.is_container:
             services[name] = {key: item for key, item in services[name].items() if key not in NETWORK_KEYS}
-        # Write out the implied dependencies.
+        # Write out the dependencies that other keys imply, such as `links` and `volumes_from`.
         if any(dependency.service not in services[name].get("depends_on", ()) for dependency in spec.depends_on):
             services[name] = {key: item for key, item in services[name].items() if key.lower() != "depends_on"}
             services[name]["depends_on"] = {
@@ -104,7 +104,7 @@ def with_declared_volumes(services: Mapping[str, Any]) -> tuple[dict[str, Any], 
     for name, (settings, *other_settings) in settings_by_volume.items():
         if settings and all(other == settings for other in other_settings):
             volumes[name] = settings
-    volumes.pop("", None)
+    volumes.pop("", None)  # anonymous volumes
 
     def without_volume_settings(mount: Any) -> Any:
         name = _volume_name(mount)
@@ -131,4 +131,5 @@ def _volume_name(mount: Any) -> str:
 
 
 def _volume_settings(mount: Any) -> dict[str, Any]:
+    """Return those of a mount's keys that belong in a top-level volume."""
     return {key: mount[key] for key in DECLARED_KEYS if key in mount} if isinstance(mount, dict) else {}

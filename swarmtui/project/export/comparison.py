@@ -19,15 +19,19 @@ from swarmtui.project.export.translation import Translation
 from swarmtui.project.file_text import is_yaml
 from swarmtui.project.loader import ProjectReader
 
-_SENT_KEYS = (*SERVICE, "env_file", "restart", "tmpfs")
+_SENT_KEYS = (*SERVICE, "env_file", "restart", "tmpfs")  # the service keys whose values reach Docker
 
 
 def interpolation_differences(
     unlike_docker: Sequence[tuple[str, Located]], root: Located, tables: Mapping[str, Any]
 ) -> Iterator[Conversion]:
-    """Yield a conversion for each value that Docker would interpolate differently. Skip unused or overridden ones."""
+    """Yield a conversion for each value that Docker would interpolate differently. Skip unused or overridden ones.
+
+    `unlike_docker` holds the keys and values that `ComparingReader` found in the separate files. `root` is the merged
+    project, and `tables` is its translation.
+    """
     for key, value in unlike_docker:
-        kind, name, rest = [*key.split(".", 2), "", ""][:3]
+        kind, name, rest = [*key.split(".", 2), "", ""][:3]  # missing parts are ""
         final = root.lookup(key)
         is_replaced = isinstance(final.value, str) and final.source is not value.source
         if is_replaced or kind not in ("services", *DECLARED) or name not in tables.get(kind, ()):
@@ -44,6 +48,7 @@ def with_docker_merge_order(tables: dict[str, Any], root: Located, translation: 
     if len(documents) < 2 or not all(map(_docker_can_load, documents)):
         return tables
     problems = Problems()  # ignored, because a service may be incomplete until the files are merged
+    # A copy of the translation with empty lists, so that translating again records no notes or conversions twice.
     scratch = attrs.evolve(
         translation, problems=problems, reader=ProjectReader(translation.reader.environment, None, problems)
     )
@@ -76,6 +81,7 @@ def with_docker_merge_order(tables: dict[str, Any], root: Located, translation: 
 
 
 def _docker_can_load(document: Located) -> bool:
+    """Whether `docker stack deploy` could load this file: it is YAML, without `include` or `extends`."""
     services = (document.get("services") or document.with_value({})).table().values()
     uses_extends = any(service.get("extends") for service in services)
     return is_yaml(document.source.name) and not document.get("include") and not uses_extends

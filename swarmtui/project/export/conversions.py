@@ -1,6 +1,8 @@
-"""Lists where a deploy differs from `docker stack deploy` of the same files. Everywhere else the specs are equal.
+"""Describes where a deploy to a real swarm differs from `docker stack deploy` of the same files.
 
-Tests check `ConversionReason` against the manual's table and against the real Docker.
+Each such difference is called a conversion, and is shown to the user. Everywhere else the specs are equal.
+
+Tests check `ConversionReason` against the table in `docs/reference/stacks.md`, and against the real Docker.
 """
 
 from __future__ import annotations
@@ -11,17 +13,29 @@ import attrs
 
 
 class ConversionReason(enum.StrEnum):
+    """Why swarmtui deploys a different value than Docker would. Each value is the text that the user sees."""
+
     ENV_FILE = "env files follow Compose's rules for quotes, # and $"
     VARIABLES = "variables follow Compose's rules, and also come from .env"
     MERGE = "several files are merged by Compose's rules"
+    # If `-c` names a symbolic link, Docker starts relative paths at the link, and swarmtui at the link's target.
     LINKED_FILE = "a symbolic link to a file stands for its target"
+    # Docker ignores `restart: "no"`. swarmtui turns it into the restart condition `none`.
     RESTART = "a service that must not restart is not restarted"
+    # Docker ignores a service's `tmpfs` key. swarmtui turns each entry into a mount of that type.
     TMPFS = "Docker ignores the key, so it becomes a mount"
+    # A swarm cannot bind a port to one address, as in `127.0.0.1:80:80`. swarmtui omits such a port.
     BOUND_PORT = "Docker would publish the port on every address"
+    # Docker stores every secret and config that the file declares. swarmtui omits the unused ones.
     UNUSED = "no service uses it"
+    # swarmtui 0.6 read some values differently from Docker. A service that runs with one keeps it (`legacy_values`).
     KEPT = "the service keeps the value that swarmtui 0.6 gave it"
+    # Docker fails if the value of a stored secret or config has changed. swarmtui labels each with a digest of its
+    # value, and stores a new value under a new name.
     DIGEST = "Docker cannot change a value, so a label identifies it"
+    # When a service's ports change, Docker may replace no task. swarmtui changes a container label to make it do so.
     PORTS = "Docker would keep the tasks with their old ports"
+    # Docker ignores some restrictions, such as `security_opt`. swarmtui refuses the deploy instead (`wider_access`).
     WIDER_ACCESS = "leaving it out would widen access"
 
 

@@ -15,9 +15,9 @@ from swarmtui.project.export.mounts import mount_target
 
 Table = dict[str, Any]
 
-_PAIRS = ("labels", "sysctls")
-_OVERRIDDEN_BY_ZERO = ("replicas", "parallelism", "retries", "max_attempts")
-_REPLACED = ("command", "entrypoint")
+_PAIRS = ("labels", "sysctls")  # tables that may also be written as lists of KEY=value
+_OVERRIDDEN_BY_ZERO = ("replicas", "parallelism", "retries", "max_attempts")  # exceptions to "zero overrides nothing"
+_REPLACED = ("command", "entrypoint")  # lists that a later file replaces instead of extending
 
 
 def _published_port(port: Any) -> str:
@@ -28,6 +28,7 @@ def _reference_source(reference: Any) -> str:
     return str(reference.get("source", "")) if isinstance(reference, dict) else str(reference)
 
 
+# For these lists, the key by which a later entry replaces an earlier one.
 _IDENTITIES: Mapping[str, Callable[[Any], str]] = {
     "ports": _published_port,
     "volumes": mount_target,
@@ -65,6 +66,7 @@ def in_dockers_order(docker_result: Table, our_result: Table) -> Table:
 
 
 def _have_same_items(key: str, first: Any, second: Any) -> bool:
+    """Whether both values are lists with the same items, and the order of this key's items does not matter."""
     if key in (*_REPLACED, "test") or not (isinstance(first, list) and isinstance(second, list)):
         return False
     return set(map(repr, first)) == set(map(repr, second))

@@ -12,7 +12,7 @@ from decimal import Decimal
 _INTEGER_LENGTH_MAX = len(bin(-(2**64)))
 _INTEGERS = {2: r"0b[01]+", 8: r"0o?[0-7]+", 16: r"0x[0-9a-f]+", 10: r"0|[1-9][0-9]*"}
 _TIME = re.compile(r"(\d{4}-\d\d-\d\d)(?:[Tt](?=.*[Z+-])| (?!.*[Z+-])|$)([\d:]{8})?(\.\d{1,9})?(Z|[+-]\d\d:\d\d)?")
-_PLAIN_EXPONENTS = range(-4, 6)
+_PLAIN_EXPONENTS = range(-4, 6)  # with these exponents, Go prints a float in plain decimal notation
 
 _VARIABLE = r"[A-Za-z_]\w*(?::?[-?][^}]*)?"
 _DOLLAR = re.compile(rf"\$(?:\$|({_VARIABLE})|\{{({_VARIABLE})\}})", re.ASCII)
@@ -64,7 +64,7 @@ def split_command(text: str) -> list[str]:
     """
     words = []
     for token in _TOKEN.finditer(text):
-        word, stray_character = token.group(1, 6)
+        word, stray_character = token.group(1, 6)  # group 6 follows the four groups of `_WORD_PART`
         if stray_character:
             raise ValueError("a quote is not closed")
         if word:

@@ -30,7 +30,7 @@ def is_docker_template(text: str) -> bool:
     blocks: list[str] = []
     for action in _ACTION.findall(text):
         words = _WORD.findall(re.sub(_LITERAL, ' "" ', action, flags=re.DOTALL))
-        is_nested = bool({"with", "range", "define"} & {*blocks})
+        is_nested = bool({"with", "range", "define"} & {*blocks})  # whether `.` may have another meaning here
         if not words or (words[0] in ("else", "end") and not blocks):
             return False
         if not all(_is_valid_token(word, is_nested) for word in words):
@@ -53,6 +53,7 @@ def _is_valid_token(word: str, is_nested: bool) -> bool:
     variable, dot, path = word.partition(".")
     if not dot or not re.fullmatch(r"(\$\w*)?", variable):
         return False
+    # The trailing dots, here and in `_FIELDS`, make the comparisons below match only whole names.
     field = f".{path}."
     if is_nested or len(variable) > 1:
         return not path or any(field in known_field for known_field in _FIELDS) or ".Labels." in field

@@ -1,7 +1,8 @@
 """Keeps the values that a running service got from swarmtui 0.6, which read some files differently from Docker.
 
-For example, 0.6 read `PASSWORD: 010` as `010` where Docker reads `8`, and published the port `5432` as 5432:5432. A
-spec does not record which version deployed it, so the 0.6 value is kept wherever the service already has it.
+For example, 0.6 read `PASSWORD: 010` as `010` where Docker reads `8`, and published the port `5432` as 5432:5432. Such
+a value is called a legacy value. Deploying the same file again must not change a running service's password or port.
+A spec does not record which version deployed it, so the legacy value is kept wherever the service already has it.
 """
 
 from __future__ import annotations
@@ -85,6 +86,7 @@ def _keep_order_of_mounts(service: dict[str, Any], deployed: Spec) -> None:
 
 
 def _spec_has_reading(spec: Spec, reading: EarlierReading) -> bool:
+    """Whether a deployed spec has the value that swarmtui 0.6 read."""
     task = spec["TaskTemplate"]
     value = reading.value
     container = task["ContainerSpec"]
@@ -106,6 +108,7 @@ def _spec_has_reading(spec: Spec, reading: EarlierReading) -> bool:
 
 
 def published_port_text(port: Any) -> str:
+    """Return the published port of a port in the long or the short syntax."""
     return str(port.get("published") if isinstance(port, dict) else port.partition(":")[0])
 
 

@@ -51,6 +51,7 @@ def with_environment(name: str, service: Located, table: FileTable, translation:
 
 
 def _env_file_variables(name: str, table: FileTable, environment: Located, translation: Translation) -> dict[str, str]:
+    """Return the variables of the service's env files, except secrets, and record where Docker would differ."""
     variables = read_env_files(table, translation.inputs)
     docker_variables = _read_env_files_as_docker(table, translation)
     for key, value in list(variables.items()):

@@ -38,27 +38,23 @@ from swarmtui.project.naming import Naming
 from swarmtui.project.normalize.services import is_in_active_profile
 
 _NUMBER_ADVICE = "Docker rewrites an unquoted number or date; put it in quotes to keep it as written"
+# The strings that need no quotes in YAML: words and paths, except those that YAML 1.1 reads as a boolean or as null.
 _PLAIN = re.compile(r"(?!(?:y|n|yes|no|on|off|true|false|null)$)[a-z/][\w./:-]*", re.IGNORECASE)
 
 
 @attrs.frozen
 class SwarmFile:
-    """A stack file, with the warnings from its translation. In `tables`, `$` is escaped.
+    """A stack file, with the findings of its translation."""
 
-    `notes` describe everything that was omitted or has another meaning in Docker. `left_out` names the omitted
-    services, and `built` the services with a `build`. `ignored_restrictions` are (service, key) pairs: see
-    `wider_access`.
-    """
-
-    tables: Mapping[str, Any]
-    notes: tuple[str, ...]
-    project: str
-    left_out: frozenset[str]
-    built: frozenset[str]
-    sources: tuple[ValueSource, ...]
-    conversions: tuple[Conversion, ...]
-    earlier_readings: tuple[EarlierReading, ...]
-    ignored_restrictions: tuple[tuple[str, str], ...]
+    tables: Mapping[str, Any]  # the file's content, with `$` escaped
+    notes: tuple[str, ...]  # warnings about everything that was omitted or has another meaning in Docker
+    project: str  # the project's name
+    left_out: frozenset[str]  # the services that are not in `tables`: processes, and those of inactive profiles
+    built: frozenset[str]  # the services that have a `build`
+    sources: tuple[ValueSource, ...]  # the secrets and configs that a deploy must store
+    conversions: tuple[Conversion, ...]  # where a deploy differs from `docker stack deploy`
+    earlier_readings: tuple[EarlierReading, ...]  # what swarmtui 0.6 read differently; running services may keep it
+    ignored_restrictions: tuple[tuple[str, str], ...]  # (service, key) pairs that Docker ignores (`wider_access`)
 
 
 def build_swarm_file(
@@ -74,12 +70,17 @@ def build_swarm_file(
 ) -> SwarmFile:
     """Translate a project into a stack file. `name` is the default project name. Raises InvalidClusterFile.
 
-    `naming` gives built images the names that `build` gives them.
-    With `to_deploy`, the caller must store the secrets and configs (`sources`), check the images, and report on both.
+    `directory` is the project's directory. `shell` is what `docker stack deploy` would see if the user ran it instead.
+    With `naming`, built images get the same names as from `swarmtui build`.
+
+    Without `to_deploy`, the result is a file for the user to deploy, and its notes say what to prepare. With it, the
+    caller deploys the result, and must itself store the secrets and configs (`sources`), check the images, and report
+    on both.
     """
     problems = Problems()
     shell = shell or Shell(inputs.environment, directory)
     if inputs.read_file is not None:
+        # Env files are read twice, by Compose's rules and by Docker's, but a pipe can be read only once.
         inputs = attrs.evolve(inputs, read_file=cache(inputs.read_file))
     reader = ComparingReader(inputs.environment, inputs.read_file, problems, Unquoted, shell=shell.variables)
     root = Located({}, SourceFile(""))
@@ -133,6 +134,10 @@ def _awaited_services(root: Located, profiles: Collection[str]) -> Iterator[str]
 def _translate_tables(
     root: Located, project: str, profiles: Collection[str], translation: Translation
 ) -> dict[str, Any]:
+    """Return the content of the stack file: the container services, and the top-level definitions that they use.
+
+    `project` is the prefix of the names of built images. Raises InvalidClusterFile if no service is a container.
+    """
     services: dict[str, Any] = {}
     for name, service in _section(root, "services").items():
         if not is_in_active_profile(service, profiles):
@@ -148,7 +153,8 @@ def _translate_tables(
             services[name] = drop_unsupported(translated, SERVICE, f"services.{name}", translation)
     if not services and not translation.problems.errors:
         raise InvalidClusterFile("", "none of its services is a container, and Docker needs an image for each")
-    if any(_section(root, key).keys() - {"name"} for key in ("cluster", "raft", "nodes")):
+    has_cluster_settings = any(_section(root, key).keys() - {"name"} for key in ("cluster", "raft", "nodes"))
+    if has_cluster_settings:
         translation.notes.append("cluster and node settings are left out: see docker swarm init")
     tables = {"version": _required_version(services), "services": services}
     for kind, shape in DECLARED.items():
@@ -165,19 +171,29 @@ def _required_version(services: Mapping[str, Any]) -> str:
     """Return the oldest version of the file format that has all the keys of these services."""
     keys = set[str]()
     for service in services.values():
+        # Collect the keys of the service itself, of its health check, and of each of its networks.
         keys.update(service, service.get("healthcheck", ()), *service.get("networks", {}).values())
     return next((version for key, version in LATER_VERSIONS.items() if key in keys), VERSION)
 
 
 def _resolve_unquoted(value: Any, path: Path, translation: Translation) -> Any:
-    """Replace each `Unquoted` in the value with a string: as written, or for a deploy as Docker rewrites it."""
+    """Replace each `Unquoted` number or date in the value with a string. `path` is the value's place in the file.
+
+    In tables such as `environment`, Docker reformats these, so that `1.10` becomes `1.1`. A deploy does the same.
+    Everywhere else, and in an exported file, the text stays as it was written.
+    """
     if isinstance(value, dict):
         return {str(key): _resolve_unquoted(item, (*path, key), translation) for key, item in value.items()}
     if isinstance(value, list):
         return [_resolve_unquoted(item, (*path, index), translation) for index, item in enumerate(value)]
-    if isinstance(value, Unquoted) and len(path) > 3 and path[-2] in TEXT_TABLES:
+    if not isinstance(value, Unquoted):
+        return value
+    # The shortest such path is like ("services", "web", "environment", "KEY"). In a shorter one, the second-last key
+    # is the name of a service or volume, which may happen to be "labels".
+    is_in_text_table = len(path) > 3 and path[-2] in TEXT_TABLES
+    if is_in_text_table:
         return translation.docker_or_written(path, value.as_docker_prints(), str(value), _NUMBER_ADVICE)
-    return str(value) if isinstance(value, Unquoted) else value
+    return str(value)
 
 
 def _unused_secret_conversions(root: Located, tables: Mapping[str, Any]) -> Iterator[Conversion]:
@@ -189,12 +205,17 @@ def _unused_secret_conversions(root: Located, tables: Mapping[str, Any]) -> Iter
 
 
 def _note_refused_name(name: str, translation: Translation) -> None:
+    """Add a warning if Docker Swarm would reject this service name."""
     if "." in name or not name[-1:].isalnum():
         translation.notes.append(f"{name}: rename it; Docker Swarm rejects names that contain a dot or end in - or _")
 
 
 def _as_container(service: Located, built_image: str) -> Located | None:
-    """Return the service as a container, ignoring any process under `x-swarmtui`, or None if it has no image."""
+    """Return the service as a container, or None if it can only run as a process.
+
+    A Compose service is a container if it has an `image` or a `build`, even if `x-swarmtui` replaces it with a process
+    locally. `built_image` is the image's name if it has only a `build`.
+    """
     service = service.with_value({key.lower(): item for key, item in service.table().items()}).without("profiles")
     if is_cluster_file(service.source):
         return service.without("runtime") if service.plain().get("runtime") == Runtime.CONTAINER else None
@@ -205,6 +226,7 @@ def _as_container(service: Located, built_image: str) -> Located | None:
 
 def _used_names(kind: str, services: Mapping[str, Any], declared: Collection[str]) -> Iterator[str]:
     """Yield the names of the networks, volumes, secrets or configs that the services use."""
+    # Services use the default network without naming it.
     if kind == "networks" and "default" in declared:
         yield "default"
     for service in services.values():
@@ -234,6 +256,7 @@ def _translate_declaration(kind: str, name: str, root: Located, translation: Tra
         return declaration.without("driver_opts").with_entries(driver="overlay")
     if kind in ("networks", "volumes") or _is_external(declaration) or driver:
         return declaration
+    # What remains is a secret or config whose value comes from a file, a variable or inline content.
     path = declaration.get("file")
     variable = declaration.get("environment")
     if path is None and variable is None and declaration.get("content") is None:
@@ -248,6 +271,7 @@ def _translate_declaration(kind: str, name: str, root: Located, translation: Tra
         return declaration.without("environment", "content")
     if path:
         return declaration
+    # An exported file cannot refer to a variable or hold the content, so the user must create the secret or config.
     create = f"docker {kind.removesuffix('s')} create {shlex.quote(str(declaration.plain().get('name', name)))}"
     command = f'printf %s "${variable.value}" | {create} -' if variable else f"{create} FILE"
     translation.notes.append(

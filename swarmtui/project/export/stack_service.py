@@ -67,6 +67,7 @@ def translate_service(name: str, service: Located, translation: Translation) -> 
 
 
 def _with_commands(name: str, service: Located, translation: Translation) -> Located:
+    """Split the service's `command` and `entrypoint` into lists, if a YAML file gives them as strings."""
     for key in ("command", "entrypoint"):
         command = service.get(key)
         if command and isinstance(command.value, str) and is_yaml(command.source.name):
@@ -81,7 +82,11 @@ def _with_commands(name: str, service: Located, translation: Translation) -> Loc
 
 
 def _move_keys_under_deploy(service: Located, table: FileTable, is_awaited: bool, notes: list[str]) -> Located:
-    """Move short keys such as `scale` and `mem_limit` under `deploy`, whose own values take precedence."""
+    """Move short keys such as `scale` and `mem_limit` under `deploy`, whose own values take precedence.
+
+    A service that others wait for to complete (`is_awaited`), or that has a schedule, is a job and is not restarted
+    after it succeeds. Warnings are appended to `notes`.
+    """
     deploy = service.get("deploy") or service.with_value({})
     short_keys: dict[str, Any] = {"replicas": table.raw("scale", None)}
     for key, (part, amount) in _RESOURCES.items():
@@ -127,6 +132,7 @@ def _with_mounts(name: str, service: Located, translation: Translation) -> Locat
 
 
 def _translate_mount(name: str, item: Located, translation: Translation) -> Located:
+    """Make a bind mount's source absolute, and give a mount in the long syntax its default type."""
     text = mount_source(item.plain())
     place = item.get("source") or item
     if not (text and is_bind(item.plain())):
@@ -142,6 +148,7 @@ def _translate_mount(name: str, item: Located, translation: Translation) -> Loca
 def _tmpfs_mount(item: Located) -> Located:
     """Convert a `tmpfs` entry to a mount of that type, because Docker ignores the `tmpfs` key."""
     target, _, text = str(item.value).partition(":")
+    # `[::2]` takes the name and the value, which is "" for an option such as `ro`.
     options = dict(option.partition("=")[::2] for option in text.split(",") if option)
     read_only = True if options.pop("ro", None) is not None else None
     return item.with_value({}).with_entries(type="tmpfs", target=target, read_only=read_only, tmpfs=options or None)
@@ -168,7 +175,10 @@ def _with_ports(name: str, service: Located, translation: Translation) -> Locate
 
 
 def _split_port(item: Located) -> tuple[str, Located, Any]:
-    """Return a port's address, the port without it, and that port with its target as the default for `published`."""
+    """Return a port's address, the port without the address, and that port as swarmtui 0.6 read it.
+
+    0.6 used the target as the published port if the file gave none, whereas Docker chooses a free one.
+    """
     if isinstance(item.value, dict):
         port = item.without("host_ip")
         numbered = port.with_entries(published=item.get("published") or item.get("target"))

@@ -51,7 +51,9 @@ def _fit_to_shape(entry: Located, shape: Shape, key: str, left_out: list[str]) -
                 left_out.append(f"{key}.{name}")
         elif item.value is not None:
             value = _fit_to_shape(item, shape[name], f"{key}.{name}", left_out)
-            if value not in ({}, []) or (item.value in ({}, []) and name in KEPT_WHEN_EMPTY):
+            is_empty = value in ({}, [])
+            is_empty_on_purpose = item.value in ({}, []) and name in KEPT_WHEN_EMPTY
+            if not is_empty or is_empty_on_purpose:
                 fitted[name] = value
     return fitted
 

@@ -51,7 +51,7 @@ class Translation:
     """The state of one translation into a stack file. Its lists become the fields of `SwarmFile`.
 
     `directory` is the project directory. `awaited` names the services whose completion others wait for.
-    `secret_variables` names the variables that hold a secret.
+    `secret_variables` names the variables that hold a secret. For `to_deploy`, see `build_swarm_file`.
     """
 
     reader: ProjectReader
@@ -81,6 +81,7 @@ class Translation:
         return os.path.normpath(os.path.join(self.shell.directory, written_at.source.directory, text))
 
     def record_earlier_reading(self, path: Path, value: Any, earlier: Any) -> None:
+        """Record that swarmtui 0.6 read `earlier` at `path`, if that differs from today's `value`."""
         if value != earlier:
             self.earlier_readings.append(EarlierReading(path, earlier))
 

@@ -16,8 +16,8 @@ Rules = Mapping[str, Callable[[Any], bool]]
 
 UNSUPPORTED = f"is not supported by Docker Swarm, and {ConversionReason.WIDER_ACCESS}"
 
-_OPEN_MODES = (0o1777, 0o777)
-_LOOSER_OPTIONS = ("unconfined", "disable", "false")
+_OPEN_MODES = (0o1777, 0o777)  # file modes that let everyone write
+_LOOSER_OPTIONS = ("unconfined", "disable", "false")  # the endings of a `security_opt` that restricts nothing
 _IGNORED: Rules = {
     "network_mode": lambda mode: str(mode).startswith(("none", "service:", "container:")),
     "security_opt": lambda option: not str(option).endswith(_LOOSER_OPTIONS),
@@ -53,6 +53,7 @@ def _has_private_tmpfs(mount: Mapping[str, Any]) -> bool:
 
 
 def _is_private(mode: object) -> bool:
+    """Whether a file mode, as text or as a number, denies some user access."""
     return not str(mode).endswith("777") and mode not in _OPEN_MODES
 
 

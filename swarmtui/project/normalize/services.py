@@ -154,6 +154,7 @@ def _with_runtime(service: Located) -> Located:
 
 
 def _to_cluster_file_form(service: Located, key: str, root: Located, reader: ProjectReader) -> Located:
+    """Return a service with its commands interpolated, its paths relative to the project and its defaults explicit."""
     changed: dict[str, Any] = {}
     runtime = service.get("runtime")
     is_container = runtime is not None and runtime.value == Runtime.CONTAINER
@@ -163,6 +164,7 @@ def _to_cluster_file_form(service: Located, key: str, root: Located, reader: Pro
         port = environment.get("PORT")
         if port and port.source.is_procfile and _has_auto_port(service):
             environment = environment.without("PORT")  # a fixed PORT would override the task's own port
+        # Only an image or an env file can set a variable that a name without a value would unset.
         may_unset = is_container or bool(service.get("env_file"))
         changed["environment"] = _fill_valueless_variables(environment, reader.environment, may_unset=may_unset)
     if develop := service.get("develop"):
@@ -198,7 +200,10 @@ def _has_auto_port(service: Located) -> bool:
 
 
 def interpolate_service(service: Located, key: str, reader: ProjectReader, *, has_port: bool) -> Located:
-    """Interpolate the service's commands, and make its env and label files relative to the project's directory."""
+    """Interpolate the service's commands, and make its env and label files relative to the project's directory.
+
+    With `has_port`, `$PORT` in a command becomes the task's own port.
+    """
     changed: dict[str, Any] = {}
     for name in _COMMANDS:
         if command := service.get(name):
@@ -226,7 +231,11 @@ def _interpolate_command(command: Located, key: str, has_port: bool, reader: Pro
 
 
 def _fill_valueless_variables(environment: Located, shell: Mapping[str, str], *, may_unset: bool) -> Located:
-    """Fill in variables that have no value from the environment of the file that declares them."""
+    """Fill in variables that have no value from the environment of the file that declares them.
+
+    With `may_unset`, a variable that still has no value is kept as a bare name, which unsets the value from the image
+    or an env file.
+    """
     if isinstance(environment.value, list):
         return environment.with_value([_fill_from_include_env(entry, shell) for entry in environment.value])
     if not isinstance(environment.value, dict):
