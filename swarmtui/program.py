@@ -20,6 +20,7 @@ def command(module: str, *arguments: str) -> list[str]:
 if __name__ == "__main__":
     import runpy
 
+    # Add the directory that contains the package. It comes last, so that it cannot shadow the standard library.
     sys.path.append(os.path.dirname(os.path.dirname(os.path.realpath(__file__))))
     del sys.argv[0]
     runpy.run_module(sys.argv[0], run_name="__main__", alter_sys=True)

@@ -53,6 +53,7 @@ class StretchedClock:
         return mean
 
     def set(self, factor: float, *, is_stopped: bool = False) -> None:
+        """Make the clock run `factor` times slower than trio's from now on, or stand still with `is_stopped`."""
         self._time_at_change = self.now()
         self._past_factors.appendleft((self._time_at_change, self.factor))
         self._real_time_at_change = trio.current_time()
@@ -106,6 +107,7 @@ class NodeClock(StretchedClock):
         self.links = StretchedClock()
 
     def stretch(self, stretch: Stretch, election_timeout_s: float) -> None:
+        """Apply new slow-motion settings, if they differ from the current ones."""
         share = stretch.beats / stretch.timers
         if (stretch.timers, share, stretch.is_stopped) != (self.factor, self.beat_share, self.is_stopped):
             self.beat_share = share

@@ -26,7 +26,7 @@ def main() -> None:
     for second in itertools.count():
         if second % PERIOD_S == 0:
             print("{}: load {:.2f} {:.2f} {:.2f}".format(node, *os.getloadavg()))
-        time.sleep(1 - (time.time() + offset_s) % 1)
+        time.sleep(1 - (time.time() + offset_s) % 1)  # until the next second, plus the offset
         try:
             if address:
                 visit(address)

@@ -13,23 +13,19 @@ from swarmtui.lessons.variables import NONE, Variables, fill_placeholders
 
 @attrs.frozen
 class Page:
-    """One page of a lesson.
+    """One page of a lesson. Turning it runs its step, if it has one, and then shows the next page."""
 
-    `prompt` labels the input field, and `verdict` is feedback such as "Right: 3.". `step` is the step that runs when the
-    page is turned. The requirements of `next_step` are checked once `step` has run.
-    """
-
-    place: str
+    place: str  # the label of its position in the lesson, such as "step 2/5"
     text: str
     notes: str = ""
-    pane: str = ""
-    prompt: str = ""
-    step: LessonStep | None = None
-    verdict: str = ""
-    is_good: bool = True
+    pane: str = ""  # the console's pane to show
+    prompt: str = ""  # what the student must type, such as "your prediction"; "" if nothing
+    step: LessonStep | None = None  # the step that runs when the page is turned
+    verdict: str = ""  # feedback such as "Right: 3."
+    is_good: bool = True  # false if `verdict` reports a wrong answer or a failure
     is_last: bool = False
-    next_step: LessonStep | None = None
-    filter: str = ""
+    next_step: LessonStep | None = None  # its requirements are checked once `step` has run
+    filter: str = ""  # the pane's filter
     commands: str = ""  # the commands that run when the page is turned, with placeholders filled in
 
     @property
@@ -131,6 +127,7 @@ def _failure_page(page_label: str, failure: str) -> Page:
 
 
 def _with_verdict(page: Page, typed: str, answer: str, is_right: bool) -> Page:
+    """Return the page with feedback on the student's answer. Giving no answer does not count as a wrong one."""
     if is_right:
         return attrs.evolve(page, verdict=f"Right: {answer}.")
     verdict = f'You said "{typed}"; the answer is {answer}.' if typed else f"The answer is {answer}."

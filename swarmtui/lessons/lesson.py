@@ -24,20 +24,22 @@ class LessonStep:
     remember: tuple[tuple[str, str], ...] = ()  # (new name, variable whose value is saved)
     run: tuple[str, ...] = ()
     until: tuple[LessonCondition, ...] = ()
-    within_s: float = WITHIN_S
+    within_s: float = WITHIN_S  # how long to wait for `until`
     then: str = ""
     read: str = ""
     pane: str = ""
     filter: str = ""  # the pane's filter, for this step only
     notes: str = ""
-    line: int = 0
+    line: int = 0  # in the lesson file
 
 
 @attrs.frozen
 class Prediction:
+    """The question that the student answers before the first step, and whose answer is shown after the last."""
+
     question: str
     answers: tuple[str, ...]  # all accepted answers; the first is shown
-    because: str
+    because: str  # the explanation of the answer
 
     def is_right(self, typed: str) -> bool:
         return typed.strip(" .!").casefold() in [answer.casefold() for answer in self.answers]
@@ -45,15 +47,17 @@ class Prediction:
 
 @attrs.frozen(kw_only=True)
 class Lesson:
+    """A parsed lesson. `goal` is the text of its first page."""
+
     name: str
     title: str
     goal: str
     notes: str
     cluster: ClusterFile
-    setup: LessonStep
+    setup: LessonStep  # the commands that run before the first step
     prediction: Prediction
     steps: tuple[LessonStep, ...]
-    reset: LessonStep
+    reset: LessonStep  # the commands that run after the last step; `heal` by default
     alarms: bool = True  # whether the screen shows warnings about the cluster's health
     number: int = 0  # position among the built-in lessons
     noun: str = "lesson"  # what messages call this lesson, such as "tour"

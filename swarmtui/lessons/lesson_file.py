@@ -36,6 +36,7 @@ WITHIN_MAX_S = 600
 CLUSTER_KEYS = ("cluster", "raft", "nodes", "services")
 LESSON_KEYS = ("title", "goal", "notes", "alarms", "setup", "reset", "prediction", "step", *CLUSTER_KEYS)
 STEP_KEYS = ("text", "requires", "remember", "run", "until", "within", "then", "read", "pane", "filter", "notes")
+# The commands whose arguments may be nodes.
 FAULTS = (
     "kill",
     "stop",
@@ -178,16 +179,19 @@ class _LessonReader:
         return condition
 
     def _read_command(self, text: str) -> str:
+        """Validate a command and return it. For the check, each placeholder stands for "1"."""
         words = shlex.split(PLACEHOLDER.sub("1", self._check_text(text)))
         self._check_command(words)
         self._has_grown |= words[:2] == ["swarm", "join"]
         if words[:1] in (["offer"], ["ask"]):
+            # Check only the first argument that is not an option.
             self._check_nodes([word for word in words if not word.startswith("-")][1:2])
         elif words and words[0] in FAULTS:
             self._check_nodes(words[1:])
         return text
 
     def _check_nodes(self, words: Sequence[str]) -> None:
+        """Raise ValueError if a word looks like a node's name, such as `n4`, but the lesson has no such node."""
         if self._has_grown:
             return
         nodes = [node.name for node in self._cluster.nodes]

@@ -42,8 +42,10 @@ def variable_names(cluster: ClusterFile) -> list[str]:
 def collect_variables(
     reports: Sequence[NodeReport], records: Sequence[AnyRecord], faults: Sequence[FaultReport]
 ) -> Variables:
+    """Return the variables' current values, from the nodes' reports, the cluster's records and the active faults."""
     variables: dict[str, object] = {"leaders": sum(report.raft_role == "leader" for report in reports)}
     variables["faults"] = sum(fault.kind != "pace" for fault in faults)
+    # The report with the highest term comes last, so it decides `term`, and `leader` if several nodes claim that.
     for report in sorted(reports, key=lambda report: report.term):
         variables |= {f"{report.name}.{variable}": getattr(report, variable) for variable in LOG_VARIABLES}
         variables |= {f"{report.name}.role": report.raft_role, "term": report.term}
@@ -76,6 +78,8 @@ def fill_placeholders(text: str, variables: Variables) -> str:
 
 @attrs.frozen
 class LessonCondition:
+    """A comparison of a variable with a value, such as `term > 2`. The value may contain placeholders."""
+
     variable: str
     sign: str
     value: str

@@ -230,11 +230,14 @@ def _value_as_key(item: Located) -> str:
 
 
 def _volume_target(item: Located) -> str:
+    """Return the path at which a volume, in the short or the long syntax, is mounted."""
+    # In the short syntax, the target is the second field of `source:target:options`, or the only one.
     target = item.value.split(":")[:2][-1] if isinstance(item.value, str) else _plain_value_at(item, "target")
     return posixpath.normpath(str(target or _value_as_key(item)))
 
 
 def _file_target(directory: str, item: Located) -> str:
+    """Return the path of a secret or config in the container. A relative one starts from `directory`."""
     target = _plain_value_at(item, "target") or _plain_value_at(item, "source") or item.plain()
     return posixpath.normpath(posixpath.join(directory, str(target)))
 

@@ -6,6 +6,7 @@ import difflib
 from collections.abc import Callable, Iterable
 from functools import partial
 
+# Cutoffs for `did_you_mean`: how similar a name must be, from 0 to 1.
 MISSPELT = 0.75  # one wrong letter in four
 SIMILAR = 0.6
 LOOSELY_SIMILAR = 0.5  # for very short names, such as n9 and n1

@@ -137,6 +137,7 @@ class FileTable:
         return key in self._values
 
     def raw(self, key: str, default: Any = None) -> Any:
+        """Return the key's value as it was parsed, without checking its type."""
         return self._values.get(key, default)
 
     def read(self, key: str, reader: Callable[[Any], T], default: T = MISSING) -> T:

@@ -28,6 +28,7 @@ def decode_text(data: bytes) -> str:
 
 
 def _guess_encoding(data: bytes) -> str:
+    """Guess the encoding of a file without a byte order mark. In UTF-16, every other byte of ASCII text is NUL."""
     probe = data[:_PROBE_BYTES]
     if 0 in probe[1::2] and 0 not in probe[::2]:
         return "utf-16-le"

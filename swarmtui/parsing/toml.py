@@ -34,6 +34,7 @@ def read_toml(text: str) -> dict[str, Any]:
     """Parse TOML into plain tables. Raises InvalidClusterFile."""
     if len(text.encode(errors="surrogateescape")) > FILE_BYTES_MAX:
         raise InvalidClusterFile("", f"the file is larger than {FILE_BYTES_MAX} bytes")
+    # The text with each string and comment replaced by a letter, keeping the line numbers.
     code = _STRING_OR_COMMENT.sub(lambda match: "s" + "\n" * match[0].count("\n"), text)
     if _LONG_KEY.search(code):
         raise InvalidClusterFile("", "is nested too deeply")
@@ -111,6 +112,7 @@ def _mark_prefixed_integers(value: Any, quoted: Any) -> Any:
         return {key: _mark_prefixed_integers(item, quoted[key]) for key, item in value.items()}
     if isinstance(value, list):
         return list(map(_mark_prefixed_integers, value, quoted))
+    # An integer such as `0o7` has the same digits in decimal, so it needs no mark.
     if isinstance(value, int) and isinstance(quoted, str) and quoted[2:].lstrip("0") != str(value).lstrip("0"):
         return WrittenInteger(value)
     return value
@@ -139,6 +141,7 @@ def key_lines(text: str) -> dict[tuple[str, ...], int]:
     """Return the first line of every key and table, by its path in lower case."""
     lines: dict[tuple[str, ...], int] = {}
     table: tuple[str, ...] = ()
+    # Blank out multi-line strings, whose lines could look like keys, but keep the line numbers.
     text = _STRING_OR_COMMENT.sub(lambda match: "\n" * match[0].count("\n") or match[0], text)
     for number, line in enumerate(text.split("\n"), 1):
         if header := _HEADER.match(line):

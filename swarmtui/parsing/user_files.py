@@ -70,10 +70,11 @@ def _read_pipe(descriptor: int, path: Path) -> bytes:
             data += chunk
             _check_length(data, path)
             continue
-        if chunk is not None and data:
+        has_no_writer = chunk is not None  # an empty read: all writers have closed the pipe, or none has opened it yet
+        if has_no_writer and data:
             return data
         waited_s = time.monotonic() - began
-        if chunk is not None and waited_s > WRITER_TIMEOUT_S:
+        if has_no_writer and waited_s > WRITER_TIMEOUT_S:
             raise OSError(errno.ETIMEDOUT, "it is a pipe with no writer", str(path))
         if waited_s > PIPE_TIMEOUT_S:
             raise OSError(errno.ETIMEDOUT, f"it is a pipe that was not closed within {PIPE_TIMEOUT_S:g} s", str(path))

@@ -75,7 +75,10 @@ def _without_separating_tabs(text: str) -> str:
 
 
 def _describe_syntax_error(error: Any, lines: list[str]) -> str:
-    """Return the likely cause of a syntax error, since the library only names the unexpected character."""
+    """Return the likely cause of a syntax error, since the library only names the unexpected character.
+
+    `lines` are the line of the error and the one before it.
+    """
     problem = str(error.problem or error.context or "syntax error")
     if "\N{NO-BREAK SPACE}" in "".join(lines):
         return "found a no-break space, perhaps copied from a web page; use a regular space"
