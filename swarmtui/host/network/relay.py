@@ -168,7 +168,7 @@ class ByteRelay:
             self._stop_reading(reading, failing)
 
     def _stop_reading(self, reading: trio.CancelScope, failed: trio.SocketStream) -> None:
-        """Stop both readers because the stream `failed` broke. If the client breaks first, that counts as a normal end."""
+        """Stop both readers because the stream `failed` broke. If the client breaks first, that is a normal end."""
         if failed is self.client and not reading.cancel_called:
             self._is_ended_normally = True
         reading.cancel()

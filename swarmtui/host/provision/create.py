@@ -229,10 +229,8 @@ def repair_node(layout: Layout, node: NodeEntry, manifest: Manifest) -> ErrorWit
     node_layout = layout.node(node.name)
     if error := _wrong_node_error(node_layout, node, manifest):
         return error
-    is_intact = node_layout.node_json.exists() and (
-        node.role is NodeRole.WORKER or node_layout.raft_path(node).is_dir()
-    )
-    if is_intact:
+    # Every node needs its `node.json`, and a manager also needs its Raft log.
+    if node_layout.node_json.exists() and (node.role is NodeRole.WORKER or node_layout.raft_path(node).is_dir()):
         return None
     if node.role is NodeRole.MANAGER:
         if not node_layout.directory.exists():
