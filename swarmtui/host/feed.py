@@ -99,13 +99,13 @@ class Feed:
         self._changed = changed
         self._managers = tuple(managers)
         self._views: dict[str, ManagerView] = {}
-        self._last = ManagerView()  # the most recent view, kept in case its manager is removed
+        self._retained_view = ManagerView()  # the most recent view, kept in case its manager is removed
         self._watches: dict[tuple[str, str], trio.CancelScope] = {}  # keyed by node ID and address
         self._managers_changed = trio.Event()
 
     @property
-    def best(self) -> ManagerView:
-        return max([*self._views.values(), self._last], key=lambda view: view.index)
+    def newest_view(self) -> ManagerView:
+        return max([*self._views.values(), self._retained_view], key=lambda view: view.index)
 
     def set_managers(self, managers: Iterable[NodeEntry]) -> None:
         self._managers = tuple(managers)
@@ -113,7 +113,7 @@ class Feed:
 
     def longest_grace_s(self, node_id: str = "") -> float:
         """Return the longest time that a live task of one node, or of any node, may take to stop."""
-        on_node = (task for task in self.best.tasks.values() if node_id in ("", task.node_id))
+        on_node = (task for task in self.newest_view.tasks.values() if node_id in ("", task.node_id))
         live = (
             task for task in on_node if task.status.state >= TaskState.ASSIGNED and not task.status.state.is_terminal
         )
@@ -149,11 +149,11 @@ class Feed:
                 pause_s = min(1.5 * pause_s, RETRY_S)
         # The watch is also cancelled when the manager's address changes. Its view is then kept for the next watch.
         if all(node.id != manager.id for manager in self._managers):
-            self._last = self.best
+            self._retained_view = self.newest_view
             del self._views[node.id]
 
     def _on_change(self, view: ManagerView, change: RecordsChanged) -> None:
-        previous_best = self.best
+        previous_view = self.newest_view
         view.apply(change)
-        if self.best is view or self.best is not previous_best:
+        if self.newest_view is view or self.newest_view is not previous_view:
             self._changed()

@@ -99,7 +99,7 @@ class Host:
         self._command_socket = ""
         # Finds a node's task processes by their SWARMTUI_TASK variable.
         self._find_marked = partial(find_marked, manifest.id)
-        self._network = TaskNetwork(directory, manifest.id, lambda: self._feed.best, self._node_pids, events)
+        self._network = TaskNetwork(directory, manifest.id, lambda: self._feed.newest_view, self._node_pids, events)
         self.power = NodeControl(
             manifest,
             self._read_faults(),
@@ -111,12 +111,14 @@ class Host:
             grace_s=self._feed.longest_grace_s,
         )
         self.node_registry.set_dependencies(self.power, self._feed, self._node_client, self._start_supervisor)
-        self.task_timers = TaskTimers(lambda: self._feed.best, lambda: self.manifest, self._node_client, events)
+        self.task_timers = TaskTimers(lambda: self._feed.newest_view, lambda: self.manifest, self._node_client, events)
         guard = PortGuard(manifest.id, project_directory(directory, manifest), events)
-        self.ports = PublishedPorts(lambda: self._feed.best, self.power.power_state, events, self._network.proxy, guard)
+        self.ports = PublishedPorts(
+            lambda: self._feed.newest_view, self.power.power_state, events, self._network.proxy, guard
+        )
         self._bridge = BridgePorts(
             directory,
-            lambda: self._feed.best,
+            lambda: self._feed.newest_view,
             lambda: self._records_changed,
             self._try_write,
             self.ports,
@@ -125,7 +127,7 @@ class Host:
         self._pinned_images = PinnedImages(
             directory,
             pin_repository(manifest),
-            lambda: self._feed.best.services.values(),
+            lambda: self._feed.newest_view.services.values(),
             lambda: self._records_changed,
             lambda: self._node_client.read_services(self.manifest.managers),
         )
@@ -133,7 +135,7 @@ class Host:
         self._presence_files = PresenceFiles(self.layout, self._emit)
         claim_output(directory)
         journal = Journal(journal_directory(directory), manifest.raft.disk_reserve_bytes)
-        self._journal = HostJournal(journal, events, self._journal_facts, lambda: self._feed.best)
+        self._journal = HostJournal(journal, events, self._journal_facts, lambda: self._feed.newest_view)
         self._started_at = wall_time()
         self._is_started = False
         self._nursery: trio.Nursery | None = None

@@ -30,7 +30,7 @@ def receive_directory() -> Path | None:
     return Path(os.fsdecode(path)) if path else None
 
 
-def leave_command() -> bool:
+def disconnect_from_command() -> bool:
     """Close the connection to the command that started this host, and return whether it was still waiting."""
     readable, _, _ = select.select([INPUT], [], [], 0)
     has_given_up = bool(readable)  # the command sends nothing after the directory, so this is an end-of-file

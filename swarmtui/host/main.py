@@ -18,7 +18,7 @@ from pathlib import Path
 from swarmtui.datadir.host_lock import LOCK_NAME, LOCKED_STATUS
 from swarmtui.host.forking.fork_server import NODE_PROGRAM, WARM, Prepared, prepare, start_fork_server
 from swarmtui.host.forking.forks import TITLE_ROOM, set_title
-from swarmtui.host.late_directory import FROM_INPUT, leave_command, receive_directory
+from swarmtui.host.late_directory import FROM_INPUT, disconnect_from_command, receive_directory
 from swarmtui.platforms import IS_LINUX
 from swarmtui.program import command as program_command
 from swarmtui.util.descriptors import raise_limit
@@ -78,7 +78,7 @@ def _run_early(command: Command, program: str, warm: tuple[str, ...]) -> int:
     if status := _lock(directory):
         return status
     # If `up` was interrupted before we had the lock, a `down` may have found no host since then.
-    return _serve(directory, command, prepared) if leave_command() else 0
+    return _serve(directory, command, prepared) if disconnect_from_command() else 0
 
 
 def _show_in_title(directory: Path) -> None:

@@ -35,7 +35,7 @@ ENDED_FAULTS_MAX = 2 * FAULTS_MAX  # how many ended network faults are remembere
 
 STOP_MARGIN_S = 2.0  # for the node's own shutdown, added to its tasks' longest grace period
 
-ACTIONS = {"kill": FaultKind.KILL, "stop": FaultKind.STOP, "pause": FaultKind.PAUSE}
+FAULT_KINDS_BY_ACTION = {"kill": FaultKind.KILL, "stop": FaultKind.STOP, "pause": FaultKind.PAUSE}
 DOWN_WITHOUT_FAULT = (host_calls.Power.EXITED, host_calls.Power.REFUSED)
 """The power states of a node that exited or failed to start without an injected fault. `heal` starts these too."""
 CLOCK_JUMP_S = 0.5  # a wall clock jump larger than this means that the clock was set
@@ -76,14 +76,14 @@ class NodeControl:
         self._calls = calls
         self._tasks = tasks
         tasks.set_faults(table.faults, are_restored=True)
-        self._ended: deque[host_calls.FaultReport] = deque(maxlen=ENDED_FAULTS_MAX)
+        self._ended_reports: deque[host_calls.FaultReport] = deque(maxlen=ENDED_FAULTS_MAX)
         self._events = events
         self._save = save
         self._grace_s = grace_s
         self._transfer_s = TRANSFER_TIMEOUTS * manifest.raft.election_timeout_s  # for a leader to hand over leadership
         self._wall = wall
         self._elapsed = elapsed
-        self._offset = wall() - elapsed()  # changes only if the system clock is set
+        self._clock_offset_s = wall() - elapsed()  # changes only if the system clock is set
         self._changed = trio.Event()
         # The link faults and slow motion that each node is known to have, by node ID.
         self._confirmed = dict.fromkeys(self._ids.values(), SetLinkFaults(()))
@@ -105,14 +105,16 @@ class NodeControl:
         if call.scan:
             await self._tasks.survey()
         ids = set(call.ids)
-        return host_calls.FaultReports(tuple(report for report in (*self._ended, *self.faults()) if report.id in ids))
+        return host_calls.FaultReports(
+            tuple(report for report in (*self._ended_reports, *self.faults()) if report.id in ids)
+        )
 
     def _now(self) -> float:
         """Return the wall time. If the clock was set, shift the faults' start times so that their durations hold."""
         now = self._wall()
-        jump_s = now - self._elapsed() - self._offset
+        jump_s = now - self._elapsed() - self._clock_offset_s
         if abs(jump_s) > CLOCK_JUMP_S:
-            self._offset += jump_s
+            self._clock_offset_s += jump_s
             self._table = self._table.shift_times(jump_s)
             self._save(self._table)
             self.wake_waiters()  # sends the new deadlines to the nodes
@@ -164,9 +166,9 @@ class NodeControl:
         """Kill, stop, start, restart, pause or resume a node; return a message. Raises PowerRefused, InvalidFault."""
         supervisor = self._find_supervisor(call.node)
         name = supervisor.node.name
-        if call.for_s is not None and call.action not in ACTIONS:
+        if call.for_s is not None and call.action not in FAULT_KINDS_BY_ACTION:
             raise InvalidFault(f"{call.action} does not accept a time limit")
-        kind = ACTIONS.get(call.action)
+        kind = FAULT_KINDS_BY_ACTION.get(call.action)
         if kind is not None:
             if supervisor.power not in (host_calls.Power.RUNNING, host_calls.Power.PAUSED):
                 if kind is FaultKind.PAUSE:
@@ -369,7 +371,7 @@ class NodeControl:
     def _remember_ended(self, before: FaultTable, after: FaultTable) -> None:
         ids = {fault.id for fault in before.ended_faults(after) if fault.traffic}
         reports = (self._tasks.with_traffic_findings(report) for report in before.reports() if report.id in ids)
-        self._ended.extend(attrs.evolve(report, held=0, ended=self._wall()) for report in reports)
+        self._ended_reports.extend(attrs.evolve(report, held=0, ended=self._wall()) for report in reports)
 
     async def _begin_fault(self, table: FaultTable) -> Done:
         """Install a table whose last fault is new, and wait until that fault applies to the nodes and tasks."""

@@ -57,7 +57,7 @@ class NodeRegistry:
 
     def node_record(self, node_id: str) -> Node | None:
         """Return the cluster's record of the node, or None if the host has not received one."""
-        return self._feed.best.nodes.get(node_id)
+        return self._feed.newest_view.nodes.get(node_id)
 
     def power_state(self, node_id: str) -> Power | None:
         """Return whether the node is running, paused, killed and so on, or None if it is not on this machine."""

@@ -85,7 +85,7 @@ class PortForwarder:
     def is_drained(self, task: Task) -> bool:
         return (task.node_id, task.id) in self._drained
 
-    def opens_for_members_at(self, published: PortState) -> float:
+    def reopens_at(self, published: PortState) -> float:
         """Return when a port that a kill has closed must reopen, on trio's clock, or infinity if it need not.
 
         The members of a clustered program may become healthy only once they reach each other through this port. It

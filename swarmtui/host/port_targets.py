@@ -49,7 +49,7 @@ def select_targets(tasks: Iterable[Task], config: PortConfig) -> list[PortTarget
         target = PortTarget(task, port)
         if task.status.state is TaskState.RUNNING and not is_unhealthy(task):
             healthy.append(target)
-        elif is_compose_container(task.spec) and runs_without_health(task):
+        elif is_compose_container(task.spec) and is_running_but_not_healthy(task):
             running_containers.append(target)
     return healthy or running_containers
 
@@ -59,14 +59,14 @@ def select_unhealthy_targets(tasks: Iterable[Task], config: PortConfig) -> list[
     targets = []
     for task in sorted(tasks, key=lambda task: (task.slot, task.id)):
         is_stack_container = task.spec.is_container and bool(stack_of(task.spec.container_spec.labels))
-        if is_stack_container or not runs_without_health(task):
+        if is_stack_container or not is_running_but_not_healthy(task):
             continue
         if port := _local_port_of_task(task, config):
             targets.append(PortTarget(task, port))
     return targets
 
 
-def runs_without_health(task: Task) -> bool:
+def is_running_but_not_healthy(task: Task) -> bool:
     """Whether the task runs and is not being stopped, but its health check has not passed yet or fails."""
     return task.desired_state <= TaskState.RUNNING and (_is_starting(task) or fails_health_check(task))
 

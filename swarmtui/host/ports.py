@@ -101,7 +101,7 @@ class PublishedPorts:
             return False
         if self._forwarder.usable_targets(published) or self._proxy.may_be_cut_off(published.killed_task):
             return False
-        return trio.current_time() < self._forwarder.opens_for_members_at(published)
+        return trio.current_time() < self._forwarder.reopens_at(published)
 
     # ------------------------------------------------------------------------------------------------------- changes
 
@@ -190,7 +190,7 @@ class PublishedPorts:
                 published.is_listening = False
                 self.counter.set_closed(published.port, is_closed=True)
                 while self._is_closed(published):
-                    with trio.move_on_at(self._forwarder.opens_for_members_at(published)):
+                    with trio.move_on_at(self._forwarder.reopens_at(published)):
                         await self._proxy.changed.wait()
 
     async def _accept(self, published: PortState, connections: trio.Nursery) -> None:

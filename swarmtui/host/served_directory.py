@@ -69,13 +69,13 @@ class PresenceFiles:
     def __init__(self, layout: Layout, report: Callable[[str], None]) -> None:
         self._layout = layout
         self._report = report
-        self._lock = lock_inode(layout.directory)  # the inode of the `host.lock` that this process has locked
+        self._lock_inode = lock_inode(layout.directory)  # the inode of the `host.lock` that this process has locked
         self._info: HostInfo | None = None  # what `host.json` should contain; None until `publish`
         self._file_count = 0  # the directory's file count at the previous check, or 0 if nothing was missing
 
     def publish(self, address: str, process: ProcessName, command_socket: str) -> None:
         """Publish the host's address in `host.json`. Raises OSError, after which `restore_missing` retries."""
-        self._info = HostInfo.for_process(address, process, self._lock, command_socket)
+        self._info = HostInfo.for_process(address, process, self._lock_inode, command_socket)
         write_info(self._layout, self._info)
 
     def publish_shutdown_limit(self, limit_s: float) -> None:
@@ -89,7 +89,7 @@ class PresenceFiles:
         """Restore any missing file. The host calls this periodically, so a failed write is retried."""
         layout = self._layout
         is_info_intact = self._info is None or read_info(layout) == self._info
-        if is_info_intact and layout.manifest.exists() and lock_inode(layout.directory) == self._lock:
+        if is_info_intact and layout.manifest.exists() and lock_inode(layout.directory) == self._lock_inode:
             self._file_count = 0
             return
         previous_count = self._file_count
@@ -112,7 +112,7 @@ class PresenceFiles:
 
     def _relock(self) -> None:
         """Lock a new `host.lock` if ours was deleted, so that the next `up` does not start a second host."""
-        if lock_inode(self._layout.directory) == self._lock:
+        if lock_inode(self._layout.directory) == self._lock_inode:
             return
         lock = os.open(self._layout.directory / LOCK_NAME, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, PRIVATE_FILE)
         try:
@@ -120,9 +120,9 @@ class PresenceFiles:
         except OSError:
             os.close(lock)
             raise
-        self._lock = os.fstat(lock).st_ino
+        self._lock_inode = os.fstat(lock).st_ino
         if self._info is not None:
-            self._info = attrs.evolve(self._info, lock=self._lock)
+            self._info = attrs.evolve(self._info, lock=self._lock_inode)
 
 
 def _count_files(directory: Path) -> int:

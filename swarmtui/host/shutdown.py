@@ -91,7 +91,7 @@ class Shutdown:
     async def stop_all(self) -> None:
         """Stop dependent services, then all nodes, and finally remove leftover processes and containers."""
         limit_s = self._power.stop_limit_s()
-        total_s = dependents_limit_s(self._feed.best) + limit_s
+        total_s = dependents_limit_s(self._feed.newest_view) + limit_s
         self._announce_limit(total_s)
         self._events.emit("host", f"shutting down (timeout {total_s:g} s)", data={"what": "shutdown"})
         supervisors = self._power.supervisors.values()
@@ -108,7 +108,7 @@ class Shutdown:
 
             if is_recorded:
                 overdue_services = await stop_dependents(
-                    lambda: self._feed.best, self._next_change, self._is_node_running, self._stop_tasks, remove
+                    lambda: self._feed.newest_view, self._next_change, self._is_node_running, self._stop_tasks, remove
                 )
                 for name in overdue_services:
                     self._emit(f"{name} was not seen to exit after its grace period; it will stop with its nodes")
@@ -132,7 +132,7 @@ class Shutdown:
 
     async def _commit_shutdown_flag(self) -> bool:
         """Commit the cluster's `shutting_down` flag and return whether that succeeded, which requires a quorum."""
-        cluster = self._feed.best.cluster
+        cluster = self._feed.newest_view.cluster
         if cluster is None:
             return False
         if cluster.shutting_down:
@@ -149,13 +149,13 @@ class Shutdown:
         await self._hold_services()
         while not self.requested.is_set():
             changed = self._next_change()
-            cluster = self._feed.best.cluster
+            cluster = self._feed.newest_view.cluster
             if cluster is None or not cluster.shutting_down:
                 await changed.wait()
                 continue
             cleared = attrs.evolve(cluster, shutting_down=False)
             change = Transaction((Update(cleared, version=cluster.version),))
-            stops = transactions_to_stop(self._layout.directory, self._feed.best.services.values())
+            stops = transactions_to_stop(self._layout.directory, self._feed.newest_view.services.values())
             await self._propose_in_order((*stops, change))
             await trio.sleep(CLEAR_RETRY_S)
 
@@ -186,7 +186,7 @@ class Shutdown:
         with trio.move_on_after(COMMIT_TIMEOUT_S):
             while True:
                 changed = self._next_change()
-                view = self._feed.best
+                view = self._feed.newest_view
                 # The feed lags behind the log. Once it shows the shutdown, it also shows every earlier `stop`.
                 is_current = view.cluster is not None and view.cluster.shutting_down
                 if is_current and await self._propose_in_order(_transactions_to_clear_stops(view)):

@@ -518,23 +518,23 @@ async def test_the_feed_uses_the_most_advanced_view_even_after_its_manager_is_go
         NodeEntry(id=name, name=name, role=NodeRole.MANAGER, address="127.0.0.1:1") for name in ("n1", "n2")
     )
     managers, changes = Managers(), []
-    feed = Feed(entries, managers, lambda: changes.append(feed.best.index))
+    feed = Feed(entries, managers, lambda: changes.append(feed.newest_view.index))
     nursery.start_soon(feed.run)
     await until(lambda: len(managers.channels) == 2, "both are followed")
     await managers.tell("n1", 5, service("a"), reset=True)
     await managers.tell("n2", 3, service("old"), reset=True)
-    assert set(feed.best.services) == {"a"}
+    assert set(feed.newest_view.services) == {"a"}
     await managers.tell("n2", 7, service("b"))
-    assert set(feed.best.services) == {"old", "b"}
+    assert set(feed.newest_view.services) == {"old", "b"}
     assert changes == [5, 7]
     old = dict(managers.channels)
     await managers.channels["n2"].send(None)
     await until(lambda: managers.channels["n2"] is not old["n2"], "it is followed again")
-    assert set(feed.best.services) == {"old", "b"}
+    assert set(feed.newest_view.services) == {"old", "b"}
     await managers.tell("n2", 2, reset=True)
-    assert (feed.best.index, set(feed.best.services)) == (5, {"a"})
+    assert (feed.newest_view.index, set(feed.newest_view.services)) == (5, {"a"})
     await managers.channels["n1"].send(RecordsChanged(8, False, (), (("service", "a"),)))
-    await until(lambda: feed.best.services == {}, "it was removed")
+    await until(lambda: feed.newest_view.services == {}, "it was removed")
     nursery.cancel_scope.cancel()
 
 
@@ -548,6 +548,6 @@ def test_the_longest_grace_period_counts_only_live_tasks() -> None:
 
     tasks = (task("1", "n1", 3, TaskState.RUNNING), task("2", "n2", 30, TaskState.RUNNING))
     cluster = Cluster(id="c", name="c")
-    feed.best.apply(RecordsChanged(1, True, (*tasks, task("3", "n1", 99, TaskState.FAILED), cluster)))
+    feed.newest_view.apply(RecordsChanged(1, True, (*tasks, task("3", "n1", 99, TaskState.FAILED), cluster)))
     assert (feed.longest_grace_s(), feed.longest_grace_s("n1")) == (30.0, 3.0)
-    assert feed.best.cluster == cluster
+    assert feed.newest_view.cluster == cluster

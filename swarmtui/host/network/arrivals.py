@@ -46,7 +46,7 @@ class Arrivals:
     async def wait_routed(self) -> None:
         """Wait until the connections that are open now are routed, except those that a port has no room for."""
         with trio.move_on_after(ROUTING_TIMEOUT_S):
-            arrived_counts = {queue: queue.accepted + queue.count_waiting() for queue in self._queues}
+            arrived_counts = {queue: queue.accepted_count + queue.count_waiting() for queue in self._queues}
             for queue, count in arrived_counts.items():
                 await queue.wait_accepted(count)
             for routed in list(self._unrouted.values()):
@@ -59,7 +59,7 @@ class AcceptQueue:
     def __init__(self, listener: trio.SocketListener, arrivals: Arrivals) -> None:
         self._socket = listener.socket
         self._arrivals = arrivals
-        self.accepted = 0  # how many connections `accept` has returned
+        self.accepted_count = 0  # how many connections `accept` has returned
         self._is_stopped = False
         self._changed = trio.Event()
 
@@ -84,7 +84,7 @@ class AcceptQueue:
                 raise
             client = trio.SocketStream(trio.socket.from_stdlib_socket(accepted))
             self._arrivals.mark_unrouted(client)
-            self.accepted += 1
+            self.accepted_count += 1
             return client
 
     def stop_waiters(self) -> None:
@@ -94,7 +94,7 @@ class AcceptQueue:
 
     async def wait_accepted(self, count: int) -> None:
         """Wait until `count` connections have been accepted in total, none is waiting, or `stop_waiters` is called."""
-        while self.accepted < count and not self._is_stopped and self.count_waiting():
+        while self.accepted_count < count and not self._is_stopped and self.count_waiting():
             await self._changed.wait()
 
     def _wake(self) -> None:
