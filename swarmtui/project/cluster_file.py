@@ -90,7 +90,7 @@ class ClusterFile:
     nodes: tuple[NodeDefinition, ...]
     services: Mapping[str, ServiceSpec]
     sources: tuple[ValueSource, ...] = ()  # sources of the secrets and configs
-    nodes_named: bool = True  # whether the nodes were chosen, by name or by count; false if the defaults apply
+    has_explicit_nodes: bool = True  # whether nodes were given, by name or by count; if not, the defaults apply
     inactive_services: tuple[str, ...] = ()  # defined but not selected, such as those of an inactive profile
     builds: Mapping[str, Build] = {}  # images to build, by service
     service_profiles: frozenset[str] = frozenset()  # every profile that a service names
@@ -280,7 +280,7 @@ def _read_cluster(
         nodes=nodes,
         services=services,
         sources=sources,
-        nodes_named=has_counts or "nodes" in top,
+        has_explicit_nodes=has_counts or "nodes" in top,
     )
 
 

@@ -38,7 +38,7 @@ def test_an_empty_file_is_three_managers_of_the_fast_profile():
         ("n3", NodeRole.MANAGER, {"zone": "c"}),
     ]
     assert not file.services
-    assert not file.nodes_named
+    assert not file.has_explicit_nodes
     assert file.task_ports == (20_000, 29_999)
 
 
@@ -77,7 +77,7 @@ def test_node_tables_without_counts_list_every_node():
         ("alpha", "manager", {}),
         ("beta", "worker", {"zone": "x"}),
     ]
-    assert file.nodes_named
+    assert file.has_explicit_nodes
 
 
 def test_command_line_counts_override_the_file():

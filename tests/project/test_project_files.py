@@ -46,7 +46,7 @@ def test_a_compose_file_equals_the_equivalent_cluster_toml() -> None:
 
 def test_a_compose_file_defaults_to_one_manager_and_no_restarts() -> None:
     file = project("services:\n  web:\n    command: x\n")
-    assert (len(file.nodes), file.nodes_named) == (1, False)
+    assert (len(file.nodes), file.has_explicit_nodes) == (1, False)
     assert file.services["web"].task_template.restart_policy.condition is RestartCondition.NONE
 
 

@@ -55,7 +55,7 @@ def describe_node_differences(file: ClusterFile, manifest: Manifest, nodes: Sequ
 
     These are not errors, because nodes are added and removed by commands, which do not update the file.
     """
-    if not file.nodes_named:
+    if not file.has_explicit_nodes:
         return []
     return _node_differences(file.nodes, manifest.nodes, {node.id: node for node in nodes})
 

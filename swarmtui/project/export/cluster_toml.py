@@ -21,7 +21,7 @@ DECLARED_KEYS = ("name", "driver", "driver_opts", "labels")
 def effective_tables(file: ClusterFile) -> dict[str, Any]:
     """Return the project's tables, with variables filled in and Compose's defaults made explicit."""
     cluster = {"name": file.name, **file.tables.get("cluster", {})}
-    if not file.nodes_named:
+    if not file.has_explicit_nodes:
         cluster["managers"] = len(file.managers)
     services = {
         name: {

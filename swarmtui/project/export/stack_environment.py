@@ -33,7 +33,7 @@ def with_environment(name: str, service: Located, table: FileTable, translation:
     for key, value in list(variables.items()):
         path = ("services", name, "environment", key)
         if value is None and translation.to_deploy:  # a name without a value unsets the image's variable
-            translation.record_earlier_reading(path, key, None)
+            translation.record_legacy_value(path, key, None)
         elif value is None:
             del variables[key]
         elif isinstance(value, str) and _SWARMTUI_TEMPLATE.search(value):
@@ -46,7 +46,7 @@ def with_environment(name: str, service: Located, table: FileTable, translation:
             variables[key] = as_plain_text(value)
         # swarmtui 0.6 treated any braces as a template, even those in a password.
         elif isinstance(value, str) and not mentions_template_field(value):
-            translation.record_earlier_reading(path, value, as_template(value))
+            translation.record_legacy_value(path, value, as_template(value))
     return service.without("env_file").with_entries(environment=variables)
 
 

@@ -25,7 +25,7 @@ from swarmtui.project.export.cluster_toml import escape_dollars
 from swarmtui.project.export.comparison import interpolation_differences, with_docker_merge_order
 from swarmtui.project.export.conversions import Conversion, ConversionReason
 from swarmtui.project.export.docker_readings import Unquoted
-from swarmtui.project.export.earlier_readings import EarlierReading, Path
+from swarmtui.project.export.legacy_values import LegacyValue, Path
 from swarmtui.project.export.mounts import volume_key
 from swarmtui.project.export.stack_schema import DECLARED, LATER_VERSIONS, SERVICE, TEXT_TABLES, VERSION
 from swarmtui.project.export.stack_service import translate_service
@@ -49,11 +49,11 @@ class SwarmFile:
     tables: Mapping[str, Any]  # the file's content, with `$` escaped
     notes: tuple[str, ...]  # warnings about everything that was omitted or has another meaning in Docker
     project: str  # the project's name
-    left_out: frozenset[str]  # the services that are not in `tables`: processes, and those of inactive profiles
-    built: frozenset[str]  # the services that have a `build`
+    omitted_services: frozenset[str]  # those that are not in `tables`: processes, and those of inactive profiles
+    built_services: frozenset[str]  # those that have a `build`
     sources: tuple[ValueSource, ...]  # the secrets and configs that a deploy must store
     conversions: tuple[Conversion, ...]  # where a deploy differs from `docker stack deploy`
-    earlier_readings: tuple[EarlierReading, ...]  # what swarmtui 0.6 read differently; running services may keep it
+    legacy_values: tuple[LegacyValue, ...]  # what swarmtui 0.6 read differently; running services may keep it
     ignored_restrictions: tuple[tuple[str, str], ...]  # (service, key) pairs that Docker ignores (`wider_access`)
 
 
@@ -104,11 +104,11 @@ def build_swarm_file(
             escape_dollars(_resolve_unquoted(tables, (), translation)),
             (*reader.notes, *inputs.notes, *translation.notes),
             project,
-            left_out=frozenset(services.keys() - tables["services"].keys()),
-            built=frozenset(key for key, service in services.items() if service.get("build")),
+            omitted_services=frozenset(services.keys() - tables["services"].keys()),
+            built_services=frozenset(key for key, service in services.items() if service.get("build")),
             sources=tuple(translation.sources),
             conversions=tuple(dict.fromkeys(translation.conversions)),
-            earlier_readings=tuple(translation.earlier_readings),
+            legacy_values=tuple(translation.legacy_values),
             ignored_restrictions=tuple(translation.ignored_restrictions),
         )
     if result is None or problems.errors:

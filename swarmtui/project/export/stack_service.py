@@ -15,7 +15,7 @@ from swarmtui.project.compose.keys import IGNORED_KEYS, MISPLACED_KEYS, SERVICE_
 from swarmtui.project.compose.ports import with_published_port
 from swarmtui.project.export.conversions import Conversion, ConversionReason
 from swarmtui.project.export.docker_readings import split_command
-from swarmtui.project.export.earlier_readings import published_port_text
+from swarmtui.project.export.legacy_values import published_port_text
 from swarmtui.project.export.mounts import is_bind, mount_source, mount_target, with_source
 from swarmtui.project.export.stack_environment import with_environment
 from swarmtui.project.export.translation import Translation
@@ -139,7 +139,7 @@ def _translate_mount(name: str, item: Located, translation: Translation) -> Loca
         return item.with_entries(type="volume") if item.table() and not item.get("type") else item
     source = translation.bind_source(text, place)
     target = mount_target(item.plain())
-    translation.record_earlier_reading(
+    translation.record_legacy_value(
         ("services", name, "volumes", target), source, translation.absolute_path(text, place)
     )
     return item.with_entries(source=source) if item.table() else item.with_value(with_source(item.value, source))
@@ -169,7 +169,7 @@ def _with_ports(name: str, service: Located, translation: Translation) -> Locate
                 Conversion(name, "ports", ConversionReason.BOUND_PORT, published, "left out")
             )
         else:
-            translation.record_earlier_reading(("services", name, "ports", len(ports)), port.plain(), numbered)
+            translation.record_legacy_value(("services", name, "ports", len(ports)), port.plain(), numbered)
             ports.append(port)
     return service.with_entries(ports=service.with_value(ports))
 

@@ -39,7 +39,7 @@ PROJECTS = {
 
 
 def compared(file: ClusterFile) -> ClusterFile:
-    return attrs.evolve(file, notes=(), nodes_named=True)
+    return attrs.evolve(file, notes=(), has_explicit_nodes=True)
 
 
 @pytest.mark.parametrize("name", PROJECTS)

@@ -9,7 +9,7 @@ import pytest
 from swarmtui.parsing.tables import InvalidClusterFile
 from swarmtui.project.compose.service import ServiceInputs
 from swarmtui.project.export.conversions import ConversionReason
-from swarmtui.project.export.earlier_readings import restore_deployed_values
+from swarmtui.project.export.legacy_values import restore_deployed_values
 from swarmtui.project.export.stack_file import SwarmFile, as_yaml, build_swarm_file
 from swarmtui.project.file_text import FileText
 
@@ -120,14 +120,14 @@ def test_a_bare_port_keeps_its_number_only_if_deployed_with_exactly_that_number(
     exported = to_deploy("ports: [80]")
     stored = [{"Protocol": "tcp", "TargetPort": 80} | ({"PublishedPort": one} if one else {}) for one in published]
     spec = {"TaskTemplate": {"ContainerSpec": {}}, "EndpointSpec": {"Ports": stored}}
-    restore_deployed_values(exported.tables, exported.earlier_readings, {"web": spec})
+    restore_deployed_values(exported.tables, exported.legacy_values, {"web": spec})
     assert exported.tables["services"]["web"]["ports"] == ports
 
 
 def test_a_new_service_gets_the_password_that_the_stack_already_has():
     exported = to_deploy("environment: {PASSWORD: 0123, UNSET: }")
     database = {"TaskTemplate": {"ContainerSpec": {"Env": ["PASSWORD=0123"]}}}
-    restore_deployed_values(exported.tables, exported.earlier_readings, {"db": database})
+    restore_deployed_values(exported.tables, exported.legacy_values, {"db": database})
     assert exported.tables["services"]["web"]["environment"] == {"PASSWORD": "0123", "UNSET": None}
 
 
@@ -149,7 +149,7 @@ def test_a_deploy_warns_about_values_that_docker_rewrites_without_showing_them()
     exported = to_deploy("environment: {PIN: 0123}, command: 'serve #hunter2'")
     assert exported.tables["services"]["web"] == {"image": "box", "command": ["serve"], "environment": {"PIN": "83"}}
     assert [note.partition(":")[0] for note in exported.notes] == ["web.command", "web.environment.PIN"]
-    assert not any(value in repr((exported.notes, exported.earlier_readings)) for value in ("123", "83", "hunter2"))
+    assert not any(value in repr((exported.notes, exported.legacy_values)) for value in ("123", "83", "hunter2"))
 
 
 def test_the_manual_lists_exactly_the_conversion_reasons():

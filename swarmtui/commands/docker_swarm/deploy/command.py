@@ -57,7 +57,7 @@ from swarmtui.docker_swarm.errors import SwarmError
 from swarmtui.docker_swarm.redaction import redacted
 from swarmtui.objects.stacks import check_stack_name
 from swarmtui.project.export.cluster_toml import escape_dollars, unescape_dollars
-from swarmtui.project.export.earlier_readings import restore_deployed_values
+from swarmtui.project.export.legacy_values import restore_deployed_values
 
 DEFAULT_TIMEOUT_S = 600.0
 
@@ -203,7 +203,7 @@ async def _make_plan(
     deployed = {
         name.removeprefix(plan.full_name("")): services[name]["Spec"] for name in plan.stack_objects("services")
     }
-    plan.conversions = [*file.conversions, *restore_deployed_values(plan.tables, file.earlier_readings, deployed)]
+    plan.conversions = [*file.conversions, *restore_deployed_values(plan.tables, file.legacy_values, deployed)]
     if not arguments.get_text("stack"):
         plan.warnings += former_stack_warnings(plan, project.former_names)
     check_former_volumes(plan, project.former_volumes)
@@ -215,8 +215,8 @@ async def _make_plan(
     logins = [await registries.get_login(service.get("image", "")) for service in plan.tables["services"].values()]
     plan.sends_logins = any(login.header for login in logins)
     if arguments.get_text("resolve_image") != "never":
-        await check_images(plan, swarm, file.built, registries)
-    if built := ", ".join(sorted(file.built - file.left_out)):
+        await check_images(plan, swarm, file.built_services, registries)
+    if built := ", ".join(sorted(file.built_services - file.omitted_services)):
         plan.warnings.append(f"{built}: a deploy does not build images; after a change, run: swarmtui build --push")
     if warning := await swarm.client_warning():
         plan.warnings.append(warning)

@@ -77,7 +77,7 @@ def plan_services(plan: DeployPlan, file: SwarmFile, *, prune: bool) -> None:
     """Check the file's services against the swarm's. With `prune`, plan to remove those that the file no longer has."""
     deployed = plan.stack_objects("services")
     # Prune here, because Docker's own --prune would also remove the services of an inactive profile.
-    for name in sorted(deployed.keys() - map(plan.full_name, (*plan.tables["services"], *file.left_out))):
+    for name in sorted(deployed.keys() - map(plan.full_name, (*plan.tables["services"], *file.omitted_services))):
         if prune:
             plan.add_removal("service", deployed[name])
         else:

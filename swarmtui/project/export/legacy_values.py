@@ -20,7 +20,7 @@ Spec = Mapping[str, Any]
 
 
 @attrs.frozen
-class EarlierReading:
+class LegacyValue:
     """The value that swarmtui 0.6 read at `path` in the stack file, or None for a variable that it omitted.
 
     For a bind mount, `path` ends with the mount's target, and `value` is its source.
@@ -31,7 +31,7 @@ class EarlierReading:
 
 
 def restore_deployed_values(
-    tables: dict[str, Any], readings: tuple[EarlierReading, ...], deployed: Mapping[str, Spec]
+    tables: dict[str, Any], legacy_values: tuple[LegacyValue, ...], deployed: Mapping[str, Spec]
 ) -> list[Conversion]:
     """Restore in `tables` the values from swarmtui 0.6 that are still deployed, and return them as conversions.
 
@@ -40,41 +40,41 @@ def restore_deployed_values(
     for key in deployed.keys() & tables["services"].keys():
         _keep_order_of_mounts(tables["services"][key], deployed[key])
     conversions = []
-    for reading in readings:
-        kind, name, *rest = reading.path
+    for legacy in legacy_values:
+        kind, name, *rest = legacy.path
         service = str(name) if kind == "services" else ""
         # A new service also gets a variable's 0.6 value if another service has it, so that shared passwords match.
-        is_variable_of_new_service = service not in deployed and rest[0] == "environment" and reading.value is not None
+        is_variable_of_new_service = service not in deployed and rest[0] == "environment" and legacy.value is not None
         is_shared = not service or is_variable_of_new_service
         specs = [spec for key, spec in deployed.items() if is_shared or key == service]
-        if not any(_spec_has_reading(spec, reading) for spec in specs):
+        if not any(_spec_has_legacy_value(spec, legacy) for spec in specs):
             continue
-        _restore_reading(tables, reading)
-        key = ".".join(map(str, rest if service else reading.path))
+        _restore_legacy_value(tables, legacy)
+        key = ".".join(map(str, rest if service else legacy.path))
         if rest[0] == "ports":
             conversions.append(
-                Conversion(service, "ports", ConversionReason.KEPT, "free port", published_port_text(reading.value))
+                Conversion(service, "ports", ConversionReason.KEPT, "free port", published_port_text(legacy.value))
             )
         else:
             conversions.append(Conversion(service, key, ConversionReason.KEPT))
     return conversions
 
 
-def _restore_reading(tables: dict[str, Any], reading: EarlierReading) -> None:
-    *parents, last = reading.path
+def _restore_legacy_value(tables: dict[str, Any], legacy: LegacyValue) -> None:
+    *parents, last = legacy.path
     table: Any = tables
     for key in parents:
         table = table[key]
-    match reading.path:
+    match legacy.path:
         case "services", _, "volumes", target:
             index = [mount_target(mount) for mount in table].index(str(target))
-            table[index] = with_source(table[index], reading.value)
-        case "services", _, "ports", _ if isinstance(reading.value, dict):
+            table[index] = with_source(table[index], legacy.value)
+        case "services", _, "ports", _ if isinstance(legacy.value, dict):
             table[last]["published"] = table[last]["target"]
-        case _ if reading.value is None:
+        case _ if legacy.value is None:
             del table[last]
         case _:
-            table[last] = reading.value
+            table[last] = legacy.value
 
 
 def _keep_order_of_mounts(service: dict[str, Any], deployed: Spec) -> None:
@@ -85,12 +85,12 @@ def _keep_order_of_mounts(service: dict[str, Any], deployed: Spec) -> None:
         service["volumes"] = [mounts[target] for target in targets]
 
 
-def _spec_has_reading(spec: Spec, reading: EarlierReading) -> bool:
+def _spec_has_legacy_value(spec: Spec, legacy: LegacyValue) -> bool:
     """Whether a deployed spec has the value that swarmtui 0.6 read."""
     task = spec["TaskTemplate"]
-    value = reading.value
+    value = legacy.value
     container = task["ContainerSpec"]
-    match reading.path:
+    match legacy.path:
         case "services", _, "environment", name if value is None:
             return all(entry.partition("=")[0] != name for entry in container.get("Env", ()))
         case "services", _, "environment", name:
@@ -104,7 +104,7 @@ def _spec_has_reading(spec: Spec, reading: EarlierReading) -> bool:
             return any(
                 (mount.get("Source"), mount["Target"]) == (value, target) for mount in container.get("Mounts", ())
             )
-    return _has_pair(spec, str(reading.path[-1]), value)
+    return _has_pair(spec, str(legacy.path[-1]), value)
 
 
 def published_port_text(port: Any) -> str:
