@@ -40,8 +40,8 @@ def passable_by_name(
 def exec_variables(variables: Mapping[str, str], shell: Mapping[str, str]) -> tuple[list[str], dict[str, str]]:
     """Return the options of `docker exec` that set the variables, and the environment to run it in."""
     by_name = passable_by_name(variables, shell)
-    entries = (name if name in by_name else f"{name}={value}" for name, value in variables.items())
-    return [word for entry in entries for word in ("--env", entry)], {**shell, **by_name}
+    assignments = (name if name in by_name else f"{name}={value}" for name, value in variables.items())
+    return [word for entry in assignments for word in ("--env", entry)], {**shell, **by_name}
 
 
 def docker_argv_for_engine(engine: str, shell: Mapping[str, str]) -> tuple[str, ...]:

@@ -49,8 +49,8 @@ async def plan_ports(
     if existing is None:
         existing = (await fetch(context, "service", consistent=True)).services
     published = (await context.cluster.host.report()).published
-    lost_ports = {port.port for port in published if port.trouble and not port.listening}
-    return choose_ports(wanted_specs, existing, lost_ports, _bind_errno, random.randrange(PROCESS_PORTS_SPREAD))
+    unbindable_ports = {port.port for port in published if port.trouble and not port.listening}
+    return choose_ports(wanted_specs, existing, unbindable_ports, _bind_errno, random.randrange(PROCESS_PORTS_SPREAD))
 
 
 def choose_ports(

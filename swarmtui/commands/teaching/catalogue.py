@@ -32,29 +32,29 @@ def load_tour(check_command: CheckCommand) -> Lesson:
     return attrs.evolve(parse_lesson(text, "tour", check_command), noun="tour")
 
 
-def lesson_text(word: str, start: Path) -> tuple[int, str, str]:
+def lesson_text(name_or_path: str, start: Path) -> tuple[int, str, str]:
     """Return a lesson's number (0 unless it is built in), name and source text. Raises CommandFailed."""
     for number, (name, path) in enumerate(packaged_lessons().items(), 1):
-        if word in (str(number), name):
+        if name_or_path in (str(number), name):
             return number, name, path.read_text(encoding="utf-8")
     try:
-        return 0, Path(word).stem, decode_text(read_user_file(start / word))
+        return 0, Path(name_or_path).stem, decode_text(read_user_file(start / name_or_path))
     except OSError as error:
-        if "." in word or "/" in word:
-            raise CommandFailed(f"cannot read {word}: {error.strerror}") from None
-        raise CommandFailed(f"no such lesson: {word}; {typo_hint(word, packaged_lessons())}") from None
+        if "." in name_or_path or "/" in name_or_path:
+            raise CommandFailed(f"cannot read {name_or_path}: {error.strerror}") from None
+        raise CommandFailed(f"no such lesson: {name_or_path}; {typo_hint(name_or_path, packaged_lessons())}") from None
 
 
-def find_lesson(word: str, start: Path, check_command: CheckCommand = lambda words: None) -> Lesson:
+def find_lesson(name_or_path: str, start: Path, check_command: CheckCommand = lambda words: None) -> Lesson:
     """Load and parse a lesson. Raises CommandFailed, with one line per error."""
-    number, name, text = lesson_text(word, start)
+    number, name, text = lesson_text(name_or_path, start)
     try:
         lesson = attrs.evolve(parse_lesson(text, name, check_command), number=number)
     except InvalidClusterFile as error:
-        raise CommandFailed("\n".join(f"{word}: {line}" for line in str(error).splitlines())) from None
+        raise CommandFailed("\n".join(f"{name_or_path}: {line}" for line in str(error).splitlines())) from None
     if number:
         return lesson
-    lesson_directory = (start / word).absolute().parent
+    lesson_directory = (start / name_or_path).absolute().parent
     services = {name: _with_working_directory(lesson_directory, spec) for name, spec in lesson.cluster.services.items()}
     return attrs.evolve(lesson, cluster=attrs.evolve(lesson.cluster, services=services))
 

@@ -71,10 +71,12 @@ async def read_up_facts(context: Context, project: LoadedProject) -> tuple[UpFac
         permission_problem=permission_problem,
         port_problem=port_problem,
     )
-    earlier = earlier_cluster_beside_target(context, project.first_path) if project.first_path else None
+    earlier_cluster_base = earlier_cluster_beside_target(context, project.first_path) if project.first_path else None
     hints = []
-    if earlier:
-        hints.append(f"this is a new cluster; the one in {earlier} keeps its data, and --cluster selects it")
+    if earlier_cluster_base:
+        hints.append(
+            f"this is a new cluster; the one in {earlier_cluster_base} keeps its data, and --cluster selects it"
+        )
     if not is_running:
         hints.append(hosts_hint(services))
     hints.append(inactive_venv_note(project.base, project.services, context.place.environment))
