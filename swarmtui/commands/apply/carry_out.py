@@ -46,7 +46,7 @@ RecordProject = Callable[[], Awaitable[object]]
 
 
 class Rejections(Struct, frozen=True):
-    """`count` also includes the secrets and configs that were rejected."""
+    """What was not applied: the names of the rejected services, and a count that includes secrets and configs."""
 
     services: Collection[str]
     count: int
@@ -67,8 +67,8 @@ async def apply_project(
     writer = _Writer(context, request, record_project)
     is_prepared = False
     while True:
-        facts = replace(await read_facts(context, request, tables), refused_writes=dict(writer.refused))
-        plan = plan_apply(request, facts, is_prepared=is_prepared, done=writer.done)
+        facts = replace(await read_facts(context, request, tables), refused_writes=dict(writer.refusal_reasons))
+        plan = plan_apply(request, facts, is_prepared=is_prepared, done=writer.finished_names)
         if isinstance(plan, CommandRefusal):
             raise plan.error
         is_complete = await writer.perform(plan.preparation or plan.steps, plan, tables)
@@ -77,16 +77,19 @@ async def apply_project(
         is_prepared = True
         tables = await read_snapshot(context, request.file)
 
-    rejected = {decision.name: decision.reason for decision in plan.decisions if decision.action is Action.REJECT}
-    await roll_out_values(context, list(facts.wanted_specs.values()), writer.changed_values, rejected)
+    rejection_reasons = {
+        decision.name: decision.reason for decision in plan.decisions if decision.action is Action.REJECT
+    }
+    await roll_out_values(context, list(facts.wanted_specs.values()), writer.changed_values, rejection_reasons)
     if plan.releases_holds:
         await release_held_services(context)
     for text in describe_rest(request, facts, plan.decisions):
         context.out.show(Note(text))
-    errors = [*facts.value_errors, *(f"{name}: {reason}" for name, reason in (writer.refused | rejected).items())]
+    reasons = writer.refusal_reasons | rejection_reasons
+    errors = [*facts.value_errors, *(f"{name}: {reason}" for name, reason in reasons.items())]
     for text in errors:
         context.out.show(Failure(text))
-    return Rejections(rejected.keys(), len(errors))
+    return Rejections(rejection_reasons.keys(), len(errors))
 
 
 class _PlanAgain(Exception):
@@ -101,8 +104,8 @@ class _Writer:
         self._request = request
         self._record_project = record_project
         self._attempts = Counter[str]()
-        self.done: set[str] = set()  # the services and values that were written or rejected
-        self.refused: dict[str, str] = {}  # why the store has refused some of them
+        self.finished_names: set[str] = set()  # the services and values that were written or rejected
+        self.refusal_reasons: dict[str, str] = {}  # by name, why the store has refused some of them for good
         self.changed_values: list[ValueSource] = []
 
     async def perform(self, steps: Sequence[Step], plan: ApplyPlan, tables: TableSnapshot) -> bool:
@@ -141,6 +144,7 @@ class _Writer:
                 await self._write_services(step)
 
     def _record_services(self, decisions: Iterable[ServiceDecision]) -> None:
+        """Create the volumes of the accepted processes, and record which file each secret and config came from."""
         directory = self._context.cluster.directory
         specs = [decision.file for decision in decisions if decision.action is not Action.REJECT]
         processes = [spec.task_template.container_spec for spec in specs if not spec.task_template.is_container]
@@ -177,8 +181,11 @@ class _Writer:
     async def _transact(
         self, names: Sequence[str], operations: Iterable[Create | Update], *, is_optional: bool = False
     ) -> bool:
-        """Write the named objects unless that is done, and return whether this call wrote them. Raises _PlanAgain."""
-        if self.done.issuperset(names):
+        """Write the named objects in one transaction unless they are finished, and return whether it was written.
+
+        If the store refuses, raises _PlanAgain, unless the transaction `is_optional`.
+        """
+        if self.finished_names.issuperset(names):
             return False
         try:
             await self._context.cluster.transact(Transaction(tuple(operations)))
@@ -188,9 +195,10 @@ class _Writer:
             if is_optional:
                 return False
             self._attempts.update(names)
-            if self._attempts[names[0]] >= ATTEMPTS_MAX:  # the next plan rejects them, and spares their dependents
-                self.refused |= dict.fromkeys(names, str(error))
-                self.done.update(names)
+            if self._attempts[names[0]] >= ATTEMPTS_MAX:
+                # Give up. The next plan rejects these objects, and gives their dependents no new version.
+                self.refusal_reasons |= dict.fromkeys(names, str(error))
+                self.finished_names.update(names)
             raise _PlanAgain from None
-        self.done.update(names)
+        self.finished_names.update(names)
         return True

@@ -23,7 +23,11 @@ from swarmtui.objects.states import MountType
 async def find_common_data(
     context: Context, shared: SharedVolumes, old: TaskSpec, service: ServiceSpec, present: TaskSpec | None
 ) -> list[SecondWriter]:
-    """Return what the service would begin to share with `old`. `present` is how it runs now, if it does."""
+    """Return the volumes and directories to which both `service` and a task with the spec `old` would write.
+
+    `present` is the spec with which the service runs now, if it does. Data that it already writes to is skipped, and so
+    is data that the files allow to be `shared`.
+    """
     new = service.task_template
     allowed_keys = set(map(volume_variable, shared.allowed))
     old_volume_keys = _process_volumes(old).keys() - _process_volumes(present).keys() - allowed_keys
@@ -50,7 +54,7 @@ async def find_common_data(
 
 
 async def _holds_database(context: Context, env: TaskEnvironment, mount: Mount, writers: list[tuple[str, str]]) -> bool:
-    """`writers` has the image and the mount's target for each container."""
+    """Whether the mount seems to hold a database. `writers` has the image and the mount's target of each container."""
     directory = real_path(mount.source, env) if mount.type is MountType.BIND else None
     if find_database_sign([MountPoint(target) for _, target in writers], directory):
         return True

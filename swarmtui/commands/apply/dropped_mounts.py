@@ -22,7 +22,9 @@ from swarmtui.project.cluster_file import ClusterFile
 
 
 async def with_dropped_mounts(context: Context, request: ApplyRequest, stored: Iterable[Service]) -> ClusterFile:
-    """Return the file with the mounts that its services keep, and report them. `down` and `up -V` end that.
+    """Return the file with the dropped mounts that its services keep, and report them.
+
+    A service keeps such a mount until `down` or `up -V`.
 
     As in Compose, `run` keeps none: tests whose files drop a volume must not work on its data.
     """
@@ -52,9 +54,12 @@ async def with_dropped_mounts(context: Context, request: ApplyRequest, stored: I
 async def _replaced_by_anonymous_volumes(
     context: Context, old_spec: ContainerSpec, new_spec: ContainerSpec
 ) -> list[Mount]:
+    """Return the named volumes and bind mounts of `old_spec` at whose paths `new_spec` gets an anonymous volume."""
+
     def is_replaced(mount: Mount, image: dict[str, object] | None) -> bool:
         return bool(mount.source) and has_anonymous_volume(new_spec, image, normalize_target(mount.target).__eq__)
 
+    # Without an image, every path is assumed to be a `VOLUME`. The engine is asked only if that leaves a candidate.
     dropped = [mount for mount in old_spec.mounts if is_replaced(mount, None)]
     if not dropped:
         return []

@@ -1,4 +1,4 @@
-"""What a plan is made from."""
+"""What a plan is made from. In this package, a "value" is a secret or a config."""
 
 from __future__ import annotations
 
@@ -30,13 +30,13 @@ class ApplyRequest(Struct, frozen=True, kw_only=True):
     stack: str = ""
     names_services: bool = False  # as in `up web`
     is_compose: bool = False
-    is_restore: bool = False
+    is_restore: bool = False  # `up --restore`
     was_running: bool = True  # the cluster, before this command
     has_kept_files: bool = True  # the command reads all the files that the cluster keeps
     remove_orphans: bool = False
     no_deps: bool = False
-    reset: Collection[str] = ()
-    scale: Mapping[str, int] = {}
+    reset: Collection[str] = ()  # the services of --reset, which lose their manual changes
+    scale: Mapping[str, int] = {}  # the number of replicas for each service of --scale
     recreate: Renewal = NO_RENEWAL  # for --force-recreate and -V
     previous_path: str | None = None  # the PATH of the last `up`
 
@@ -49,6 +49,7 @@ class NewValue(Struct, frozen=True):
 
     @property
     def replaces_another(self) -> bool:
+        """Whether this is a new generation of a secret or config that already has a value."""
         assert isinstance(self.operation.record, Secret | Config)
         return isinstance(self.operation, Create) and self.operation.record.generation > 1
 
@@ -58,7 +59,7 @@ class SecondWriter(Struct, frozen=True):
 
     name: str
     kind: str  # "volume" or "directory"
-    source: str
+    source: str  # the volume's name or the directory's path
     is_database: bool
 
     @property
@@ -67,8 +68,10 @@ class SecondWriter(Struct, frozen=True):
 
 
 class OrphanData(Struct, frozen=True):
+    """A volume or directory that an orphan mounts, and to which a service of the file would begin to write."""
+
     orphan: Service
-    is_running: bool  # or will be without a command
+    is_running: bool  # the orphan has a task, or will get one without a command, as a scheduled job does
     writer: SecondWriter
 
 
@@ -98,8 +101,8 @@ class ApplyFacts(Struct, frozen=True, kw_only=True):
     value_errors: Sequence[str] = ()
     lacking_values: Mapping[str, str] = {}  # why a service cannot get one of its secrets or configs
     refused_writes: Mapping[str, str] = {}  # why the store has refused a service that this command tried to write
-    newer_images: Mapping[str, str] = {}
-    changed_programs: Mapping[str, str] = {}
+    newer_images: Mapping[str, str] = {}  # the ID of the newer image that a service's tag now names
+    changed_programs: Mapping[str, str] = {}  # the other program that a process's command now resolves to
     left_while_down: Sequence[Service] = ()  # the orphans of a cluster that this command has started
     orphan_data: Sequence[OrphanData] = ()
     old_tasks: Sequence[OldTask] = ()

@@ -19,7 +19,8 @@ def describe_write(decision: ServiceDecision) -> Iterator[Item]:
     """Yield the lines that report a service that was just written."""
     action = decision.action
     if decision.stored is not None and decision.stored.schedule and action is not Action.UPDATE:
-        action = Action.UPDATE if decision.run_again.image_id else Action.LEAVE  # nothing runs until its next time
+        # A scheduled job gets no task until its next run, so only a newer image is worth reporting.
+        action = Action.UPDATE if decision.run_again.image_id else Action.LEAVE
     idle_text = "" if action in (Action.LEAVE, Action.UPDATE) else _describe_idle_service(decision)
     if idle_text:
         yield Line(idle_text)
@@ -58,7 +59,7 @@ def describe_rest(request: ApplyRequest, facts: ApplyFacts, decisions: Sequence[
             yield f"{name} has already completed; to run it again: swarmtui start {name}"
         if decision.stored is not None and decision.stored.run_state is RunState.STOPPED:
             yield describe_stopped(name)
-    if request.has_kept_files:  # otherwise they may be the services of those files
+    if request.has_kept_files:  # otherwise a seeming orphan may belong to a file that this command has not read
         for orphan in find_orphans(facts.tables.services, request.file, request.stack):
             problem = f"{orphan.name} is no longer in the file and {_describe_state(verdicts[orphan.name])}"
             yield f"{problem}; remove it with: swarmtui service rm {orphan.name}"

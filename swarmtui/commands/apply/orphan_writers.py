@@ -26,7 +26,8 @@ async def find_orphan_writers(
     context: Context, file: ClusterFile, stack: str, tables: TableSnapshot
 ) -> tuple[list[OrphanData], list[OldTask]]:
     """Return the data that orphans share with the file's services, and the old tasks that may write to a database."""
-    # A file outside the project cannot remove the project's services, but shares their volumes.
+    # To a file outside the project, the project's services are not orphans, since it cannot remove them. But they use
+    # the same volumes, so they are checked too.
     project_orphans = [
         service
         for service in tables.services
@@ -57,7 +58,9 @@ async def find_orphan_writers(
 
 
 async def _node_that_runs(context: Context, task: Task, wait_s: float) -> str:
-    """Return the name of the task's node, or "" if the task has ended, which a node that is cut off cannot report.
+    """Return the name of the task's node, or "" if the task has ended or ends within `wait_s`.
+
+    A node that is cut off cannot report that a task has ended, so the task's status file is read too.
 
     `up` may have just started a node that was down, which needs a moment to end its old tasks.
     """

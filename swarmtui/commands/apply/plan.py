@@ -111,6 +111,7 @@ def _reject_dependents(decisions: Sequence[ServiceDecision]) -> list[ServiceDeci
 
 
 def _brings_new_version(decision: ServiceDecision) -> bool:
+    """Whether the decision would make the service run another spec, image or program than it does now."""
     if decision.stored is None or decision.run_again.image_id or decision.action is Action.RESTART:
         return True
     return tasks_digest(decision.spec) != tasks_digest(decision.stored.spec)
@@ -137,6 +138,10 @@ def _stopped_services_to_start(request: ApplyRequest, facts: ApplyFacts) -> list
 def _decide(
     request: ApplyRequest, facts: ApplyFacts, file: ServiceSpec, verdict: ServiceVerdict | None, should_start: bool
 ) -> ServiceDecision:
+    """Decide for one service, whose entry in the file is `file`. `verdict` is None if the cluster does not have it.
+
+    `should_start` is true if the service starts although the user has stopped it.
+    """
     stored = verdict.service if verdict else None
     decision = ServiceDecision(action=Action.CREATE, reason="it is new", file=file, spec=file, stored=stored)
     if request.no_deps:
@@ -164,6 +169,7 @@ def _decide(
 
 
 def _why_incompatible(stored: Service, file: ServiceSpec) -> str:
+    """Return why the stored service cannot be updated to what the file says, or "" if it can."""
     stack = stack_of(stored.spec.labels)
     if stack != stack_of(file.labels):
         owner = f"the stack {stack}" if stack else "no stack"
@@ -253,7 +259,7 @@ def _preparation(request: ApplyRequest, facts: ApplyFacts, removed_orphans: Sequ
     for group in reversed(starting_order(facts.left_while_down, facts.tables.services)):
         steps += [LeaveOut(service, waits=True) for service in group if not service.stopped]
     if removed_orphans:
-        waits = request.verb is not Verb.DEPLOY  # as in Compose and in Docker
+        waits = request.verb is not Verb.DEPLOY  # Compose's `up` waits for them to stop, and `stack deploy` does not
         steps.append(RemoveOrphans(removed_orphans, waits=waits))
     steps += facts.old_tasks
     # A `start` of all services must not bring an orphan back on a database that has a new writer.
@@ -266,7 +272,10 @@ def _preparation(request: ApplyRequest, facts: ApplyFacts, removed_orphans: Sequ
 
 
 def _transactions(decisions: Sequence[ServiceDecision]) -> list[WriteServices]:
-    """Write each service separately, so that a rejected one does not block the rest. Ports need two exceptions."""
+    """Group the writes into transactions: one for each service, so that a rejected one does not block the rest.
+
+    Published ports need two exceptions, which are described below.
+    """
     groups: list[list[ServiceDecision]] = []
     for decision in decisions:
         # A port can move between two services only in one transaction. Those between them join it, to keep the order.
@@ -276,7 +285,8 @@ def _transactions(decisions: Sequence[ServiceDecision]) -> list[WriteServices]:
             group = groups.pop() + group
         groups.append(group)
     transactions = list(map(WriteServices, groups))
-    if len(groups) > 1 and any(map(_ports, decisions)):  # so that tasks start with all addresses known
+    # A task should start with the published ports of all services known, so first try to write everything at once.
+    if len(groups) > 1 and any(map(_ports, decisions)):
         transactions.insert(0, WriteServices(decisions, is_optional=True))
     return transactions
 

@@ -27,7 +27,7 @@ class PortMove(Struct, frozen=True):
     taker: str
 
     def apply(self, owner: Service) -> Service:
-        """Return the owner without the port. It leaves `file_spec` too, so that `up` does not see a manual change."""
+        """Return the owner without the port, also in its `file_spec`, so that `up` does not see a manual change."""
         file_spec = owner.file_spec and self._without_port(owner.file_spec)
         return attrs.evolve(owner, spec=self._without_port(owner.spec), file_spec=file_spec)
 
@@ -61,8 +61,10 @@ async def find_orphan_ports(context: Context, file: ClusterFile, services: Colle
     orphan_ports = []
     for orphan in find_orphans(services, file):
         for port in ports.get(orphan.name, ()):
+            # The taker moves to this port if it has other ports now. Both programs must be listening on theirs.
             taker_ports = ports.get(takers.get(port, ""), [])
-            if taker_ports and port not in taker_ports and await is_open(port) and await is_open(taker_ports[0]):
+            is_renumbered = bool(taker_ports) and port not in taker_ports
+            if is_renumbered and await is_open(port) and await is_open(taker_ports[0]):
                 orphan_ports.append(OrphanPort(orphan, port, takers[port]))
     return orphan_ports
 

@@ -1,4 +1,7 @@
-"""Translates a decision to the stored fields. Each kind of `RunAgain` has its own, which all releases read:
+"""Translates a decision to the fields of a service's record.
+
+A decision may give a service new tasks without changing its spec (`RunAgain`). Each way of doing so is stored in fields
+of its own, which all releases read:
 
 the tasks that have ended run again    `revived` if the others can stay as they are, or else `force_update`
 the running tasks are replaced         `force_update` and `restarted`; with a newer image, `image_id` and an update
@@ -60,7 +63,8 @@ def _changed(service: Service, spec: ServiceSpec, run_again: RunAgain) -> Servic
         return run_again.renewal.apply(with_current_image(service))
     if not run_again.replaces_running:
         return service
-    if spec.endpoint_spec.ports != before.spec.endpoint_spec.ports:  # a restart would leave that update unmonitored
+    if spec.endpoint_spec.ports != before.spec.endpoint_spec.ports:
+        # New ports start an update. Marking it as a restart would keep the leader from monitoring it.
         service = attrs.evolve(service, image_id=run_again.image_id or service.image_id)
     elif run_again.image_id:
         service = with_newer_image(service, run_again.image_id, spec)
@@ -81,7 +85,10 @@ def _with_new_spec(service: Service, spec: ServiceSpec) -> Service:
 
 
 def _can_revive(service: Service, tasks: Sequence[Task]) -> bool:
-    """Whether some replicas must keep running, or the service was left out and all its tasks have ended."""
+    """Whether `revived` can run the ended tasks again. If not, `force_update` is used, which replaces all tasks.
+
+    It can if some replicas are to keep running, or if the service was left out and all its tasks have ended.
+    """
     if service.is_job:
         return False
     is_any_wanted = any(task.desired_state <= TaskState.RUNNING for task in tasks)

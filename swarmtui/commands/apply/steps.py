@@ -56,12 +56,12 @@ class LeaveOut(Struct, frozen=True):
     """Stop the service until an `up` selects it."""
 
     service: Service
-    waits: bool = False
+    waits: bool = False  # whether the next step waits until its tasks have stopped
 
 
 class RemoveOrphans(Struct, frozen=True):
     services: Sequence[Service]
-    waits: bool
+    waits: bool  # whether each service must have stopped before its dependencies are removed
 
 
 class WriteServices(Struct, frozen=True):
@@ -88,4 +88,4 @@ class ApplyPlan(Struct, frozen=True, kw_only=True):
     decisions: Sequence[ServiceDecision]
     preparation: Sequence[Step]
     steps: Sequence[Step]
-    releases_holds: bool  # as the very last write
+    releases_holds: bool  # whether the held services are released, which is the very last write

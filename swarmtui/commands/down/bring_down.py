@@ -93,7 +93,7 @@ async def _stop(context: Context, directory: Path, name: str) -> None:
     machine = context.machine
     if await machine.wake_host(directory):
         await shut_down(context, directory, name, with_progress=True)
-    elif clear_exited_marker(directory):
+    elif clear_exited_marker(directory):  # `up --foreground` or `run` has stopped it, and kept its last run
         await machine.kill_leftovers(directory)
         context.out.show(Line(f"{name} is down"))
     elif await machine.kill_leftovers(directory):

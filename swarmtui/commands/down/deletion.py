@@ -29,6 +29,7 @@ async def delete_data(
 
     The volumes go first, so that the command can be repeated if it is interrupted.
     """
+    # Whether `.swarmtui/` exists and belongs to the cluster that is being deleted.
     has_directory = target in (DownTarget.CLUSTER, DownTarget.COPY) or (
         target is DownTarget.DELETED and _owns(directory, record)
     )
@@ -43,10 +44,13 @@ async def delete_data(
                 kept_volumes[volume] = reason
         await _remove_from_engines(record, [volume for volume in volumes if volume not in kept_volumes])
         engines_with_tags: Collection[str] = record.image_engines
-        if target is not DownTarget.CLUSTER:  # the record of a deleted cluster may be older than its first tag
+        # The record of a deleted cluster may have been written before the cluster tagged its first image, and so may
+        # not list that engine. All engines that the cluster is known to have used are searched then.
+        if target is not DownTarget.CLUSTER:
             engines_with_tags = {*record.engines, *record.image_engines}
         await remove_pin_tags(context, engines_with_tags, record.manifest)
 
+        # The kept volumes that this cluster has created are recorded, so that the next `up` finds them again.
         own_volumes = {}
         if target is not DownTarget.ABANDONED:
             own_volumes = {
@@ -56,7 +60,8 @@ async def delete_data(
         if target is DownTarget.CLUSTER:
             remove_output(directory)
         if has_directory:
-            # Leave no directory in the way of one that is moved back.
+            # A remainder stays in `.swarmtui/` if volumes are kept. If they are all those of a `.swarmtui/` that was
+            # moved away, nothing stays, because it would be in the way when the user moves that directory back.
             remainder = None if all(reason is KeepReason.MOVED for reason in own_volumes.values()) else kept_record
             context.machine.remove(directory, remainder, [volume.name for volume in own_volumes if not volume.engine])
         if target is not DownTarget.COPY:  # a copy's ID and output are the original's

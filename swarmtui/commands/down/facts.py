@@ -37,7 +37,7 @@ class DownSubject(Struct, frozen=True):
     directory: Path
     record: ClusterRecord
     selection: Selection | None = None  # the files of a deleted cluster
-    original: Path | None = None  # of a copy
+    original: Path | None = None  # for a copy, the `.swarmtui/` that it was copied from
 
 
 async def find_subject(context: Context, options: DownOptions) -> DownSubject:
@@ -93,7 +93,8 @@ async def read_down_facts(context: Context, subject: DownSubject, options: DownO
     facts = DownFacts(name=manifest.name, target=subject.target, origin_problem=_origin_problem(context, subject))
     if subject.target is not DownTarget.ABANDONED:
         identity = read_identity(context, subject.directory, manifest, subject.selection)
-        # A copy has the original's name until its first `up`, and that name leads to no data.
+        # A copy has the original's name until its first `up`, so its files may well state another. That is no reason
+        # to refuse, because deleting a copy touches none of the original's data.
         if subject.target is DownTarget.COPY:
             identity = attrs.evolve(identity, other_name=None, new_name=None)
         facts = attrs.evolve(facts, identity=identity)
@@ -115,6 +116,7 @@ async def read_down_facts(context: Context, subject: DownSubject, options: DownO
 
 
 async def _only_of_second_file(context: Context, subject: DownSubject, selection: Selection, rules: Rules) -> Rules:
+    """Narrow the rules to what only the named file uses. If the cluster's state is unreadable, they delete nothing."""
     from swarmtui.commands.down.second_file import without_other_files
     from swarmtui.commands.down.unsaved_state import read_records
 

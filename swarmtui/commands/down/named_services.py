@@ -82,6 +82,7 @@ async def bring_down_services(context: Context, subject: DownSubject, options: D
 
 
 def _check_second_file(context: Context, subject: DownSubject, names: Collection[str]) -> None:
+    """Raise CommandFailed if the command names a second file, and another file also has one of these services."""
     manifest = subject.record.manifest
     selection = subject.selection or select_files_of(context, subject.directory)
     identity = read_identity(context, subject.directory, manifest, selection)
@@ -112,7 +113,10 @@ def only_of_services(
 
 
 def _without_earlier_anonymous_volumes(facts: DownFacts, stored: Sequence[Service], manifest: Manifest) -> DownFacts:
-    """Keep the anonymous volumes that `up -V` or a removal left behind, as Compose does."""
+    """Spare the anonymous volumes that `up -V` or a removed service left behind, because Compose does not delete them.
+
+    They are dropped from the facts, so that only the current volume of each slot can be deleted.
+    """
     anonymous = [volume for volume in facts.volumes if volume.service]
     current = {
         slot_volume_name(volume.slot_key, service.id, service.volumes_token, manifest)

@@ -35,6 +35,7 @@ from swarmtui.util.errors import ExpectedError
 
 
 def _read_cluster_project(context: Context, directory: Path, options: DownOptions) -> ClusterFile:
+    """Read the files of the cluster in `directory`, with the command's profiles and services. Raises CommandFailed."""
     place = attrs.evolve(context.place, selector=str(directory))
     if context.place.selector or place.project.name:  # COMPOSE_FILE may be another project's
         place = attrs.evolve(place, environment={**place.environment, COMPOSE_FILE: ""})
@@ -74,6 +75,7 @@ async def _stop_services(context: Context, timeout_s: float) -> None:
 
 
 async def remove_images(context: Context, directory: Path, options: DownOptions) -> None:
+    """Apply --rmi. An image that another checkout has built is kept."""
     file = _read_cluster_project(context, directory, options)
     images = used_images(file) if options.rmi == "all" else local_images(file)
     services = [name for name, spec in file.services.items() if tagged_image(spec) in images]

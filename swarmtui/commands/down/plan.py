@@ -45,18 +45,22 @@ class Volume(Struct, frozen=True, kw_only=True):
 
 @attrs.frozen(kw_only=True)
 class Rules:
-    """What the command's files and profiles say. The defaults delete no volume."""
+    """What the command's files and profiles say about volumes. The defaults delete no volume.
+
+    A volume's key is its name in the project's files, as opposed to its name in the container engine.
+    """
 
     is_full_reset: bool = False  # not a Compose project, so unused volumes are deleted too
     protected: frozenset[str] | None = frozenset()  # keys and names with `external` or a `name`; None if unreadable
     services: frozenset[str] = frozenset()  # the active ones
-    container_volumes: frozenset[str] = frozenset()  # the keys of the volumes that those services use
-    process_volumes: frozenset[str] = frozenset()
+    container_volumes: frozenset[str] = frozenset()  # the keys of the volumes that their containers use
+    process_volumes: frozenset[str] = frozenset()  # the keys of the volumes that their processes use
     mounted_by_name: frozenset[str] = frozenset()  # the protected volumes that they use, to list them as kept
     containers: tuple[Mapping[str, ContainerSpec], ...] = ()  # the active services' specs, for each list of files
     unmounted: frozenset[str] = frozenset()  # the slot keys of their anonymous volumes that they do not mount
 
     def uses(self, volume: Volume) -> bool:
+        """Whether an active service mounts the volume, either by its key or as an anonymous volume."""
         keys = self.container_volumes if volume.engine else self.process_volumes
         return volume.key in keys or (volume.service in self.services and volume.slot_key not in self.unmounted)
 
@@ -85,7 +89,8 @@ class KeepReason(enum.Enum):
 
 def why_kept(volume: Volume, rules: Rules) -> KeepReason | None:
     """Return why `down --volumes` keeps the volume, or None if it deletes it."""
-    if volume.is_recorded_as_protected or {volume.name, volume.key} & (rules.protected or set()):
+    protected_names = rules.protected or frozenset()
+    if volume.is_recorded_as_protected or volume.name in protected_names or volume.key in protected_names:
         return KeepReason.PROTECTED
     if volume.owner is not Owner.THIS_CLUSTER:
         return KeepReason.CREATED_BY_COMPOSE if volume.owner is Owner.COMPOSE else KeepReason.PROTECTED
@@ -123,10 +128,11 @@ class DownFacts:
     rules: Rules = Rules()
     volumes: tuple[Volume, ...] = ()
     file_problem: str = ""  # why the Compose files are invalid, unless -p or --cluster was given
-    names_services: bool = False
+    names_services: bool = False  # as in `down web`
 
     @property
     def keeps_cluster(self) -> bool:
+        """Whether --volumes deletes only some volumes, because the command names services or a second file."""
         return self.names_services or (self.identity is not None and self.identity.names_second_file)
 
 

@@ -103,7 +103,7 @@ def _name_with_engine(volume: Volume) -> str:
 async def confirm_deletion(context: Context, subject: DownSubject, facts: DownFacts, *, is_confirmed: bool) -> None:
     """List the volumes to be deleted. In a terminal, also list other unsaved data and ask for confirmation.
 
-    Raises CommandFailed if the user declines.
+    `is_confirmed` stands for --yes. Raises CommandFailed if the user declines.
     """
     volumes = await _measure(subject, [volume for volume in facts.volumes if why_kept(volume, facts.rules) is None])
     if volumes:
@@ -121,7 +121,10 @@ async def confirm_deletion(context: Context, subject: DownSubject, facts: DownFa
 
 
 def describe_kept(kept_volumes: Mapping[Volume, KeepReason], directory: Path, *, are_found_again: bool) -> list[str]:
-    """Return a line for each reason, with the commands that delete those volumes."""
+    """Return a line for each reason to keep volumes, with the commands that delete those volumes.
+
+    `are_found_again` says whether the project's next `up` will use the volumes again.
+    """
     unreachable = (docker_host(volume.engine) for volume in kept_volumes if not volume.name)
     lines = [f"kept any volumes in the engine at {address}, which is unreachable" for address in unreachable]
     for reason, description in KEPT_REASONS.items():
@@ -155,7 +158,10 @@ def _deletion_command(volumes: Sequence[Volume], directory: Path) -> str:
 
 
 def describe_deleted(name: str, directory: Path, original: Path | None, *, has_kept: bool) -> str:
-    """Return the last line. `original` is the cluster of which `directory` was a copy."""
+    """Return the last line of `down --volumes`.
+
+    `original` is the cluster of which `directory` was a copy, and `has_kept` says whether any volumes were kept.
+    """
     deleted = f"deleted {name}'s data: {directory}" if original is None else f"deleted the copy {directory}"
     if has_kept:
         deleted += ", except for the kept volumes"

@@ -32,7 +32,7 @@ from swarmtui.project.stated_name import may_hide_name
 
 UNKNOWN_FILES = Rules(protected=None)
 _REQUIRED_VARIABLE = re.compile(r"\$\{(\w+):?\?")
-ANY_VALUE = "65431"  # valid as a text, a name, an image's tag and a port
+ANY_VALUE = "65431"  # stands in for an unset variable; it is valid as a text, a name, an image's tag and a port
 
 
 def read_rules(context: Context, selection: Selection, cluster: Manifest) -> tuple[Rules, str]:
@@ -47,12 +47,14 @@ def read_rules(context: Context, selection: Selection, cluster: Manifest) -> tup
         rules = attrs.evolve(read_file_rules(context, selection, cluster), is_full_reset=is_full_reset)
     except CommandFailed as error:
         unknown_rules = Rules(is_full_reset=is_full_reset, protected=None)
-        is_selected = is_full_reset or explicit_selector(context) or context.place.project.name
-        if not is_selected and not _lacks_only_variables(context, selection):
+        # Invalid files refuse the command, unless this is a full reset, the user has selected the cluster with
+        # --cluster or -p, or required variables that are unset in this shell may explain the error.
+        may_go_on = is_full_reset or explicit_selector(context) or context.place.project.name
+        if not may_go_on and not _lacks_only_variables(context, selection):
             return unknown_rules, str(error)
         context.out.show(Note(str(error)))
         return unknown_rules, ""  # the cluster must stay deletable, so keep whatever the files might protect
-    if selection.defaults in ((), selection.files):
+    if selection.defaults in ((), selection.files):  # the directory has no other default files to consider
         return rules, ""
     try:
         default_rules = read_file_rules(context, replace(selection, files=selection.defaults), cluster)
@@ -61,7 +63,8 @@ def read_rules(context: Context, selection: Selection, cluster: Manifest) -> tup
     rules = attrs.evolve(rules, protected=(rules.protected or frozenset()) | (default_rules.protected or set()))
     if selection.is_named or explicit_selector(context) or not is_yaml(selection.files[0].name):
         return rules, ""
-    # The command names no files. The cluster means those that it keeps, but Compose would read the default ones.
+    # The command names no files. swarmtui then reads the files that the cluster keeps, but Compose would read the
+    # default ones. To delete no more than Compose would, count only what both lists of files use.
     return attrs.evolve(
         rules,
         services=rules.services & default_rules.services,
@@ -99,11 +102,12 @@ def _unset_variables(context: Context, selection: Selection) -> list[str]:
 
 
 def _lacks_only_variables(context: Context, selection: Selection) -> bool:
-    """Whether unset required variables may explain an error in the files, which cannot name another project."""
+    """Whether unset required variables may explain an error in the files, and the files name no other project."""
     return not _may_name_another_project(context, selection) and bool(_unset_variables(context, selection))
 
 
 def _may_name_another_project(context: Context, selection: Selection) -> bool:
+    """Whether the files may state a project name that cannot be read, so that they may be another project's."""
     try:
         texts = read_project_texts(resolve_project(context, selection))
     except CommandFailed:  # a missing env file may have set the name
@@ -112,6 +116,7 @@ def _may_name_another_project(context: Context, selection: Selection) -> bool:
 
 
 def rules_of_services(services: Mapping[str, ServiceSpec], directory: Path) -> Rules:
+    """Return the volumes that these services use, as rules. `directory` is the cluster's `.swarmtui/`."""
     templates = [service.task_template for service in services.values()]
     mounts = [mount for template in templates if template.is_container for mount in template.container_spec.mounts]
     volumes = [mount for mount in mounts if mount.type is MountType.VOLUME and mount.source]
@@ -127,7 +132,10 @@ def rules_of_services(services: Mapping[str, ServiceSpec], directory: Path) -> R
 
 
 def _is_full_reset(selection: Selection, cluster: Manifest) -> bool:
-    """Whether this is not a Compose project. One with a Procfile beside its Compose file may have started either."""
+    """Whether `down --volumes` also deletes the volumes that the files do not use, as it does outside Compose projects.
+
+    A Procfile beside a Compose file counts as a Compose project, because either may have created the volumes.
+    """
     if not selection.files:
         return not cluster.compose_project and not is_yaml(cluster.cluster_file)
     if not any(is_yaml(path.name) for path in (*selection.files, *selection.defaults)):

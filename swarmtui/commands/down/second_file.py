@@ -46,7 +46,10 @@ def without_other_files(
 def refuse_services_of_other_files(
     context: Context, selection: Selection, cluster: Manifest, names: Collection[str]
 ) -> None:
-    """Raise CommandFailed unless only this file has these services. Its `db` may be the development one."""
+    """Raise CommandFailed if the project's other files also have one of these services.
+
+    Files share a service if they give it the same name, so the `db` of test.yaml may be the development database.
+    """
     exclusive_names = without_other_files(context, selection, cluster, Rules(services=frozenset(names)), ()).services
     if shared := ", ".join(name for name in names if name not in exclusive_names):
         problem = f"the project's other files also have {shared}, so nothing was removed"
@@ -54,7 +57,10 @@ def refuse_services_of_other_files(
 
 
 def _read_other_files(context: Context, selection: Selection, cluster: Manifest) -> list[Rules]:
-    """Read what a command without options would, with every profile. Raises CommandFailed."""
+    """Return the rules of the cluster's own files and of the default files, with every profile active.
+
+    The selected files are skipped. Raises CommandFailed.
+    """
     shell = {name: value for name, value in context.place.environment.items() if name != COMPOSE_FILE}
     place = attrs.evolve(context.place, environment=shell, project=ProjectOptions(profiles=(ALL_PROFILES,)))
     plain_context = attrs.evolve(context, place=place)

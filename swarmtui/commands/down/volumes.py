@@ -55,7 +55,7 @@ async def find_volumes(
         except CommandFailed:
             if rules.is_full_reset or not is_elsewhere:
                 raise
-            engine_volumes = [Volume(name="", engine=address)]
+            engine_volumes = [Volume(name="", engine=address)]  # stands for whatever the unreachable engine holds
         volumes += [
             replace(volume, is_elsewhere=is_elsewhere, is_of_moved_cluster=is_moved) for volume in engine_volumes
         ]
@@ -82,11 +82,15 @@ async def find_unmounted(record: ClusterRecord, volumes: Collection[Volume], rul
 
 def _is_path_of(volume: Volume, target: str) -> bool:
     """Whether this is the anonymous volume that its slot mounts at `target`."""
-    return slot_volume_key(volume.slot_key.rpartition(".")[0], target) == volume.slot_key
+    slot = volume.slot_key.rpartition(".")[0]  # the key's last part is derived from the path
+    return slot_volume_key(slot, target) == volume.slot_key
 
 
 def volume_directories(directory: Path) -> list[Path]:
-    """Return the volumes of processes. What a link leads to is not the cluster's, so only the link is ever deleted."""
+    """Return the volumes of processes, which are the entries of `.swarmtui/volumes/`.
+
+    If `volumes` itself is a link, there are none: the files that it leads to are not the cluster's to delete.
+    """
     parent = directory / VOLUMES_DIRECTORY
     try:
         return [] if parent.is_symlink() else sorted(parent.iterdir())
@@ -95,6 +99,7 @@ def volume_directories(directory: Path) -> list[Path]:
 
 
 async def _engine_volumes(engine: Engine, record: ClusterRecord, mounted_by_name: Collection[str]) -> list[Volume]:
+    """Return the engine's volumes that the cluster has created, or has taken over from Compose, or mounts by name."""
     manifest = record.manifest
     volumes = []
     outside_users = {}  # for each volume's name, a container outside this cluster that mounts it

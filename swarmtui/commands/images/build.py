@@ -56,9 +56,12 @@ async def with_built_images(
     """Build the missing images, and return the file with each image's ID in its services' labels.
 
     `rebuild` rebuilds all images, and `always` names services to rebuild in any case. An image that another checkout
-    built counts as missing, except with `no_build` or without a Dockerfile here. Raises CommandFailed.
+    built counts as missing, except with `no_build` or without a Dockerfile here. `message_type` is the kind of output
+    that announces each build, and `flags` are passed to `docker build`. Raises CommandFailed.
     """
     services = dict(file.services)
+
+    # Choose the builds, in order: those of the selected services, and those of other services whose images they need.
     used_images = {tagged_image(spec) for spec in services.values()}
     bases = {base for name in services.keys() & file.builds.keys() for base in file.builds[name].bases}
     used_images |= {with_default_tag(file.builds[base].image) for base in bases if base in file.builds}
@@ -75,7 +78,7 @@ async def with_built_images(
         build = file.builds[name]
         if name in services or with_default_tag(build.image) in borrowed_images:
             builds[name] = build
-    images = {}  # the ID of each image, or "" if it must be built
+    images = {}  # by service name, the ID of its image, or "" if that must be built
     for name, build in builds.items():
         if rebuild or name in always:
             images[name] = ""
@@ -135,6 +138,7 @@ async def build_and_record(
 
 
 async def build_image(context: Context, name: str, build: Build, directory: Path, flags: Sequence[str] = ()) -> None:
+    """Run `docker build` for the service `name`, keeping `.swarmtui/` out of the context. Raises CommandFailed."""
     shell = {**STABLE_IMAGE_ID, **build.variables, **context.place.environment}
     stdin: IO[bytes] | bytes = b""
     supported = await _supported_flags(context, name, build, shell)
@@ -200,12 +204,14 @@ def _without_cluster_directory(flag: BuildFlag, project: Path, copy: Path) -> Bu
 
 
 def _with_dockerfile(build: Build, file: Path) -> Build:
+    """Write the build's inline Dockerfile to `file`, and return a build that uses that."""
     file.parent.mkdir()
     file.write_text(build.dockerfile_inline, "utf-8")
     return attrs.evolve(build, dockerfile=str(file))
 
 
 def _contains_cluster_directory(context_root: Path, project: Path) -> bool:
+    """Whether the build context has a `.swarmtui/` at its root, or in the project's directory or one of its parents."""
     bases = (project.resolve(), *project.resolve().parents, context_root)
     return any(base.is_relative_to(context_root) and os.path.exists(base / DIRECTORY_NAME) for base in bases)
 

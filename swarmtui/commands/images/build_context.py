@@ -29,7 +29,7 @@ OUTSIDE_NAME = ".dockerfile.outside"  # archive name of a Dockerfile from outsid
 class BuildContext:
     """A local build context and its Dockerfile. The methods raise OSError and ValueError."""
 
-    top: Path
+    top: Path  # the context's root directory
     dockerfile: Path
 
     @classmethod
@@ -66,6 +66,7 @@ class BuildContext:
         if dockerfile.is_relative_to(self.top) and DIRECTORY_NAME not in dockerfile.relative_to(self.top).parts:
             archive_name = dockerfile.relative_to(self.top).as_posix()
         else:
+            # The Dockerfile gets a name of its own, which is ignored so that `COPY .` does not put it into the image.
             archive_name = OUTSIDE_NAME
             files[IGNORE_FILE] = archive.with_name(IGNORE_FILE)
             _write_lines(files[IGNORE_FILE], [*(lines or [IGNORE_FILE]), OUTSIDE_NAME])

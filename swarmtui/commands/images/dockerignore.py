@@ -17,8 +17,8 @@ class DockerIgnore:
     """The patterns of a `.dockerignore`, for paths relative to the context. Raises ValueError for an invalid one."""
 
     def __init__(self, lines: Iterable[str]) -> None:
-        self._patterns: list[tuple[bool, re.Pattern[str]]] = []
-        self._exceptions: list[str] = []
+        self._patterns: list[tuple[bool, re.Pattern[str]]] = []  # the flag is false for a `!` pattern
+        self._exceptions: list[str] = []  # the `!` patterns, as text
         for raw_line in lines:
             line = raw_line.strip()
             if not line or raw_line.startswith("#"):

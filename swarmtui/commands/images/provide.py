@@ -24,11 +24,16 @@ from swarmtui.project.cluster_file import ClusterFile
 async def provide_images(
     context: Context, file: ClusterFile, directory: Path, options: UpOptions, message_type: type[Line | Note] = Line
 ) -> ClusterFile:
+    """Pull and build the images, and return the file with the IDs of the built ones. Raises CommandFailed.
+
+    `message_type` is the kind of output that announces a build: a `Line` goes to stdout, and a `Note` to stderr.
+    """
     built = built_images(file)
     if options.pull:
         await pull_images(context, file, used_images(file) - built, options.pull, quiet=options.quiet_pull)
     elif due := await images_due_for_pull(context, file) - local_images(file):
         await pull_images(context, file, due - built, "always", quiet=options.quiet_pull)
+        # An image that the project can also build need not be in a registry.
         await pull_images(context, file, due & built, "always", quiet=options.quiet_pull, may_fail=True)
     if options.no_build:
         if missing := await missing_images(context, local_images(file)):

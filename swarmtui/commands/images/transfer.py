@@ -56,7 +56,10 @@ async def run_docker_per_image(
     may_fail: bool = False,
     platforms: Mapping[str, str] = {},
 ) -> None:
-    """Run `docker VERB` for each image, continuing after a failure."""
+    """Run `docker VERB` for each image, continuing after a failure.
+
+    With `may_fail`, a failure is only a note. `platforms` has the value of --platform for the images that need one.
+    """
     shell = context.place.environment
 
     async def run(image: str) -> None:
@@ -76,6 +79,7 @@ async def run_docker_per_image(
 async def pull_images(
     context: Context, file: ClusterFile, images: set[str], policy: str, *, quiet: bool, may_fail: bool = False
 ) -> None:
+    """Pull the images by `policy`: "always" pulls all, "missing" the missing ones, and "never" fails for those."""
     if policy == "always":
         images_to_pull = images
     else:

@@ -236,6 +236,7 @@ def _with_mounted_directories(file: ClusterFile, project: Path) -> ClusterFile:
 
 
 def _with_mounts(spec: ServiceSpec, directories: Mapping[tuple[str, str], str]) -> ServiceSpec:
+    """Replace the service's directory secrets and configs with mounts. `directories` has the paths by kind and name."""
     container = spec.task_template.container_spec
     # In Compose, a volume at the same target wins.
     taken_targets = {mount.target.rstrip("/") for mount in container.mounts}

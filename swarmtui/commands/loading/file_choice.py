@@ -50,7 +50,7 @@ def load_with_chosen_files(context: Context, options: UpOptions) -> LoadedProjec
     elif context.confirm is None or context.machine.is_running(project.directory):
         flags = _switch_flags(context, selection.defaults)
         context.out.show(Note(f"{difference}; to return to the default: swarmtui up {flags}"))
-    elif context.confirm(f"T{difference[1:]}.\nUse the default from now on?"):
+    elif context.confirm(f"T{difference[1:]}.\nUse the default from now on?"):  # the same sentence, capitalized
         env_files = options.env_file or tuple(map(str, _env_files_to_name(context, selection.defaults[0])))
         default_options = attrs.evolve(options, file=tuple(map(str, selection.defaults)), env_file=env_files)
         return load_project(attrs.evolve(context, place=attrs.evolve(context.place, selector=None)), default_options)
@@ -84,7 +84,10 @@ def _switch_flags(context: Context, paths: Sequence[Path]) -> str:
 
 
 def _env_files_to_name(context: Context, first_file: Path) -> list[Path]:
-    """Return the env files that give a command with -f this one's variables, if the project's `.env` is not enough."""
+    """Return the env files that a command with -f must name to get the same variables as this command.
+
+    With -f, only the `.env` beside the first file is read. The list is empty if this command reads no other either.
+    """
     outer = () if context.place.project.env_files else outer_dot_envs(context, first_file)
     paths = [directory / ".env" for directory in (first_file.parent, *reversed(outer))]
     return list(filter(os.path.isfile, paths)) if outer else []
@@ -97,11 +100,14 @@ def remember_project_files(context: Context, options: UpOptions, project: Loaded
     kept_files = read_kept_files(project.directory, context.machine.manifest(project.directory))
     names = tuple(os.path.relpath(path, project.base) for path in selection.files)
     is_from_run = is_new and options.for_run
+    # If `run` creates the cluster under a stated name, later commands must state that name too (see `identity`).
     is_named_by_run = is_from_run and project.states_name and (project.former is None or project.former.is_named_by_run)
     texts = {path.name: text for path, text in selection.piped.items()}
     standard_input = texts.pop(PIPED_NAME, "")
     files = KeptFiles(names, standard_input, is_from_run, is_named_by_run, texts)
     are_defaults = selection.is_named and selection.files == selection.defaults
+    # Only `up` replaces an existing list: if `run` wrote it, if -f names the default files, or if the names are the
+    # same, in which case the text of a piped file may be new.
     replaces_kept_files = not options.for_run and (kept_files.is_from_run or are_defaults or names == kept_files.names)
     if files != kept_files and (is_new or replaces_kept_files):
         with suppress(OSError):  # `up` reports a directory that is not writable

@@ -48,10 +48,10 @@ class LoadedProject:
     base: Path  # the directory that holds `.swarmtui/`
     file: ClusterFile | None
     paths: tuple[Path, ...] = ()  # the project's files; empty for the packaged default or a bare cluster
-    introduction: str = ""
+    introduction: str = ""  # the first note that the command shows, which says what files or cluster it uses
     backup: Backup | None = None  # the initial state of a new cluster
     copied: ClusterFile | None = None  # the new cluster's settings, if the directory was copied
-    is_packaged: bool = False
+    is_packaged: bool = False  # it is the built-in default cluster
     selection: Selection | None = None  # how the files were found
     identity: ProjectIdentity | None = None  # None if the directory has no data yet that another project could reach
     former: ClusterRecord | None = None  # the directory's deleted cluster, whose volumes a new one takes back
@@ -84,6 +84,7 @@ class LoadedProject:
 
     @property
     def is_restore(self) -> bool:
+        """Whether the backup was given with --restore. A copied directory has a `backup` too: its own state."""
         return self.backup is not None and self.copied is None
 
     @property
@@ -192,7 +193,8 @@ def _has_node_counts(options: UpOptions) -> bool:
 
 
 def _load_selected_project(context: Context, options: UpOptions) -> LoadedProject:
-    is_new = _has_node_counts(options) and context.place.selector is None
+    """Load the project that `select` finds: the built-in default, a project's files, or a cluster without a file."""
+    is_new = _has_node_counts(options) and context.place.selector is None  # --managers and --workers ask for a new one
     selection = select(context, Scope.FILES if is_new else Scope.PROJECT)
     base = selection.base
     if is_new:
@@ -221,7 +223,11 @@ def _load_selected_project(context: Context, options: UpOptions) -> LoadedProjec
 
 
 def _identify(context: Context, selection: Selection, *, may_take_back: bool) -> tuple[LoadedProject, Manifest | None]:
-    """Return the project without its file, and the cluster, present or former, after which it is named."""
+    """Return the project without its file, and the cluster, present or former, after which it is named.
+
+    That cluster is None if there is none, or if the command states another name. A former cluster is considered only
+    with `may_take_back`.
+    """
     directory = selection.directory
     former = None
     cluster = existing = _existing_manifest(context, selection.base)
@@ -255,6 +261,7 @@ def _identify(context: Context, selection: Selection, *, may_take_back: bool) ->
 def _with_files(
     context: Context, options: UpOptions, project: LoadedProject, name: str, cluster: Manifest | None
 ) -> LoadedProject:
+    """Return the project with its selected files parsed. `name` applies if nothing states another."""
     place = context.place
     selection = project.selection
     assert selection is not None

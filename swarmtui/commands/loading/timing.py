@@ -11,6 +11,7 @@ from swarmtui.project.timing_profiles import PROFILES
 
 
 def fixed_settings_advice(is_second_file: bool, options: str = "") -> str:
+    """Say how to get a cluster with other fixed settings. `options` is appended to the suggested `up`."""
     rule = "settings are fixed when a cluster is created"
     if is_second_file:
         return f"{rule}, and another file created this one, so use another directory"
@@ -25,7 +26,7 @@ def with_timing_profile(
         advice = fixed_settings_advice(is_second_file, f" --timing {profile}")
         advice += "; to slow down the running cluster: swarmtui pace 5"
         raise CommandFailed(f"{existing.name} uses the timing profile {existing.profile}; {advice}")
-    name = profile if existing is None else existing.raft.timing
+    name = profile if existing is None else existing.raft.timing  # an existing cluster remembers its --timing
     if file is None or name not in PROFILES:
         return file
     times = attrs.asdict(PROFILES[name], recurse=False)

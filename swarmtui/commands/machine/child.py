@@ -96,12 +96,13 @@ class _Program:
 
     _supervisor: subprocess.Popen[bytes]
     _control: trio.socket.SocketType
-    _result: bytes = b""
+    _result: bytes = b""  # the supervisor's report: `ended STATUS` or `refused ERRNO`
     _has_exited: bool = False
     forwarded_signal: int = 0  # the last one, or 0
 
     @property
     def was_killed(self) -> bool:
+        """Whether SIGKILL or SIGTERM ended the program. Without a report, the supervisor itself was killed."""
         return self._result.decode() in ("", f"ended {-signal.SIGKILL}", f"ended {-signal.SIGTERM}")
 
     def send(self, command: str, value: float) -> None:
@@ -139,7 +140,7 @@ class _Program:
             raise FailedWith(f"{name}: {os.strerror(int(number))}", NOT_EXECUTABLE)
         # No result: the supervisor was killed, and the program with it.
         code = int(number) if status else -signal.SIGKILL
-        return code if code >= 0 else SIGNALED - code
+        return code if code >= 0 else SIGNALED - code  # a negative code is the number of a signal
 
 
 def _find_program(name: str, search_path: str, directory: str) -> str:

@@ -27,6 +27,7 @@ CONCURRENT_REQUESTS_MAX = 32
 
 
 async def run_container(context: Context, service: ServiceSpec, request: RunOverrides, project: Project) -> int:
+    """Run a one-off container of the service in the foreground, and return its exit code."""
 
     def show_note(text: str, trouble: str = "", pull: str = "") -> None:
         context.out.show(Note(text))
@@ -57,7 +58,7 @@ async def container_usage(cluster: Cluster, tasks: Sequence[Task], node_names: M
     async def fetch_usage(task: Task) -> None:
         async with limiter:
             try:
-                surroundings = await cluster.ask(node_names.get(task.node_id, ""), EnterTask(task.id, False))
+                surroundings = await cluster.ask(node_names.get(task.node_id, ""), EnterTask(task.id, attach=False))
             except ExpectedError:
                 return
             if not surroundings.container:

@@ -47,6 +47,7 @@ def _has_host(directories: Collection[Path]) -> bool:
 
 
 async def _has_one_off_container(address: str, cluster_id: str) -> bool:
+    """Whether a container of `run` is still running. Unlike a task's container, it has no label that names a node."""
     from swarmtui.engine.api import Engine, EngineAway, EngineRefused  # loads an HTTP client
 
     with suppress(EngineAway, EngineRefused):

@@ -73,6 +73,6 @@ def release_early_host() -> None:
     _host = None
     if host is not None:
         host.channel.close()
-        if not host.is_assigned:  # it would first finish its imports
+        if not host.is_assigned:  # it would notice the closed socket only after its slow imports
             host.process.kill()
             host.process.wait()

@@ -38,7 +38,7 @@ class SavedRun:
     started_at: float  # seconds since the epoch
     status: ClusterStatus
     records: Records
-    only_logs: bool = False  # `run` leaves nothing to stop or remove
+    only_logs: bool = False  # it was saved by `run`, which keeps no containers, so there is nothing to stop or remove
 
 
 async def read_run(context: Context, directory: Path) -> SavedRun | None:
@@ -110,7 +110,7 @@ class LastRun:
 
     def output(self, node: str, call: TaskOutput) -> AsyncIterator[OutputLines]:
         directory = TaskDirectory(Layout(self.directory).node(node).tasks, call.task_id).output
-        return read_output(call.task_id, directory, call.tail, False, lambda: False, call.since)
+        return read_output(call.task_id, directory, call.tail, follow=False, is_running=lambda: False, since=call.since)
 
     def remove_tasks(self, service_ids: set[str]) -> None:
         """Delete the services' tasks from the saved records. Raises CommandFailed."""

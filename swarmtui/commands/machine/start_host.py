@@ -58,7 +58,8 @@ async def _ensure_host(layout: Layout, command: Callable[[Path], Sequence[str]],
             info = running_host(directory)
             if info is not None:
                 if process is not None and process.pid != info.pid:
-                    # It waits for the lock, and would start the cluster again after a prompt `down`.
+                    # Another command has started a host first. Ours is waiting for the lock, and would start the
+                    # cluster again if a `down` released the lock soon.
                     process.kill()
                     process.wait()
                 return info

@@ -26,6 +26,8 @@ REFRESH_S = 0.1
 
 
 class DownProgress:
+    """Shows which services are still stopping."""
+
     def __init__(self, out: Output, directory: Path, cluster_name: str) -> None:
         self._out = out
         self._layout = Layout(directory)
@@ -71,5 +73,5 @@ def _is_running(task: TaskDirectory) -> bool:
 
 def _progress_line(name: str, is_stopped: bool) -> ProgressLine:
     if is_stopped:
-        return ProgressLine(name, SlotMark.RUNNING, "stopped")
+        return ProgressLine(name, SlotMark.RUNNING, "stopped")  # this is the mark of success, whatever the command
     return ProgressLine(name, SlotMark.MOVING, "stopping")

@@ -45,7 +45,10 @@ class Network(Struct, frozen=True):
 
     @property
     def id(self) -> str:
-        """The name, unless docker would cut it short, which could make it another network's ID."""
+        """The network's name if that is short, and otherwise a digest of it.
+
+        The docker command truncates IDs, and a truncated name could be the ID of another network.
+        """
         is_short = len(self.name) <= SHORT_ID_LENGTH
         return self.name if is_short else hashlib.sha256(self.name.encode()).hexdigest()[:ID_LENGTH]
 
@@ -61,6 +64,7 @@ class Network(Struct, frozen=True):
         return "local" if self.name in BUILT_IN_NETWORKS else "swarm"
 
     def spec_for_stack(self, stack: str, manifest: Manifest) -> NetworkSpec:
+        """Return the spec by which a service of `stack` joins this network. Other stacks need its full name."""
         if stack == self.stack:
             return self.spec
         return attrs.evolve(self.spec, name=network_name(self.spec, manifest, self.stack))

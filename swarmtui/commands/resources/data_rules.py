@@ -13,7 +13,8 @@ from swarmtui.objects.stacks import prefix_of
 from swarmtui.objects.templates import VOLUMES_DIRECTORY
 from swarmtui.project.cluster_file import ClusterFile
 
-_VOLUME_NAME = re.compile(r"[\w-][\w.-]{0,180}")  # no volume has another name, and it could not name a file
+# Every valid volume name matches this. Other names are skipped, because a marker file is named after its volume.
+_VOLUME_NAME = re.compile(r"[\w-][\w.-]{0,180}")
 
 
 def shared_volumes_of(file: ClusterFile) -> SharedVolumes:
@@ -32,7 +33,10 @@ def record_data_rules(directory: Path, file: ClusterFile, stack: str = "") -> No
 
 
 def find_changed_volume_names(directory: Path, file: ClusterFile, stack: str = "") -> list[str]:
-    """Return an error for each volume of a process whose directory holds the data of another `name`."""
+    """Return an error for each volume of a process whose `name` has changed since its directory was created.
+
+    A process's volume is a directory that is named after the volume's key, so the new name would get the old data.
+    """
     errors = []
     for key, name in _process_volume_names(file).items():
         full_key = prefix_of(stack) + key

@@ -34,7 +34,7 @@ async def ask_engine(context: Context, question: Callable[[Engine], Awaitable[T]
 async def find_volume_problems(
     context: Context, mounts: Iterable[Mount], env: TaskEnvironment
 ) -> tuple[list[str], list[str]]:
-    """Return errors and warnings."""
+    """Return an error for each volume that must exist but is missing, and warnings about changed driver options."""
     return await ask_engine(context, partial(_compare_volumes, mounts, env)) or ([], [])
 
 

@@ -63,7 +63,10 @@ def _with_networks(service: ServiceSpec, replacements: Mapping[str, NetworkSpec]
 async def find_network_problem(
     context: Context, services: Iterable[ServiceSpec], running_manifest: Manifest | None, stack: str = ""
 ) -> str:
-    """Return an error if an external network is missing or an existing one has different settings, or else ""."""
+    """Return an error if an external network is missing or an existing one has different settings, or else "".
+
+    `running_manifest` is None if the cluster is not running. Only the external networks are checked then.
+    """
     networks = {}
     for service in services:
         if not service.task_template.is_container:

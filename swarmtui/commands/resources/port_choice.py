@@ -96,7 +96,7 @@ def choose_ports(
             elif not _is_privileged(port) or probe(port) != errno.EACCES:
                 choice = port
             elif has_one_task(spec):
-                choice = attrs.evolve(port, publish_mode=PublishMode.HOST)
+                choice = attrs.evolve(port, publish_mode=PublishMode.HOST)  # we may not bind it, but the engine may
             else:
                 choice = port
                 notes.append(
@@ -109,6 +109,10 @@ def choose_ports(
 
 
 def _candidate_ports(port: PortConfig, skip: int) -> Iterable[PortConfig]:
+    """Yield the port at each number that it may be published at, best first.
+
+    A container's port without a published number prefers its own number, and falls back to the ephemeral ones.
+    """
     preferred = [port.published_port] if port.published_range == ANY_PORT else []
     first, last = EPHEMERAL_PORTS if preferred else port.published_range
     if port.published_range == EPHEMERAL_PORTS and port.publish_mode is PublishMode.UNSET:

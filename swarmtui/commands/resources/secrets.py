@@ -1,4 +1,4 @@
-"""Reads a project's secrets and configs, and compares them with the stored ones.
+"""Reads a project's secrets and configs, together called "values", and compares them with the stored ones.
 
 New values are stored first, then the file's services are written with them, and finally other services that use them
 are updated. A service whose spec and secret both changed therefore gets one rolling update, not two.
@@ -111,7 +111,7 @@ def _services_to_leave(applied: Sequence[ServiceSpec], services: Iterable[Servic
 
 
 def remember_files(directory: Path, spec: ServiceSpec, sources: Iterable[ValueSource]) -> None:
-    """Record the files that a service's values came from. Its references must be bound."""
+    """Record the files that a service's values came from. Its references must already have the values' IDs."""
     project = directory.parent
     files = {
         (source.kind, source.name): ValueFile(relative_if_inside(source.file, project), source.labels)
@@ -124,7 +124,10 @@ def remember_files(directory: Path, spec: ServiceSpec, sources: Iterable[ValueSo
 
 
 def recorded_sources(directory: Path, service: Service) -> dict[tuple[str, str], ValueSource]:
-    """Return the files of the service's values. A value that was set by hand has the file of the one that `up` gave."""
+    """Return the file of each of the service's values, by kind and name.
+
+    A value that was set by hand has no file, so it gets the file of the value that `up` last gave the service.
+    """
     files = read_value_files(directory, service.name)
     applied_ids = {(kind, reference.name): reference.id for kind, reference in service_references(service.file_spec)}
     sources = {}
@@ -172,6 +175,7 @@ def _labels_to_store(
 
 
 def _reads_same_file(directory: Path, service: Service, source: ValueSource) -> bool:
+    """Whether the service's value of the same kind and name came from the same file as `source`."""
     recorded = recorded_sources(directory, service).get((source.kind, source.name))
     return (
         recorded is not None
@@ -181,7 +185,11 @@ def _reads_same_file(directory: Path, service: Service, source: ValueSource) -> 
 
 
 def _may_change(stack: str, stored: Secret | Config, services: Iterable[Service]) -> bool:
-    """Whether a file of `stack` owns this value. Outside a stack no label says so, and its users decide."""
+    """Whether a file of `stack` may change the stored value. An empty `stack` means a file outside any stack.
+
+    A stack's values have its label. Other values have no label that names an owner, so a file may change one if no
+    service uses it, or if one of the services that do came from a file outside any stack.
+    """
     if stack or stack_of(stored.labels):
         return stack_of(stored.labels) == stack
     key = (stored.TABLE, stored.name.lower())

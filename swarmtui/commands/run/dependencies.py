@@ -74,6 +74,7 @@ async def running_dependencies(
                     await dependencies.wait()
                 yield
     finally:
+        # The exclusive lock succeeds only if the cluster was started for `run`, and no other `run` still needs it.
         with ExitStack() as locks, trio.CancelScope(shield=True):
             if _try_lock(marker, fcntl.LOCK_EX, locks) and context.machine.is_running(directory):
                 run = await read_run(context, directory)
@@ -124,7 +125,11 @@ def _try_lock(path: Path, lock_mode: int, exit_stack: ExitStack) -> bool:
 
 
 def _is_outdated(decision: ServiceDecision) -> bool:
-    """Whether `run` must update a ready dependency: only if the file has changed, so a migration does not repeat."""
+    """Whether `run` must apply the file to a dependency that is ready.
+
+    Only a missing or changed service counts. `up` would also run a finished one again, but then every `run` would
+    repeat a migration.
+    """
     if decision.stored is None or decision.action is Action.UPDATE:
         return True
     return not is_written_from_file(decision.file, decision.stored.spec)
@@ -160,7 +165,7 @@ class _Dependencies:
             for service in tables.services
             if service.name in names and service.run_state is not RunState.LEFT_OUT
         ]
-        if len(deployed) < len(names):
+        if len(deployed) < len(names):  # some dependency is missing, or an earlier `up` has left it out
             return False
         if self._unmet_dependencies(tables) or self._find_trouble(tables, self._direct_dependencies):
             return False
@@ -184,6 +189,7 @@ class _Dependencies:
         return any(map(_is_outdated, decide_services(ApplyRequest(verb=Verb.RUN, file=file), facts)))
 
     async def start(self) -> None:
+        """Start the dependencies with `up -d`. If any is optional, `wait` decides whether a failure matters."""
         names = tuple(dependency.service for dependency in self._direct_dependencies)
         up_options = attrs.evolve(self._options, names=names, detach=True, wait_timeout=STALL_TIMEOUT_S, for_run=True)
         try:

@@ -13,9 +13,11 @@ from swarmtui.commands.up.plan import DataFacts, Prepare, creation_steps, data_r
 
 @attrs.frozen(kw_only=True)
 class RunFacts:
+    """What `plan_run` decides by. `prepare` gathers it."""
+
     data: DataFacts
     has_dependencies: bool = False  # and --no-deps was not given
-    needs_cluster_volumes: bool = False
+    needs_cluster_volumes: bool = False  # the service uses a volume that belongs to the cluster
 
 
 @attrs.frozen

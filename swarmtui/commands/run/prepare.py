@@ -32,10 +32,10 @@ async def prepared_for_run(
 ) -> AsyncIterator[LoadedProject]:
     """Provide what the service `name` needs for the duration of the block. Raises CommandFailed for a refusal."""
     refuse_unused_compose_file(context, project)
-    quiet = attrs.evolve(context, out=StderrOutput(context.out))
+    stderr_context = attrs.evolve(context, out=StderrOutput(context.out))
     service = project.services.get(name) if project.paths else None
-    state = await read_state(quiet, project)
-    survey = await survey_data(quiet, _narrowed(project, name, no_deps=no_deps), state)
+    state = await read_state(stderr_context, project)
+    survey = await survey_data(stderr_context, _narrowed(project, name, no_deps=no_deps), state)
     facts = RunFacts(
         data=survey.facts,
         has_dependencies=service is not None and bool(service.depends_on) and not no_deps,
@@ -49,14 +49,15 @@ async def prepared_for_run(
         for note in survey.notes:
             context.out.show(Note(note))
     if plan.prepare:
-        await prepare_cluster(
-            quiet, attrs.evolve(options, names=(name,), for_run=True), survey.project, state, plan.prepare
-        )
-    is_separate = bool(plan.prepare) or plan.starts_dependencies  # a copy has then become a cluster of its own
-    prepared = attrs.evolve(project, copied=None) if is_separate else project
+        run_options = attrs.evolve(options, names=(name,), for_run=True)
+        await prepare_cluster(stderr_context, run_options, survey.project, state, plan.prepare)
+    # Both those steps and the `up` of the dependencies turn a copied directory into a cluster of its own.
+    has_own_cluster = bool(plan.prepare) or plan.starts_dependencies
+    prepared = attrs.evolve(project, copied=None) if has_own_cluster else project
     async with AsyncExitStack() as stack:
         if plan.starts_dependencies:
             await stack.enter_async_context(running_dependencies(context, options, name, project))
+        # The shared lock keeps `down --volumes` from deleting the volumes while the command uses them.
         if facts.needs_cluster_volumes and not stack.enter_context(try_lock(project.directory, alone=False)):
             raise TryLater(f"the cluster {survey.facts.name} is being deleted; try again when it is down")
         if state.has_cluster and project.file is not None and service is not None:

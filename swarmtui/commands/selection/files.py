@@ -45,7 +45,7 @@ class FoundFiles(Struct, frozen=True):
 
     paths: tuple[Path, ...]
     is_listed: bool = False
-    listed_in: Path | None = None  # the directory whose `.env` sets COMPOSE_FILE, unless only this command does
+    listed_in: Path | None = None  # the directory whose `.env` sets COMPOSE_FILE; None if the shell or --env-file does
 
     @property
     def base(self) -> Path:
@@ -63,7 +63,10 @@ class FoundFiles(Struct, frozen=True):
 
 
 def named_files(names: Sequence[str], start: Path, piped_in: Path | None = None) -> tuple[Path, ...]:
-    """Resolve the arguments of -f. A directory means its default files, and a pipe becomes a placeholder path."""
+    """Resolve the arguments of -f. A directory means its default files.
+
+    A pipe is in no directory, so it becomes a placeholder path in the directory `piped_in`.
+    """
     paths: list[Path] = []
     pipes = _pipe_placeholders(names, piped_in) if piped_in else {}
     for name in filter(None, names):
@@ -161,6 +164,7 @@ def find_project_files(directories: Sequence[Path], env_files: EnvFiles) -> Foun
 
 
 def _files_from_variable(variables: Mapping[str, str], base: Path) -> FoundFiles | None:
+    """Return the files that COMPOSE_FILE in `variables` names relative to `base`, or None if it names none."""
     names = variables.get(COMPOSE_FILE, "").split(variables.get(SEPARATOR) or os.pathsep)
     try:
         paths = named_files([name.strip() for name in names], base)
@@ -189,6 +193,7 @@ def _first_existing(base: Path, names: Sequence[str]) -> Path | None:
 
 
 def _check_owner(path: Path, start: Path) -> None:
+    """Raise CommandFailed unless the file is trusted, by the module's rule. `start` is the current directory."""
     if _PLACEHOLDER.fullmatch(path.name) or path.stat().st_uid in (os.getuid(), 0):
         return
     if path.parent != start or path.parent.stat().st_mode & stat.S_IWOTH:

@@ -18,7 +18,9 @@ def find_former_cluster(context: Context, selection: Selection) -> ClusterRecord
     """Return the former cluster of a project that has none now."""
     remainder = read_remainder(selection.directory)
     if remainder is not None and any((selection.directory / VOLUMES_DIRECTORY).glob("*")):
-        return remainder  # any new cluster here would get these volumes, so the identity rule must protect them
+        # The volumes of processes are still in `.swarmtui/`, where any new cluster would find them. So the remainder
+        # counts whatever its name is, and `identity` refuses a command that states another name.
+        return remainder
     records = [record for record in former_clusters(selection.base) if record.engines]
     if not records:
         return None

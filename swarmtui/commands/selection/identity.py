@@ -1,9 +1,14 @@
 """Ensures that a command changes only the cluster of the project that it names.
 
 In Compose, another name or file in the same directory is another project, with volumes of its own. Here a directory
-holds one cluster, so such a command would reach this cluster's data. It is refused instead. A command that states no
-name means the directory's cluster, unless only a `run` has named that. So does a literal `name` in the cluster's own
-files, for a command that deletes nothing. --cluster selects a cluster whatever the files and variables say.
+holds one cluster, so such a command would reach this cluster's data. It is refused instead.
+
+A command "states" a name with -p, COMPOSE_PROJECT_NAME or a file's `name`. There are three special cases:
+
+- A command that states no name means the directory's cluster. But if `run` created that cluster under a stated name and
+  no `up` has followed, the command means a project that is named after the directory, and is refused.
+- If the user has changed a literal `name` in the cluster's own files, only a command that deletes data is refused.
+- --cluster selects a cluster whatever the files and variables say.
 """
 
 from __future__ import annotations
@@ -63,10 +68,10 @@ class ProjectIdentity:
 
     cluster: str  # the cluster's name
     base: Path  # the cluster's project directory
-    other_name: StatedName | None = None
+    other_name: StatedName | None = None  # the command states this name, which is not the cluster's
     new_name: StatedName | None = None  # the cluster's own files now have this literal name
     included_file: Path | None = None  # the working directory has this file, which the cluster's project includes
-    has_other_files: bool = False
+    has_other_files: bool = False  # the command means other files than those that the cluster keeps
     names_second_file: bool = False  # those other files are named, and share the cluster's directory
     is_left_by_run: bool = False  # a `run` named the cluster, and `down --volumes` has left only the kept volumes
 
@@ -110,7 +115,10 @@ def _name_refusal(identity: ProjectIdentity, stated: StatedName, intent: Intent)
 
 
 def _not_deleted(identity: ProjectIdentity) -> str:
-    """Say what -p would do without advising it, because the user may have meant only the data of a test."""
+    """Say that nothing was deleted, and what -p would delete.
+
+    This does not recommend -p, because the user may have meant to delete only the data of a test.
+    """
     return f"nothing was deleted; with -p {identity.cluster}, this would delete the data of {identity.cluster} itself"
 
 
@@ -139,8 +147,10 @@ def read_identity(
     """Compare the command with the cluster that it selected. `selection` has its files, if they were selected too."""
     options = context.place.project
     base = directory.parent
-    is_selected = bool(explicit_selector(context)) or base == context.machine.default_base()
-    is_named = bool(options.name) and options.name in (cluster.name, cluster.compose_project)
+    is_selected = (
+        bool(explicit_selector(context)) or base == context.machine.default_base()
+    )  # by --cluster, or built in
+    is_named = bool(options.name) and options.name in (cluster.name, cluster.compose_project)  # by -p
     is_task = bool(context.place.selector) and directory.name != DIRECTORY_NAME  # its credentials have no project
     names_files = bool(options.paths) or (selection is not None and selection.is_named)
     selects_only_cluster = not names_files and (is_selected or is_named)
@@ -154,6 +164,7 @@ def read_identity(
     is_named_by_run = kept_files.is_named_by_run or is_left_by_run
     if stated is None and is_named_by_run and not is_selected:
         stated = StatedName(entered_project(context, base).name, DIRECTORY_SOURCE)
+    # The cluster's own file is the first of those that it keeps.
     first_kept_paths = [os.path.realpath(base / name) for name in kept_files.names[:1]]
     has_own_file = (
         any(os.path.realpath(path) in first_kept_paths for path in selection.files) and selection.base == base
@@ -201,7 +212,10 @@ def defaults_are_another_project(context: Context, selection: Selection, cluster
 
 
 def files_in_compose(context: Context, selection: Selection, cluster: Manifest) -> Selection:
-    """Add what Compose would read in place of the files that a cluster keeps: COMPOSE_FILE, or a new override file."""
+    """Return the selection with the files that Compose would read in place of those that the cluster keeps.
+
+    These are the files that COMPOSE_FILE names, or the kept files with an override file that was added since.
+    """
     if selection.is_named:
         return selection
     if is_yaml(cluster.cluster_file) and context.place.environment.get(COMPOSE_FILE):

@@ -39,7 +39,11 @@ def entered_project(context: Context, directory: Path) -> Path:
 
 
 def earlier_cluster_beside_target(context: Context, file: Path) -> Path | None:
-    """Return the directory of a link's target, if a release before 0.8.0 kept the link's cluster there."""
+    """Return the directory of the target of the link `file`, if that holds the cluster which the link means.
+
+    Releases before 0.8.0 resolved such a link, and so created its cluster beside the target. Their manifests have no
+    `created_by`.
+    """
     base = file.resolve().parent
     if not file.is_symlink() or base in (file.parent, *file.parent.parents):
         return None

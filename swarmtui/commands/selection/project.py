@@ -171,6 +171,7 @@ class _Selector:
         return self._cluster_project(directory) if discovery.holds_cluster(directory) else self._found_project(project)
 
     def named_project(self) -> Selection:
+        """Select the files that -f or --project-directory names, and the cluster beside them."""
         base = self._explicit_project_directory()
         listed = () if self._options.files else self._listed_files(base)
         paths = listed or files.named_files(self._options.paths, self._surroundings.entered, piped_in=base)
@@ -191,10 +192,12 @@ class _Selector:
         return project.paths if project.base == base else ()
 
     def _found_project(self, project: FoundFiles) -> Selection:
+        """Select the files that a search has found, which are the directory's default files."""
         paths = project.trusted_paths(self._start)
         return Selection(project.base / DIRECTORY_NAME, paths, self._read_piped(paths), defaults=paths)
 
     def _cluster_project(self, directory: Path) -> Selection:
+        """Select an existing cluster with the files that it keeps, unless this command's COMPOSE_FILE names others."""
         project, piped = self._surroundings.cluster_files(directory)
         start = directory.parent if self._context.place.selector else self._start
         paths = project.trusted_paths(start) if project else ()
@@ -224,14 +227,18 @@ class _Selector:
         selector = explicit_selector(self._context)
         if selector:
             return self._explicit_cluster(selector)
-        task = self._context.place.selector
-        if task and scope is Scope.NEAREST_CLUSTER and not (self._options.paths or self._options.name):
-            return self._machine.find(task, self._start)
+        # Any other selector names the credentials of the task inside which this command runs.
+        task_credentials = self._context.place.selector
+        if task_credentials and scope is Scope.NEAREST_CLUSTER and not (self._options.paths or self._options.name):
+            return self._machine.find(task_credentials, self._start)
         if self._options.paths or self._options.name:
             directory = self._machine.find(str(self._named_cluster()), self._start)
         else:
             directory = self._nearest_cluster(scope, stopped_default)
-        if task and self._machine.manifest(directory).id == self._machine.manifest(Path(task)).id:
+        if (
+            task_credentials
+            and self._machine.manifest(directory).id == self._machine.manifest(Path(task_credentials)).id
+        ):
             advice = f"for anything else, add {discovery.cluster_option(directory.parent)}"
             raise CommandFailed(f"a task may only use the keys and locks of its cluster; {advice}")
         return directory
@@ -251,6 +258,7 @@ class _Selector:
         return directory
 
     def _explicit_project_directory(self) -> Path:
+        """Return the project directory that -f and --project-directory mean. Raises WrongUsage if they disagree."""
         paths = []
         for name in (*self._options.files[:1], self._options.directory):
             if name and not files.is_pipe(name):
@@ -304,10 +312,12 @@ class _Selector:
         return NoCluster(f"{problem}, and this directory's cluster is named {cluster_name}; {advice}")
 
     def _matches_project_name(self, directory: Path) -> bool:
+        """Whether -p names the cluster in `directory`, or was not given."""
         manifest = self._machine.manifest(directory)
         return self._options.name in ("", manifest.name, manifest.compose_project)
 
     def _nearest_cluster(self, scope: Scope, stopped_default: bool) -> Path:
+        """Return the cluster of a command that names none: a nested project's, the nearest above, or the default."""
         try:
             directory = self._machine.find(
                 None, self._surroundings.working_directory(), stopped_default=stopped_default

@@ -25,8 +25,8 @@ class Surroundings:
 
     def __init__(self, context: Context, env_files: Sequence[str]) -> None:
         self._context = context
-        self.start = context.place.start.resolve()
-        self.entered = entered_directory(context.place)
+        self.start = context.place.start.resolve()  # the working directory, with its links resolved
+        self.entered = entered_directory(context.place)  # the same directory, as the shell shows it
         self._env_files = EnvFiles(env_files, self.entered, context.place.environment)
 
     def nearest_project(self) -> FoundFiles | None:
@@ -54,6 +54,7 @@ class Surroundings:
         return (FoundFiles(paths), piped) if all_exist else (None, {})
 
     def _default_files(self, base: Path) -> FoundFiles | None:
+        """Return the files that a command without -f would read for a new cluster in `base`, if there are any."""
         project = self._listed_from_here(base) or self.try_find_files([base])
         return project if project and project.base == base else None
 
@@ -70,7 +71,9 @@ class Surroundings:
         return project if project and project.base == base else None
 
     def outer_dot_envs(self, first_file: Path) -> tuple[Path, ...]:
-        """Return the other directories whose `.env` applies to a project: this one, and the one that names its files.
+        """Return the directories other than the project's whose `.env` applies to it.
+
+        These are the working directory, and the directory whose `.env` names the project's files in COMPOSE_FILE.
 
         As in Compose, there are none with -f or --project-directory.
         """
@@ -106,6 +109,7 @@ class Surroundings:
     def nested_project(self, cluster: Path) -> FoundFiles | None:
         """Return a separate project between the working directory and this cluster, if there is one."""
         project = self.try_find_files(self.upward_directories(cluster))
+        # Without a project file on the way up, only a nested Git checkout can be a separate project.
         if project is None and not any(os.path.exists(base / ".git") for base in self.upward_directories(cluster)):
             return None
         try:

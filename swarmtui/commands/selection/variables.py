@@ -54,7 +54,10 @@ class EnvFiles(Struct, frozen=True):
         return self.read_dot_envs(first_file.parent)[0] if variables is None else variables
 
     def read_dot_envs(self, project: Path) -> tuple[dict[str, str], list[str]]:
-        """Return the variables of the `.env` files, and warnings. A file may refer to earlier ones, which win."""
+        """Return the variables of the `.env` files in the `outer` directories and in `project`, and warnings.
+
+        A file may refer to the variables of earlier files. If several files set a variable, the first one decides.
+        """
         variables: dict[str, str] = {}
         notes = []
         for directory in (*self.outer, project):

@@ -25,7 +25,10 @@ from swarmtui.objects.updates import apply_recreate
 
 
 async def restart_service(context: Context, name: str, *, has_new_image: bool) -> Service:
-    """Request a restart for `watch` without waiting. A paused update is retried, because the files have changed."""
+    """Request a restart for `watch` without waiting. A paused update is retried, because the files have changed.
+
+    With `has_new_image`, the service's image is unpinned, so that the new tasks get the one that was just built.
+    """
     service = find_service(name, (await fetch(context, "service")).services)
     spec = await spec_for_restart(context, service)
 
@@ -55,9 +58,9 @@ class Restarts:
 
     def __init__(self, context: Context) -> None:
         self._context = context
-        self._written: list[Service] = []
+        self._written: list[Service] = []  # the services whose restart was requested and has not been awaited yet
         self._restarted_names: set[str] = set()  # the names of all that were ever in `_written`
-        self._postponed: dict[str, Service] = {}  # by name
+        self._postponed: dict[str, Service] = {}  # by name, the services that a failing dependency would keep down
         self._ended_ids: set[str] = set()  # the services whose tasks had all ended before this command
 
     async def request(self, service: Service, view: TargetView) -> None:

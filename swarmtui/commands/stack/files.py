@@ -40,7 +40,10 @@ from swarmtui.project.stated_name import NAME_VARIABLE, compose_name, read_state
 
 
 async def read_stack_file(context: Context, arguments: Arguments, stack: str) -> tuple[ClusterFile, Path]:
-    """Return the project and the path of its first file."""
+    """Read the files of `stack deploy`, build their missing images, and return the project and its first file's path.
+
+    `stack` is "" if the command names no stack. The services then keep their names, as with `up`.
+    """
     cluster = context.cluster
     if not stack:
         refuse_project_files(cluster.manifest)
@@ -98,8 +101,9 @@ def _with_stack_names(file: ClusterFile, stack: str) -> ClusterFile:
 class Translated:
     """A project converted for Docker Swarm, with its source files in order and its variables.
 
-    `name` is the project's, and may be invalid. Releases up to 0.7.0 took it from the file or the real directory, which
-    gives `former_names`, and did not set COMPOSE_PROJECT_NAME, which gives the table `former_volumes`.
+    `name` is the project's name, and may be invalid. The last two fields say what releases up to 0.7.0 would have
+    deployed. Those took the name from the file or from the real directory (`former_names`), and they did not set
+    COMPOSE_PROJECT_NAME, on which the table of volumes may depend (`former_volumes`).
     """
 
     file: SwarmFile
@@ -232,9 +236,11 @@ def _select_files(context: Context, arguments: Arguments) -> ResolvedProject:
 
 
 def _link_target(name: str, start: Path) -> str:
-    """Resolve a link to a stack file, unless it is in another project or below the target's directory.
+    """Return the target's path if `name` is a link to a stack file, and otherwise `name`.
 
-    This differs from a project's files, because deployed services have mounts that start at the target.
+    A link to a project's file is not resolved, but a link to a stack file is, because services that are already
+    deployed have mounts relative to the target. The exceptions are a link beside a `.swarmtui/`, and one in a directory
+    below the target's.
     """
     path = entered_path(name, start)
     target = path.resolve()

@@ -28,7 +28,7 @@ def load_tour(check_command: CheckCommand) -> Lesson:
     from swarmtui.host.provision.create import free_port  # slow to import, and `lesson ls` does not need it
 
     text = Path(lessons.__file__).with_name("tour.toml").read_text(encoding="utf-8")
-    text = text.replace("WEB_PORT", str(free_port(lambda port: False)))
+    text = text.replace("WEB_PORT", str(free_port(excluded=lambda port: False)))
     return attrs.evolve(parse_lesson(text, "tour", check_command), noun="tour")
 
 
@@ -52,7 +52,7 @@ def find_lesson(name_or_path: str, start: Path, check_command: CheckCommand = la
         lesson = attrs.evolve(parse_lesson(text, name, check_command), number=number)
     except InvalidClusterFile as error:
         raise CommandFailed("\n".join(f"{name_or_path}: {line}" for line in str(error).splitlines())) from None
-    if number:
+    if number:  # it is built in
         return lesson
     lesson_directory = (start / name_or_path).absolute().parent
     services = {name: _with_working_directory(lesson_directory, spec) for name, spec in lesson.cluster.services.items()}

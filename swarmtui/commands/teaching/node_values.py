@@ -23,10 +23,12 @@ class NodeValue:
 
 
 class NodeValues:
+    """The value that each manager last reported for a key. `follow` keeps them up to date."""
+
     def __init__(self, log: RequestLog) -> None:
         self._log = log
-        self._values: dict[tuple[str, str], NodeValue] = {}
-        self._polling: set[str] = set()
+        self._values: dict[tuple[str, str], NodeValue] = {}  # by the node's name and the key
+        self._polling: set[str] = set()  # the nodes that have yet to answer a request
 
     def get(self, node: str, key: str) -> NodeValue:
         return self._values.get((node, key), NodeValue())

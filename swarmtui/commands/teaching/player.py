@@ -34,7 +34,7 @@ class Player:
         self.request_log = RequestLog()
         self.values = NodeValues(self.request_log)
         self._run_command = run_command
-        self._remembered: dict[str, str] = {}
+        self._remembered: dict[str, str] = {}  # the values that steps have saved with `remember`, by their new names
 
     async def run_client(self, cluster: Cluster, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
         """Until cancelled, run the requests that outlast their step, and poll each manager's value of the key."""
@@ -91,6 +91,7 @@ class Player:
             await trio.sleep(POLL_INTERVAL_S)
 
     async def _assert_conditions(self, conditions: Sequence[LessonCondition], cluster: Cluster) -> Variables:
+        """Return the variables once all conditions hold. Raises CommandFailed if they do not within a few polls."""
         for _ in range(REQUIRE_ATTEMPTS):
             variables = await self.poll(cluster)
             unmet = [condition for condition in conditions if not condition.holds(variables)]

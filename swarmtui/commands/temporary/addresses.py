@@ -41,7 +41,11 @@ class PortChange:
 
 
 def with_new_addresses(spec: ServiceSpec, changes: Sequence[PortChange], inherited: Mapping[str, str]) -> ServiceSpec:
-    """Return the service with the new ports in its command, variables and health check."""
+    """Return the service with the new ports in its command, variables and health check.
+
+    `inherited` are the variables that a process gets from the shell and `.env`. Those that contain an old port are
+    added to the service's own variables, with the new port.
+    """
     container = spec.task_template.container_spec
     new_ports = {}
     for change in changes:

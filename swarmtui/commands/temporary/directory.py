@@ -80,7 +80,10 @@ def _possible_parents(root: Path) -> Iterator[Path]:
 
 
 def _suits_tasks(parent: Path, for_other_users: bool) -> bool:
-    """Whether a script can use paths in this directory without quoting them, and other users can if they must."""
+    """Whether tasks can use this directory: it is writable, and its path needs no quotes in a shell script.
+
+    With `for_other_users`, every user must also be able to enter it.
+    """
     path = parent.resolve()
     if _SPECIAL_TO_SHELLS.search(str(path)) or not os.access(path, os.W_OK):
         return False

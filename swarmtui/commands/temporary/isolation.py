@@ -31,7 +31,9 @@ def isolate_project(file: ClusterFile, project: Path, allowed_volumes: Collectio
         name=file.name[: NAME_LENGTH_MAX - len(TEMPORARY_SUFFIX)] + TEMPORARY_SUFFIX,
         services=services,
         allow_volumes=allowed,
-        protected_volumes=frozenset(),  # the volumes of its processes are its own, and those it shares lack its label
+        # No volume needs protection from the final cleanup. Those of processes are in the temporary directory, and a
+        # shared one is kept anyway, because it does not have this cluster's label.
+        protected_volumes=frozenset(),
         compose_project="",  # so that containers, volumes and networks are named after the cluster's ID
         base_directory=str(project),
     )

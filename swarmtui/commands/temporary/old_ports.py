@@ -29,7 +29,11 @@ FIRST_GUARDING_RELEASE = "0.8.0"
 
 
 async def unguarded_listener(context: Context, port: int, file: ClusterFile, project: Path) -> str:
-    """Describe the program that would serve the file's tasks at this port, or return "" if there is none."""
+    """Describe the program that would serve the file's tasks at this port, or return "" if there is none.
+
+    A listener is harmless if it is guarded, which means that its host recognizes and refuses the tasks of a test, or if
+    it belongs to another test.
+    """
     if all(bind_error(address, port) != errno.EADDRINUSE for address in loopback.ADDRESSES):
         return ""
     if _is_guarded(context, port, project) and await _are_tasks_visible(context, file):

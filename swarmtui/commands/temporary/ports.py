@@ -4,6 +4,11 @@ Each published port is replaced by a free one. Addresses in the project that ref
 service under test would connect to the development cluster. A port that a program itself listens on cannot be replaced.
 
 The new ports are reserved, because another temporary cluster could choose the same port before it is bound.
+
+`free_ports` is the option of `swarmtui.start` that asks for all this. If it is false, only the ports for which the file
+gives a range or no number are replaced, and the others keep their numbers.
+
+A Procfile service publishes no port. Its slots listen on consecutive ports, given in `$PORT` (`slot_ports`).
 """
 
 from __future__ import annotations
@@ -47,6 +52,7 @@ class Reservations:
         """Reserve `count` consecutive free ports and return the first. Raises CommandFailed."""
 
         def is_taken(first: int) -> bool:
+            """Try to reserve the range that begins at `first`, and return True if that fails."""
             return not all(_is_unused(port) and self._try_lock_port(port) for port in range(first, first + count))
 
         try:
@@ -63,7 +69,8 @@ class Reservations:
         return True
 
     def _try_lock_port(self, port: int) -> bool:
-        if port in self._reserved_ports:
+        """Reserve the port, and return False if this or another process has reserved it already."""
+        if port in self._reserved_ports:  # `lockf` does not refuse a lock that this process already holds
             return False
         try:
             fcntl.lockf(self._file, fcntl.LOCK_EX | fcntl.LOCK_NB, 1, port)
@@ -74,6 +81,7 @@ class Reservations:
 
 
 def _is_unused(port: int) -> bool:
+    """Whether the port is free for both TCP and UDP."""
     return is_free(port) and not bind_error(LOOPBACK, port, "udp")
 
 
@@ -94,9 +102,10 @@ def fixed_ports(file: ClusterFile, *, free_ports: bool) -> dict[int, str]:
     fixed: dict[int, str] = {}
     for name, spec in file.services.items():
         ports = spec.endpoint_spec.ports
+        # A process may listen on its target port itself. For other ports this is 0, which is dropped below.
         numbers = [fixed_target_port(port) for port in ports]
         numbers += [port.published_port for port in ports if not _should_replace_port(port, free_ports)]
-        if ports or not free_ports:
+        if not _should_replace_slot_ports(spec, free_ports):
             numbers += slot_ports(spec)
         fixed |= dict.fromkeys(filter(None, numbers), name)
     return fixed
@@ -112,6 +121,7 @@ def declared_ports(services: Iterable[ServiceSpec]) -> dict[int, str]:
     declared: dict[int, str] = {}
     for spec in services:
         ports = spec.endpoint_spec.ports
+        # An ephemeral port has no number that a client could know in advance.
         tcp_ports = (port for port in ports if port.protocol == "tcp" and port.published_range != EPHEMERAL_PORTS)
         numbers = [port.published_port for port in tcp_ports] if ports else slot_ports(spec)
         declared |= dict.fromkeys(filter(None, numbers), spec.name)
@@ -128,6 +138,7 @@ def tcp_port_changes(file: ClusterFile, *, free_ports: bool) -> list[PortChange]
 
 
 def _no_port(_count: int) -> int:
+    """A `Reserver` that reserves nothing, for when only the old ports matter."""
     return 0
 
 
@@ -144,16 +155,28 @@ def with_own_ports(
     unchanged_ports = fixed_ports(file, free_ports=free_ports)
     for name, spec in file.services.items():
         services[name], service_changes = _with_new_ports(spec, reserve, free_ports, chosen_ports)
-        changes += [
-            change for change in service_changes if change.protocol == "tcp" or change.old not in unchanged_ports
-        ]
+        for change in service_changes:
+            # An address names no protocol. If a replaced UDP port has the same number as a port that is not replaced,
+            # an address with that number may mean the latter, and so is left as it is.
+            is_ambiguous = change.protocol != "tcp" and change.old in unchanged_ports
+            if not is_ambiguous:
+                changes.append(change)
     readdressed = {name: with_new_addresses(spec, changes, inherited) for name, spec in services.items()}
     nodes = tuple(attrs.evolve(node, address=f"{LOOPBACK}:{reserve(1)}") for node in file.nodes)
     return attrs.evolve(file, services=readdressed, nodes=nodes)
 
 
 def _should_replace_port(port: PortConfig, free_ports: bool) -> bool:
-    return bool(port.published_range) or (free_ports and fixed_target_port(port) != port.published_port)
+    """Whether a published port gets a new number."""
+    if port.published_range:  # the file leaves the choice to swarmtui
+        return True
+    is_bound_by_program = fixed_target_port(port) == port.published_port
+    return free_ports and not is_bound_by_program
+
+
+def _should_replace_slot_ports(spec: ServiceSpec, free_ports: bool) -> bool:
+    """Whether a `$PORT` that depends on the slot gets new numbers, which it does only if no port is published."""
+    return free_ports and not spec.endpoint_spec.ports
 
 
 def _with_new_ports(
@@ -161,13 +184,14 @@ def _with_new_ports(
 ) -> tuple[ServiceSpec, list[PortChange]]:
     """Return the service with new ports, and the changes that other settings must follow.
 
-    `chosen_ports` collects the new ports by old port. TCP and UDP get the same, because an address names no protocol.
+    `chosen_ports` has the new port for each old one so far, and is extended. A TCP and a UDP port with the same number
+    get the same new number, because an address such as `localhost:53` does not say which of them it means.
     """
-    old_ports = slot_ports(spec) if free_ports and not spec.endpoint_spec.ports else []
+    old_ports = slot_ports(spec) if _should_replace_slot_ports(spec, free_ports) else []
     if old_ports:  # a Procfile service
         first = reserve(len(old_ports))
         container = spec.task_template.container_spec
-        variable = f"PORT={{{{add {first - 1} .Task.Slot}}}}"
+        variable = f"PORT={{{{add {first - 1} .Task.Slot}}}}"  # slots are numbered from 1
         env = tuple(variable if entry.startswith("PORT=") else entry for entry in container.env)
         changes = [PortChange(spec, port, first + slot) for slot, port in enumerate(old_ports)]
         return with_container(spec, attrs.evolve(container, env=env)), changes
@@ -179,7 +203,9 @@ def _with_new_ports(
             if port.published_range:
                 new_port = reserve(1)
             else:
-                new_port = chosen_ports.get(old_port) or chosen_ports.setdefault(old_port, reserve(1))
+                if old_port not in chosen_ports:
+                    chosen_ports[old_port] = reserve(1)
+                new_port = chosen_ports[old_port]
             ports.append(attrs.evolve(port, published_port=new_port, published_range=()))
             # Skip ephemeral ports: no address in the project can refer to one.
             if port.published_range != EPHEMERAL_PORTS:

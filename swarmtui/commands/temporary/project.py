@@ -71,6 +71,7 @@ class IsolatedProject:
 
     @property
     def switches_user(self) -> bool:
+        """Whether a process will run as the `user` that its service names."""
         processes = (spec.task_template for spec in self.file.services.values() if not spec.task_template.is_container)
         return can_switch_user() and any(process.container_spec.user for process in processes)
 
@@ -178,7 +179,8 @@ async def _check_sharing(
 async def _check_exits(context: Context) -> list[str]:
     """Raise CommandFailed if a server has exited, and return a warning for each service that may be such a server.
 
-    `up` accepts any exit with code 0, but a test would take such a server for one that its fault has ended.
+    `up` accepts any exit with code 0. But a test that finds such a server gone would conclude that the fault which it
+    injected has ended the server.
     """
     tables = await fetch(context, "service", "task", "node", consistent=True)
     one_shots = names_to_complete(tables.services)

@@ -40,13 +40,15 @@ class _Command:
     """A command that starts Redis. In a shell line, the words keep their quotes."""
 
     start: Sequence[str]  # up to and including the program
-    config: str
+    config: str  # the path of the configuration file, or ""
     options: Sequence[str]
     shell: Sequence[str] = ()  # such as `sh -c`
-    rest_of_line: str = ""
+    rest_of_line: str = ""  # what follows the command in a shell line
 
     def with_directory(self, directory: Path) -> tuple[str, ...]:
-        # CONFIG REWRITE would write the new directory into the main file, but not into an included one.
+        """Return the arguments that start this Redis with its data in `directory`."""
+        # The configuration file is passed with --include. Were it the main file, CONFIG REWRITE would write the test's
+        # directory into it.
         include = ("--include", self.config) if self.config else ()
         words = (*self.start, *include, *self.options, "--dir")
         if not self.shell:
@@ -57,7 +59,7 @@ class _Command:
 
 @attrs.frozen
 class _Server:
-    """A Redis that works the same in another directory, and the data that it has without one."""
+    """A Redis that can be moved to another directory. `directory` and `files` are where its data is otherwise."""
 
     command: _Command
     directory: Path
@@ -130,7 +132,8 @@ def _parse_command(args: Sequence[str]) -> _Command | None:
     shell: Sequence[str] = ()
     words = list(args)
     rest = ""
-    if len(args) == 3 and _SHELL_OPTION.fullmatch(args[1]):
+    is_shell_line = len(args) == 3 and _SHELL_OPTION.fullmatch(args[1])  # as in `sh -c LINE`
+    if is_shell_line:
         shell = args[:2]
         words, rest = _split_first_command(args[2])
         if not _END_OF_COMMAND.match(rest) or _PROGRAM.search(rest):

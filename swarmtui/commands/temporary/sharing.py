@@ -39,6 +39,8 @@ class SharedPort:
 
 @attrs.frozen
 class Shared:
+    """The ports and the paths of databases that a test would share with other programs."""
+
     ports: tuple[SharedPort, ...]
     databases: tuple[str, ...]
 

@@ -86,6 +86,7 @@ async def apply_and_wait(
         on_applied()
         with trio.move_on_after(health_timeout_s):
             outcome = await health.wait(has_written=has_written)
+            # After a power cut, a node may report only now that its tasks have died. Start each such service once.
             untried_services = set(awaited_services or ())
             while outcome.troubles:
                 lost_services = await start_lost_services(context, untried_services)
@@ -117,10 +118,12 @@ async def apply_and_wait(
 async def _apply_file(
     context: Context, deployment: Deployment, plan: UpPlan, file: ClusterFile, tables: TableSnapshot
 ) -> Rejections:
+    """Turn the options of `up` into an `ApplyRequest`, apply the file, and return what was rejected."""
     options = deployment.options
     project = deployment.project
     recreate = NO_RENEWAL
-    if options.renew_anon_volumes or (options.force_recreate and deployment.was_running):  # or else all are new anyway
+    # A cluster that this command has started gets new containers anyway, so --force-recreate has nothing to do there.
+    if options.renew_anon_volumes or (options.force_recreate and deployment.was_running):
         recreate = Renewal.of(options.names or file.services, with_volumes=options.renew_anon_volumes)
     removes_orphans = options.remove_orphans and bool(project.paths)
     request = ApplyRequest(

@@ -14,11 +14,13 @@ LATER_CHECKOUT_S = 60.0
 
 @attrs.frozen(kw_only=True)
 class Checkout:
+    """What is known about a project directory and the volumes that Compose has created under the project's name."""
+
     are_volumes_taken: bool = False  # another cluster uses them
     compose_ran_here: bool = False  # a container of Compose's names this directory
     compose_ran_elsewhere: bool = False  # a container of Compose's names another directory, which still exists
-    is_linked_worktree: bool = False  # and the main worktree's project has the same name
-    younger_than_volumes_s: float = 0.0
+    is_linked_worktree: bool = False  # it is a linked Git worktree, and the main worktree's project has the same name
+    younger_than_volumes_s: float = 0.0  # how long after the newest of the volumes the directory was created
 
 
 def gets_compose_volumes(checkout: Checkout) -> bool:

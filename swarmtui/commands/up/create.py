@@ -40,7 +40,9 @@ class Deployment(Struct, frozen=True):
 async def prepare_cluster(
     context: Context, options: UpOptions, project: LoadedProject, state: DirectoryState, steps: Sequence[Prepare]
 ) -> Deployment:
-    path = with_saved_shell(project.directory, {}).get("PATH")
+    """Carry out the steps in order. `state` is what the directory held before the first of them."""
+    was_running = state is DirectoryState.RUNNING
+    previous_path = with_saved_shell(project.directory, {}).get("PATH")  # RECORD_PROJECT replaces it with this shell's
     for step in steps:
         match step:
             case Prepare.TAKE_BACK_VOLUMES:
@@ -56,13 +58,12 @@ async def prepare_cluster(
             case Prepare.CLAIM_NAMES:
                 from swarmtui.commands.up.taken_names import claim_names  # loads an HTTP client
 
-                await claim_names(context, project, was_running=state is DirectoryState.RUNNING)
-    return Deployment(
-        options, project, context.machine.manifest(project.directory), state is DirectoryState.RUNNING, path
-    )
+                await claim_names(context, project, was_running=was_running)
+    return Deployment(options, project, context.machine.manifest(project.directory), was_running, previous_path)
 
 
 async def provide_project_images(context: Context, options: UpOptions, project: LoadedProject) -> LoadedProject:
+    """Pull and build the project's images, and return the project with the IDs of the built ones in its specs."""
     from swarmtui.commands.images.provide import provide_images  # imported only when needed
 
     assert project.file is not None
@@ -70,14 +71,17 @@ async def provide_project_images(context: Context, options: UpOptions, project: 
 
 
 def _record_project(context: Context, options: UpOptions, project: LoadedProject, state: DirectoryState) -> None:
+    """Write the marker files in `.swarmtui/`, and the record by which the volumes are found if that is deleted."""
     directory = project.directory
     is_running = state is DirectoryState.RUNNING
     remember_project_files(context, options, project, is_new=not state.has_cluster)
-    _record_skipped_services(options, project, is_running, had_cluster=state.has_cluster)
+    _record_services_for_next_start(options, project, is_running, had_cluster=state.has_cluster)
     update_run_marker(directory, for_run=options.for_run, is_new=not is_running)
     if project.file is not None:
         record_data_rules(directory, project.file)
-        if project.first_path is not None:  # before the host starts, because stored services start at once
+        if project.first_path is not None:
+            # The host starts the services that the cluster already has, and their processes inherit its environment.
+            # So it must know beforehand which variables hold secrets.
             withhold_secret_variables(directory, project.file.sources, project.first_path)
     with suppress(OSError):  # the user has been told that the directory is not writable
         save_shell_variables(directory, context.place.environment)
@@ -88,22 +92,36 @@ def _record_project(context: Context, options: UpOptions, project: LoadedProject
     remember_cluster(directory, context.machine.manifest(directory), engines)
 
 
-def _record_skipped_services(
+def _record_services_for_next_start(
     options: UpOptions, project: LoadedProject, is_running: bool, *, had_cluster: bool
 ) -> None:
-    """Record, for the cluster's next start, which services must stay stopped, and that the others wait for `up`.
+    """Tell the host which services must stay stopped when it next starts, and whether the others must wait for `up`.
 
-    Services deleted from the file stay stopped, unless the cluster is running now or is being restored from a backup.
+    `up` cannot change the services of a stopped cluster, so it writes marker files (see `markers.left_out`).
     """
     file = project.file
-    unselected = file.inactive_services if file is not None and (options.names or not is_running) else ()
-    lists_all_services = file is not None and bool(project.paths) and not is_running and not project.is_restore
-    record_left_out(project.directory, unselected, (*project.services, *unselected) if lists_all_services else None)
-    record_holds_pending(project.directory, not is_running and (had_cluster or project.copied is not None))
+
+    # The services that the command's arguments or profiles do not select stay stopped. A plain `up` on a running
+    # cluster lists none.
+    unselected_names: Sequence[str] = ()
+    if file is not None and (options.names or not is_running):
+        unselected_names = file.inactive_services
+
+    # Given the names of all services in the files, the host also stops those that were deleted from the files. It is
+    # given no such list if the cluster is running now, or is being restored from a backup.
+    names_in_files = None
+    has_project_files = file is not None and bool(project.paths)
+    if has_project_files and not is_running and not project.is_restore:
+        names_in_files = (*project.services, *unselected_names)
+    record_left_out(project.directory, unselected_names, names_in_files)
+
+    # A stopped or copied cluster has services already. Their old versions must not start before `up` applies the file.
+    has_stored_services = had_cluster or project.copied is not None
+    record_holds_pending(project.directory, has_stored_services and not is_running)
 
 
 def _create_cluster(context: Context, project: LoadedProject) -> None:
-    """Create the cluster. Of two concurrent calls, only one does."""
+    """Create the cluster and report it. If another `up` has just created it, report that instead."""
     file = project.copied or project.file
     if file is None:
         raise CommandFailed(f"there is no cluster in {project.base}")
@@ -113,10 +131,10 @@ def _create_cluster(context: Context, project: LoadedProject) -> None:
         advice = "create a cluster in this directory with: swarmtui up --managers 3"
         raise CommandFailed(f"cannot create {project.base}: {error.strerror}; {advice}") from None
     backup = project.backup.with_held_services(project.services) if project.backup is not None else None
-    created = context.machine.create(file, project.base, project.paths, backup, project.former)
+    new_manifest = context.machine.create(file, project.base, project.paths, backup, project.former)
     context.interrupted = "the cluster was created but is not running; start it with: swarmtui up"
-    if created is not None:
-        context.out.show(Line(f"created cluster {_describe_cluster(created)}{_describe_source_backup(project)}"))
+    if new_manifest is not None:
+        context.out.show(Line(f"created cluster {_describe_cluster(new_manifest)}{_describe_source_backup(project)}"))
         _warn_of_lost_secrets(context, project)
         prune_records(context.wall())
         return
@@ -142,6 +160,7 @@ def _describe_cluster(manifest: Manifest) -> str:
 
 
 def _describe_source_backup(project: LoadedProject) -> str:
+    """Return the end of the line "created cluster …" for a cluster that starts from a backup or a copy, or else ""."""
     if project.backup is None:
         return ""
     head = project.backup.head

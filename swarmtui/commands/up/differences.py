@@ -19,6 +19,7 @@ def describe_setting_differences(file: ClusterFile, manifest: Manifest, is_secon
     fixed_settings = (
         ("name", file.name, manifest.name),
         ("profile", file.profile, manifest.profile),
+        # The tuning settings may differ, so the cluster's are put in their place before the comparison.
         ("raft", attrs.evolve(file.raft, **_tuning(manifest.raft)), manifest.raft),
         ("agent_heartbeat", file.agent_heartbeat_s, manifest.agent_heartbeat_s),
         ("node_timeout", file.node_timeout_s, manifest.node_timeout_s),
@@ -40,6 +41,7 @@ def describe_tuning_differences(file: ClusterFile, manifest: Manifest) -> list[s
 
 
 def _tuning(raft: RaftSettings) -> dict[str, Any]:
+    """Return the Raft settings that affect only how quickly the cluster recovers. A difference in them is no error."""
     return {"hurry": raft.hurry, "keep_entries": raft.keep_entries}
 
 
@@ -63,6 +65,7 @@ def describe_node_differences(file: ClusterFile, manifest: Manifest, nodes: Sequ
 def _node_differences(
     definitions: Sequence[NodeDefinition], entries: Sequence[NodeEntry], stored_nodes: Mapping[str, Node]
 ) -> list[str]:
+    """Compare the file's `definitions` with the manifest's `entries`, and with the store's nodes, which are by ID."""
     lines = []
     by_name = {entry.name: entry for entry in entries}
     for definition in definitions:
@@ -89,8 +92,9 @@ def _node_differences(
             commands = f"swarmtui stop {definition.name} && {move} && swarmtui start {definition.name}"
             lines.append(f"{definition.name} has a different address in the file; run: {commands}")
         spec = stored_nodes[entry.id].spec if entry.id in stored_nodes else None
-        availability = {entry.availability, spec.availability if spec else entry.availability}
-        if "availability" in definition.written and definition.availability not in availability:
+        # The file may agree with either the manifest or the store. Only a key that it writes out is compared.
+        availabilities = {entry.availability, spec.availability if spec else entry.availability}
+        if "availability" in definition.written and definition.availability not in availabilities:
             command = f"swarmtui node update --availability {definition.availability} {definition.name}"
             lines.append(f"{definition.name} has availability {definition.availability} in the file; run: {command}")
         labels = {**entry.labels, **(spec.labels if spec else {})}

@@ -41,6 +41,7 @@ def named_mounts(services: Iterable[ServiceSpec]) -> list[Mount]:
 
 
 def first_node_environment(project: LoadedProject, manifest: Manifest) -> TaskEnvironment:
+    """Return the task environment of the first node, for calling the agent's functions that resolve mounts."""
     node = manifest.nodes[0]
     return TaskEnvironment(manifest, node, Layout(project.directory).node(node.name).directory, {})
 
@@ -119,6 +120,7 @@ async def _orphan_volume_notes(context: Context, engine: Engine, manifest: Manif
 
 
 async def _anonymous_volume_notes(engine: Engine, manifest: Manifest) -> list[str]:
+    """Report the anonymous volumes of the containers that Compose has created for this project."""
     if not manifest.compose_project:
         return []
     volumes = []

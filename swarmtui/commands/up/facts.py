@@ -94,7 +94,8 @@ async def read_state(context: Context, project: LoadedProject) -> DirectoryState
             return DirectoryState.BEING_DELETED
     if project.copied is not None:
         return DirectoryState.COPY
-    # A deleted cluster that is not taken back may still be stopping too, and holds the project's ports until then.
+    # A deleted cluster holds the project's ports until its host has exited. So wait for it even if the new cluster is
+    # not going to take back its volumes.
     former = project.former
     if former is None and not project.cluster_exists:
         former = next(iter(former_clusters(project.base)), None)
@@ -158,7 +159,11 @@ async def survey_data(context: Context, project: LoadedProject, state: Directory
 
 
 def _manifest_after_creation(context: Context, project: LoadedProject, state: DirectoryState) -> Manifest:
-    """Return the cluster's manifest, or what a new one will say about its volumes. A new ID matches no label."""
+    """Return the cluster's manifest, or a stand-in for the one that it will have once it is created.
+
+    The stand-in has only what the names of volumes depend on. Its ID is empty and so matches no volume's label, unless
+    it takes the ID of a former cluster.
+    """
     file = project.copied or project.file
     if state.has_cluster or file is None:
         return context.machine.manifest(project.directory)
@@ -178,6 +183,7 @@ def _manifest_after_creation(context: Context, project: LoadedProject, state: Di
 
 
 async def _with_compose_volumes_decided(context: Context, project: LoadedProject) -> LoadedProject:
+    """Return the project with a file that says whether its new cluster uses Compose's volumes (see `checkouts`)."""
     file = project.file
     if file is None or not file.compose_project or project.backup is not None:
         return project

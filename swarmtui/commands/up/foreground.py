@@ -68,7 +68,8 @@ class _QuietOnShutdown:
 async def stay_in_foreground(context: Context, deployment: Deployment, start: Step, bring_up: BringUp) -> None:
     """Start the cluster, show all output, and shut down on a signal or when the service of --exit-code-from exits.
 
-    Raises SomeFailed with that service's exit code unless it is 0. A run that is cut short never counts as a success.
+    `start` starts the host, and `bring_up` then applies the project. Raises SomeFailed with the service's exit code
+    unless it is 0. With --exit-code-from, a run that ends before the service has exited never counts as a success.
     """
     directory = deployment.project.directory
     options = deployment.options
@@ -168,7 +169,10 @@ async def _run_until_stopping(stopping: trio.Event, step: Step, context: Context
 
 
 async def _run_showing_errors(step: Step, context: Context) -> bool:
-    """Run `step` and return whether it succeeded. Expected errors are only shown, so that the cluster keeps running."""
+    """Run `step`, which returns its number of failures, and return whether there were none.
+
+    Expected errors are only shown, so that the cluster keeps running.
+    """
     try:
         return not await step(context)
     except Exception as group:
@@ -180,7 +184,7 @@ async def _run_showing_errors(step: Step, context: Context) -> bool:
 
 
 async def _follow_output(options: UpOptions, started_at: float, context: Context) -> None:
-    """Follow the output since the command started. On a running cluster, older lines would pass for this run's."""
+    """Follow the output since the command started. Older lines are skipped, or they would seem to be from this run."""
     arguments = Arguments.of(
         LOG_OPTIONS, follow=True, since=lambda _: started_at, raw=options.no_log_prefix, timestamps=options.timestamps
     )

@@ -49,6 +49,8 @@ class DataFacts:
 
 
 class UpFacts(Struct, frozen=True, kw_only=True):
+    """What `plan_up` decides by. `facts.read_up_facts` gathers it."""
+
     data: DataFacts
     has_file: bool = True  # otherwise the cluster starts with the services that it has
     has_containers: bool = False
@@ -84,7 +86,9 @@ def plan_up(facts: UpFacts, options: UpOptions) -> UpPlan | CommandRefusal:
         steps += (Prepare.CLAIM_NAMES,)
     is_running = facts.data.state is DirectoryState.RUNNING
     may_upgrade = is_running and facts.host_version != __version__
-    defers_steps = facts.has_file and is_running and not may_upgrade  # a host reads the markers when it starts
+    # If the cluster keeps running, the steps wait until the file is accepted, so that a refusal changes nothing. A host
+    # that starts or is upgraded reads the marker files at once, so then they must be written first.
+    defers_steps = facts.has_file and is_running and not may_upgrade
     return UpPlan(
         provides_images=facts.needs_images or (bool(options.pull) and facts.has_containers),
         prepare=() if defers_steps else steps,
@@ -121,7 +125,8 @@ def _start_refusal(facts: UpFacts) -> CommandRefusal | None:
         return version_refusal(name, facts.host_version)
     if facts.permission_problem:
         return CommandRefusal(RefusalReason.NOT_WRITABLE, facts.permission_problem)
-    # A second checkout would connect to the first one's database, and migrate it.
+    # If another cluster holds a dependency's port, this project's services would connect to that cluster. A second
+    # checkout would then migrate the first one's database.
     return CommandRefusal(RefusalReason.PORT_TAKEN, facts.port_problem) if facts.port_problem else None
 
 

@@ -56,7 +56,10 @@ def changed_shell_note(project: LoadedProject, shell: Mapping[str, str]) -> str:
 
 
 def changed_variables(inherited: Mapping[str, str], shell: Mapping[str, str], replaced: Collection[str]) -> set[str]:
-    """Return the variables that were set, unset or changed, except the `replaced` ones, which tasks do not inherit."""
+    """Return the names of the variables that differ between the `inherited` environment and `shell`.
+
+    The `replaced` variables are skipped, because tasks get them from elsewhere or not at all.
+    """
     changed = {name for name in {*inherited, *shell} if inherited.get(name) != shell.get(name)}
     return {name for name in changed.difference(replaced, NAMES) if not _NOT_FOR_TASKS.fullmatch(name)}
 

@@ -34,8 +34,9 @@ async def take_back_volumes(context: Context, former: ClusterRecord, *, has_cont
         else:
             names += [volume["Name"] for volume in sorted(volumes, key=lambda volume: volume.get("CreatedAt") or "")]
     await remove_leftovers(context, former)
-    # A slot has several if `up -V` renewed it, or if its service was removed and created again. The newest wins.
-    slots = {name: parse_slot_volume(former.adopted.get(name, name), former.manifest) for name in names}
-    newest = {slot.key: name for name, slot in slots.items() if slot is not None}
-    outdated = {name: slot_key for name, slot_key in former.adopted.items() if slot_key not in newest}
-    return attrs.evolve(former, adopted=outdated | {name: key for key, name in newest.items()})
+    # A slot has several volumes for one path if `up -V` renewed it, or if its service was removed and created again.
+    # `names` has the newest last, so that one is chosen. `adopted` maps each volume's name to the key of its slot.
+    slots_by_name = {name: parse_slot_volume(former.adopted.get(name, name), former.manifest) for name in names}
+    newest_names = {slot.key: name for name, slot in slots_by_name.items() if slot is not None}
+    other_adopted = {name: slot_key for name, slot_key in former.adopted.items() if slot_key not in newest_names}
+    return attrs.evolve(former, adopted=other_adopted | {name: key for key, name in newest_names.items()})

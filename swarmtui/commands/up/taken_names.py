@@ -24,7 +24,10 @@ from swarmtui.objects.specs import Mount, ServiceSpec, replicas_of
 
 
 async def claim_names(context: Context, project: LoadedProject, *, was_running: bool) -> None:
-    """Create the named volumes, and report the name conflicts of what the cluster does not have yet."""
+    """Warn of each volume, network or container that the cluster has yet to create, and whose name is taken.
+
+    If the cluster was not running, its volumes are created now, before another new cluster can take their names.
+    """
     manifest = context.machine.manifest(project.directory)
     services = [service for service in project.services.values() if service.task_template.is_container]
     env = first_node_environment(project, manifest)
@@ -49,7 +52,10 @@ async def claim_names(context: Context, project: LoadedProject, *, was_running: 
 async def _other_compose_volume_notes(
     engine: Engine, mount: Mount, manifest: Manifest, project: LoadedProject
 ) -> list[str]:
-    """Warn if Compose has data for these files under a name that the cluster lacks, as when a Procfile created it."""
+    """Warn if Compose has a volume for this mount that the cluster does not use, because it names volumes differently.
+
+    That happens, for example, if the cluster was created from a Procfile and is now started with a Compose file.
+    """
     name = project.name_in_compose
     if not name or (name == manifest.compose_project and manifest.uses_compose_names):
         return []
@@ -119,6 +125,7 @@ async def _container_name_notes(engine: Engine, manifest: Manifest, services: Co
 
 
 def _container_names(service: ServiceSpec, manifest: Manifest) -> list[str]:
+    """Return the Compose-style names that the service's containers are to get, or [] if their names are generated."""
     if name := service.task_template.container_spec.labels.get(NAME_LABEL):
         return [name]
     if not (manifest.uses_compose_names and is_compose_container(service.task_template)):

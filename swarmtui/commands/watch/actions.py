@@ -33,7 +33,7 @@ from swarmtui.util.threads import run_in_thread
 
 NAMES_SHOWN_MAX = 3
 LOOP_MIN = 5  # this many quick restarts suggest that the service writes the file itself
-LOOP_GAP_S = 5.0
+LOOP_GAP_S = 5.0  # a restart is quick if it follows the previous one within this time
 NO_RULES = 'no service has files to watch; add `develop: {watch: [src]}` (in TOML `develop.watch = ["src"]`)'
 
 
@@ -64,6 +64,7 @@ async def watch_files(
 ) -> None:
     """Restart or sync the services according to their rules, whose paths are relative to `base`."""
     containers = {name for name, spec in file.services.items() if spec.task_template.is_container}
+    # A rule that only copies files has no effect on a process, which reads the project's files directly.
     rules = {
         name: tuple(rule for rule in service_rules if rule.restarts or (rule.target and name in containers))
         for name, service_rules in rules.items()
@@ -91,6 +92,7 @@ async def watch_files(
             files_by_rule = {rule: changed_files_for_rule(name, rule, changed) for rule in service_rules}
             restarting_rules = [rule for rule in service_rules if rule.restarts and files_by_rule[rule]]
             build = file.builds.get(name)
+            # If a restarting rule copies nothing, the image is rebuilt with all the files, so nothing is copied.
             are_copied = all(rule.target for rule in restarting_rules)
             if name in containers and (are_copied or build is None):
                 for rule in service_rules:
@@ -101,6 +103,7 @@ async def watch_files(
                     context.out.show(Note(_loop_warning(name, _describe_files([path], base))))
 
     async def list_and_sync_all() -> None:
+        """Note the files that each copying rule matches at the start, and copy them if it has `initial_sync`."""
         for (name, rule), files in known_files.items():
             if rule.target and name in containers:
                 matches = await run_in_thread(matching_files, name, rule, [base / rule.path])
@@ -173,7 +176,7 @@ async def _rebuild_and_restart(
         if build is not None:
             synced: SyncedFiles = {}
             if are_copied:
-                synced = await record_synced_files(context, name, {})
+                synced = await record_synced_files(context, name, {})  # adds nothing, and returns the list
             existing = existing_files(synced)
             is_built = not are_copied or existing != synced
             if is_built:

@@ -89,7 +89,8 @@ async def sync_containers(context: Context, name: str, files: SyncedFiles, rule:
     tasks = [task for task in view.tasks if task.service_name == name and task.status.state in live_states]
     is_synced = False
     for task in tasks:
-        surroundings = await context.cluster.ask(node_names(view).get(task.node_id, ""), EnterTask(task.id, False))
+        node = node_names(view).get(task.node_id, "")
+        surroundings = await context.cluster.ask(node, EnterTask(task.id, attach=False))
         if not surroundings.container:
             continue  # the task has just ended
         is_synced = True
@@ -113,8 +114,12 @@ async def sync_containers(context: Context, name: str, files: SyncedFiles, rule:
             )
         if rule.command:
             await _run_rule_command(context, docker, surroundings.container, rule)
-    if not is_synced and earlier_files.keys() & (files.keys() - existing_files(files).keys()):
-        # Nothing can be deleted in a stopped container, so the next task must not reuse it.
+    if is_synced:
+        return len(tasks)
+    deleted_places = files.keys() - existing_files(files).keys()
+    if earlier_files.keys() & deleted_places:
+        # A file that was copied earlier has been deleted, but nothing can be deleted in a stopped container. So the
+        # next task must get a new container.
         await change_and_renew(context, find_service(name, view.services), with_pending_status, Renewal.of([name]))
     return len(tasks)
 
@@ -154,4 +159,5 @@ async def _is_running(context: Context, docker: tuple[str, ...], container: str)
 async def _run_command(context: Context, command: tuple[str, ...], stdin: IO[bytes] | int = subprocess.DEVNULL) -> None:
     result = await run_docker(context.place.environment, command, stdin=stdin)
     if result.returncode:
-        raise CommandFailed(f"{command[0]} {command[3]} exited with code {result.returncode}")
+        program, _host_option, _address, verb = command[:4]  # as `docker_argv_for_engine` begins it
+        raise CommandFailed(f"{program} {verb} exited with code {result.returncode}")

@@ -42,7 +42,8 @@ async def follow_changes(
 ) -> None:
     """Call `on_changes` with each batch of changed paths, until cancelled. Raises CommandFailed.
 
-    `load_filter` is called before each scan, because the ignore files may have changed.
+    `load_filter` returns a function that says whether to enter a directory; by default, all are entered. It is called
+    before each scan, because the ignore files may have changed.
     """
 
     async def scan() -> WatchedDirectories:
@@ -89,9 +90,9 @@ class _Watcher:
         batch = await anext(self._events)
         events = {(change, self._real_path(Path(path))) for change, path in batch}
         paths = {path for _, path in events}
-        lost = {name for path in self._unreported - paths for name in self._handle_lost_event(path)}
+        changed = {name for path in self._unreported - paths for name in self._handle_lost_event(path)}
         self._unreported = await self._find_unreported(paths)
-        changed = lost | {name for change, path in events for name in self._handle_event(change, path)}
+        changed |= {name for change, path in events for name in self._handle_event(change, path)}
         self.needs_scan |= resolve_roots(self.watched.roots) != self.watched.roots
         return changed
 
@@ -118,6 +119,7 @@ class _Watcher:
         return path
 
     def _handle_lost_event(self, path: Path) -> set[Path]:
+        """Like `_handle_event`, for a path that has changed without an event."""
         names = self._handle_event(Change.added if os.path.lexists(path) else Change.deleted, path)
         self.lost_directory |= bool(names)  # its directory may have been recreated, unnoticed too
         return names
@@ -139,6 +141,7 @@ class _Watcher:
 
 
 async def _start_watcher(scan: Callable[[], Awaitable[WatchedDirectories]]) -> tuple[_Watcher, set[Path]]:
+    """Start a watcher for the directories that `scan` finds, and return it with its first batch."""
     retries = 0
     while True:
         watcher = _Watcher(await scan())

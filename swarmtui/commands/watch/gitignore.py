@@ -64,7 +64,8 @@ def parse_patterns(*lines: str) -> tuple[Pattern, ...]:
     for line in lines:
         if line and not line.startswith("#"):
             with suppress(ValueError):
-                patterns.append(_parse_pattern(re.sub(r"(\\.)| +$", r"\1", line)))
+                without_trailing_spaces = re.sub(r"(\\.)| +$", r"\1", line)  # an escaped space stays
+                patterns.append(_parse_pattern(without_trailing_spaces))
     return tuple(patterns)
 
 

@@ -38,10 +38,11 @@ class WatchedFiles:
         self._root = base / rule.path
         self._ignore = _parse_rule_patterns(rule.ignore)
         self._include = _parse_rule_patterns(rule.include)
+        # If the project's `.gitignore` files exclude the rule's own path, only those below that path apply.
         self._git = GitIgnore(self._root if GitIgnore(base).ignores(self._root) else base)
         self.paths = [self._root, *self._git.ignore_files(self._root)]  # the paths to watch, which may not exist
         self._docker = DockerIgnore(())
-        self._in_context = Path()
+        self._in_context = Path()  # the rule's path, relative to the build context
         if build is not None:
             with suppress(OSError, ValueError):  # the path is outside the context, or the build reports a bad file
                 files = BuildContext.of(build, base)
@@ -131,4 +132,5 @@ class KnownFiles:
 
 
 def _parse_rule_patterns(lines: Iterable[str]) -> tuple[Pattern, ...]:
+    """Parse a rule's `ignore` or `include` as Git patterns, in which a leading `./` is written as `/`."""
     return parse_patterns(*(re.sub(r"^(!?)\./", r"\1/", line) for line in lines))
