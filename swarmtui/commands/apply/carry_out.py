@@ -13,7 +13,7 @@ from swarmtui.client.changes import change_service
 from swarmtui.commands.apply.dropped_mounts import with_dropped_mounts
 from swarmtui.commands.apply.facts import read_facts, read_snapshot
 from swarmtui.commands.apply.inputs import ApplyRequest, NewValue, OldTask
-from swarmtui.commands.apply.notes import describe_rest, describe_write
+from swarmtui.commands.apply.notes import describe_remaining_differences, describe_write
 from swarmtui.commands.apply.plan import plan_apply
 from swarmtui.commands.apply.port_moves import PortMove
 from swarmtui.commands.apply.records import operation_for
@@ -83,7 +83,7 @@ async def apply_project(
     await roll_out_values(context, list(facts.wanted_specs.values()), writer.changed_values, rejection_reasons)
     if plan.releases_holds:
         await release_held_services(context)
-    for text in describe_rest(request, facts, plan.decisions):
+    for text in describe_remaining_differences(request, facts, plan.decisions):
         context.out.show(Note(text))
     reasons = writer.refusal_reasons | rejection_reasons
     errors = [*facts.value_errors, *(f"{name}: {reason}" for name, reason in reasons.items())]

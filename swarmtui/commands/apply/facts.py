@@ -16,7 +16,7 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.images.newer_images import newer_images
 from swarmtui.commands.query.views import TableSnapshot, fetch
 from swarmtui.commands.resources.port_choice import plan_ports
-from swarmtui.commands.resources.secrets import collect_rejection, own_sources, plan_value
+from swarmtui.commands.resources.secrets import collect_rejection, non_external_sources, plan_value
 from swarmtui.datadir.markers.left_out import removed_services
 from swarmtui.objects.image_pins import built_image
 from swarmtui.objects.records import Service
@@ -30,7 +30,7 @@ async def read_snapshot(context: Context, file: ClusterFile) -> TableSnapshot:
 
 
 async def read_facts(context: Context, request: ApplyRequest, tables: TableSnapshot) -> ApplyFacts:
-    facts = await read_wanted(context, request.file, tables)
+    facts = await read_file_facts(context, request.file, tables)
     file = attrs.evolve(request.file, services=facts.wanted_specs)
     orphan_data, old_tasks = await find_orphan_writers(context, file, request.stack, tables)
     facts = replace(facts, orphan_data=orphan_data, old_tasks=old_tasks)
@@ -41,10 +41,10 @@ async def read_facts(context: Context, request: ApplyRequest, tables: TableSnaps
         facts = replace(facts, newer_images=await _find_newer_images(context, selected))
     if request.was_running:
         return replace(facts, changed_programs=find_changed_processes(context, selected, tables, request.previous_path))
-    return replace(facts, left_while_down=removed_services(context.cluster.directory, tables.services))
+    return replace(facts, orphans_at_start=removed_services(context.cluster.directory, tables.services))
 
 
-async def read_wanted(context: Context, file: ClusterFile, tables: TableSnapshot) -> ApplyFacts:
+async def read_file_facts(context: Context, file: ClusterFile, tables: TableSnapshot) -> ApplyFacts:
     """Return only the facts about what the file asks for: its services, ports, secrets and configs."""
     wanted_specs, port_notes = await plan_ports(context, file.services, tables.services)
     facts = ApplyFacts(tables=tables, wanted_specs=wanted_specs, port_notes=port_notes)
@@ -55,7 +55,7 @@ def _with_values(context: Context, file: ClusterFile, facts: ApplyFacts) -> Appl
     """Add the secrets and configs that must be stored, and bind the services to their newest values."""
     from swarmtui.client.secrets import bind_references  # slow to import
 
-    sources = own_sources(file.services.values(), file.sources)
+    sources = non_external_sources(file.services.values(), file.sources)
     unavailable = {(source.kind, source.name) for source in sources}
     errors: list[str] = []
     new_values = []

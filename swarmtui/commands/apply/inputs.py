@@ -32,7 +32,7 @@ class ApplyRequest(Struct, frozen=True, kw_only=True):
     is_compose: bool = False
     is_restore: bool = False  # `up --restore`
     was_running: bool = True  # the cluster, before this command
-    has_kept_files: bool = True  # the command reads all the files that the cluster keeps
+    reads_all_kept_files: bool = True  # the command reads all the files that the cluster keeps
     remove_orphans: bool = False
     no_deps: bool = False
     reset: Collection[str] = ()  # the services of --reset, which lose their manual changes
@@ -103,7 +103,7 @@ class ApplyFacts(Struct, frozen=True, kw_only=True):
     refused_writes: Mapping[str, str] = {}  # why the store has refused a service that this command tried to write
     newer_images: Mapping[str, str] = {}  # the ID of the newer image that a service's tag now names
     changed_programs: Mapping[str, str] = {}  # the other program that a process's command now resolves to
-    left_while_down: Sequence[Service] = ()  # the orphans of a cluster that this command has started
+    orphans_at_start: Sequence[Service] = ()  # the orphans of a cluster that this command has started
     orphan_data: Sequence[OrphanData] = ()
     old_tasks: Sequence[OldTask] = ()
     orphan_ports: Sequence[OrphanPort] = ()

@@ -44,7 +44,9 @@ def _describe_idle_service(decision: ServiceDecision) -> str:
     return ""
 
 
-def describe_rest(request: ApplyRequest, facts: ApplyFacts, decisions: Sequence[ServiceDecision]) -> Iterator[str]:
+def describe_remaining_differences(
+    request: ApplyRequest, facts: ApplyFacts, decisions: Sequence[ServiceDecision]
+) -> Iterator[str]:
     """Yield a note for each remaining difference between the cluster and the file, with the command that ends it."""
     yield from facts.port_notes
     for shared in facts.orphan_data:
@@ -59,7 +61,7 @@ def describe_rest(request: ApplyRequest, facts: ApplyFacts, decisions: Sequence[
             yield f"{name} has already completed; to run it again: swarmtui start {name}"
         if decision.stored is not None and decision.stored.run_state is RunState.STOPPED:
             yield describe_stopped(name)
-    if request.has_kept_files:  # otherwise a seeming orphan may belong to a file that this command has not read
+    if request.reads_all_kept_files:  # otherwise a seeming orphan may belong to a file that this command has not read
         for orphan in find_orphans(facts.tables.services, request.file, request.stack):
             problem = f"{orphan.name} is no longer in the file and {_describe_state(verdicts[orphan.name])}"
             yield f"{problem}; remove it with: swarmtui service rm {orphan.name}"

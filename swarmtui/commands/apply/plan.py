@@ -65,7 +65,7 @@ def plan_apply(
     """
     services = facts.tables.services
     removed_orphans = find_orphans(services, request.file, request.stack) if request.remove_orphans else []
-    if refusal := _refusal(facts, [*removed_orphans, *facts.left_while_down], is_prepared):
+    if refusal := _refusal(facts, [*removed_orphans, *facts.orphans_at_start], is_prepared):
         return refusal
     decisions = decide_services(request, facts)
     preparation = [] if is_prepared else _preparation(request, facts, removed_orphans)
@@ -256,7 +256,7 @@ def _refusal(facts: ApplyFacts, ending_orphans: Collection[Service], is_prepared
 def _preparation(request: ApplyRequest, facts: ApplyFacts, removed_orphans: Sequence[Service]) -> list[Step]:
     """Return the steps that free the orphans' ports and data, and that note which stopped services are to start."""
     steps: list[Step] = []
-    for group in reversed(starting_order(facts.left_while_down, facts.tables.services)):
+    for group in reversed(starting_order(facts.orphans_at_start, facts.tables.services)):
         steps += [LeaveOut(service, waits=True) for service in group if not service.stopped]
     if removed_orphans:
         waits = request.verb is not Verb.DEPLOY  # Compose's `up` waits for them to stop, and `stack deploy` does not

@@ -40,7 +40,7 @@ class Volume(Struct, frozen=True, kw_only=True):
     slot_key: str = ""  # which slot and path it belongs to, as `slot_volume_key` returns it
     is_recorded_as_protected: bool = False  # an earlier file made it `external` or gave it a `name`
     is_of_moved_cluster: bool = False  # it was taken over from a `.swarmtui/` that still exists elsewhere
-    outside_user: str = ""  # a container outside this cluster that mounts it
+    outside_container: str = ""  # a container outside this cluster that mounts it
 
 
 @attrs.frozen(kw_only=True)
@@ -186,8 +186,8 @@ def down_refusal(facts: DownFacts, options: DownOptions) -> CommandRefusal | Non
         advice = "nothing was deleted, because the files say which volumes to keep"
         return CommandRefusal(RefusalReason.UNREADABLE, f"{facts.file_problem}\n{advice}")
     for volume in facts.volumes:
-        if volume.outside_user and why_kept(volume, facts.rules) is None:
-            problem = f"volume {volume.name} is in use by container {volume.outside_user}, so nothing was deleted"
-            advice = f"remove that container with: docker rm --force {volume.outside_user}"
+        if volume.outside_container and why_kept(volume, facts.rules) is None:
+            problem = f"volume {volume.name} is in use by container {volume.outside_container}, so nothing was deleted"
+            advice = f"remove that container with: docker rm --force {volume.outside_container}"
             return CommandRefusal(RefusalReason.IN_USE, f"{problem}; {advice}")
     return None

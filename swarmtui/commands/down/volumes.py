@@ -102,11 +102,11 @@ async def _engine_volumes(engine: Engine, record: ClusterRecord, mounted_by_name
     """Return the engine's volumes that the cluster has created, or has taken over from Compose, or mounts by name."""
     manifest = record.manifest
     volumes = []
-    outside_users = {}  # for each volume's name, a container outside this cluster that mounts it
+    outside_containers = {}  # for each volume's name, a container outside this cluster that mounts it
     for container in await engine.list_containers({}):
         if (container.get("Labels") or {}).get(CLUSTER) != manifest.id:
             for mount in container.get("Mounts") or ():
-                outside_users[mount.get("Name")] = container["Names"][0].lstrip("/")
+                outside_containers[mount.get("Name")] = container["Names"][0].lstrip("/")
     for listed_volume in await engine.list_volumes({}):
         name = listed_volume["Name"]
         labels = listed_volume.get("Labels") or {}
@@ -124,7 +124,7 @@ async def _engine_volumes(engine: Engine, record: ClusterRecord, mounted_by_name
                     service=slot.service if slot else "",
                     slot_key=slot.key if slot else "",
                     is_recorded_as_protected=name in record.kept,
-                    outside_user=outside_users.get(name, ""),
+                    outside_container=outside_containers.get(name, ""),
                 )
             )
     return volumes

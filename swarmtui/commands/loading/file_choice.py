@@ -30,13 +30,13 @@ from swarmtui.datadir.markers.kept_files import KeptFiles, read_kept_files, writ
 def load_with_chosen_files(context: Context, options: UpOptions) -> LoadedProject:
     """Like `load_project`, but offer to switch to the directory's default files if the cluster uses different ones."""
     project = load_project(context, options)
-    refuse_project_files(project.existing)
+    refuse_project_files(project.existing_cluster)
     selection = project.selection
     start = context.place.start
     if selection is None or selection.is_named or selection.defaults in ((), selection.files):
         return project
     names_other_project = project.identity is not None and project.identity.other_name is not None
-    if options.for_run or project.copied is not None or names_other_project:
+    if options.for_run or project.settings_of_copy is not None or names_other_project:
         return project
     kept_files = describe_files(selection.files, start)
     default_files = describe_files(selection.defaults, start)
@@ -101,7 +101,11 @@ def remember_project_files(context: Context, options: UpOptions, project: Loaded
     names = tuple(os.path.relpath(path, project.base) for path in selection.files)
     is_from_run = is_new and options.for_run
     # If `run` creates the cluster under a stated name, later commands must state that name too (see `identity`).
-    is_named_by_run = is_from_run and project.states_name and (project.former is None or project.former.is_named_by_run)
+    is_named_by_run = (
+        is_from_run
+        and project.states_name
+        and (project.former_cluster is None or project.former_cluster.is_named_by_run)
+    )
     texts = {path.name: text for path, text in selection.piped.items()}
     standard_input = texts.pop(PIPED_NAME, "")
     files = KeptFiles(names, standard_input, is_from_run, is_named_by_run, texts)

@@ -50,15 +50,15 @@ class LoadedProject:
     paths: tuple[Path, ...] = ()  # the project's files; empty for the packaged default or a bare cluster
     introduction: str = ""  # the first note that the command shows, which says what files or cluster it uses
     backup: Backup | None = None  # the initial state of a new cluster
-    copied: ClusterFile | None = None  # the new cluster's settings, if the directory was copied
+    settings_of_copy: ClusterFile | None = None  # the new cluster's settings, if the directory was copied
     is_packaged: bool = False  # it is the built-in default cluster
     selection: Selection | None = None  # how the files were found
     identity: ProjectIdentity | None = None  # None if the directory has no data yet that another project could reach
-    former: ClusterRecord | None = None  # the directory's deleted cluster, whose volumes a new one takes back
+    former_cluster: ClusterRecord | None = None  # the directory's deleted cluster, whose volumes a new one takes back
     name_in_compose: str = ""  # the name that Compose gives these files, whatever the cluster is named
     directory_name: str = ""  # as Compose sees it, which may be the name of a link
     states_name: bool = False  # the command or its files state a name that is not the directory's
-    existing: Manifest | None = None  # the cluster as it was when the project was read
+    existing_cluster: Manifest | None = None  # the cluster as it was when the project was read
 
     @property
     def first_path(self) -> Path | None:
@@ -85,7 +85,7 @@ class LoadedProject:
     @property
     def is_restore(self) -> bool:
         """Whether the backup was given with --restore. A copied directory has a `backup` too: its own state."""
-        return self.backup is not None and self.copied is None
+        return self.backup is not None and self.settings_of_copy is None
 
     @property
     def directory(self) -> Path:
@@ -161,7 +161,9 @@ def _load_cluster_from_copy(context: Context, project: LoadedProject) -> LoadedP
     elif name == cluster_name_for(original.parent.name):
         name = cluster_name_for(project.directory_name)
     introduction = f"{describe_copy(project.directory, original)}; it becomes a separate cluster"
-    return attrs.evolve(project, introduction=introduction, backup=backup, copied=attrs.evolve(file, name=name))
+    return attrs.evolve(
+        project, introduction=introduction, backup=backup, settings_of_copy=attrs.evolve(file, name=name)
+    )
 
 
 def _load_restore(context: Context, options: UpOptions, backup_path: str) -> LoadedProject:
@@ -247,8 +249,8 @@ def _identify(context: Context, selection: Selection, *, may_take_back: bool) ->
         None,
         selection=selection if selection.files else None,
         identity=identity,
-        former=former,
-        existing=existing,
+        former_cluster=former,
+        existing_cluster=existing,
         name_in_compose=name_in_compose,
         directory_name=directory_name,
         states_name=stated is not None and compose_name(stated.name) != compose_name(directory_name),

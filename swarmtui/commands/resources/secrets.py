@@ -215,7 +215,7 @@ def require_same_value(context: Context, stored: Secret | Config, value: bytes |
         )
 
 
-def own_sources(services: Iterable[ServiceSpec], sources: Sequence[ValueSource]) -> list[ValueSource]:
+def non_external_sources(services: Iterable[ServiceSpec], sources: Sequence[ValueSource]) -> list[ValueSource]:
     """Return the sources that the services use, except the external ones."""
     return [source for source in sources_used_by(services, sources) if not source.external]
 

@@ -16,7 +16,7 @@ from pathlib import Path
 import attrs
 import trio
 
-from swarmtui.commands.apply.facts import read_snapshot, read_wanted
+from swarmtui.commands.apply.facts import read_file_facts, read_snapshot
 from swarmtui.commands.apply.file_specs import is_written_from_file
 from swarmtui.commands.apply.inputs import ApplyRequest, Verb
 from swarmtui.commands.apply.plan import decide_services
@@ -185,7 +185,7 @@ class _Dependencies:
         file = await provide_images(self._context, file, self._project.env_file.parent, self._options)
         async with self._context.machine.connect(self._directory) as cluster:
             context = attrs.evolve(self._context, connected_cluster=cluster)
-            facts = await read_wanted(context, file, await read_snapshot(context, file))
+            facts = await read_file_facts(context, file, await read_snapshot(context, file))
         return any(map(_is_outdated, decide_services(ApplyRequest(verb=Verb.RUN, file=file), facts)))
 
     async def start(self) -> None:

@@ -53,7 +53,7 @@ async def prepared_for_run(
         await prepare_cluster(stderr_context, run_options, survey.project, state, plan.prepare)
     # Both those steps and the `up` of the dependencies turn a copied directory into a cluster of its own.
     has_own_cluster = bool(plan.prepare) or plan.starts_dependencies
-    prepared = attrs.evolve(project, copied=None) if has_own_cluster else project
+    prepared = attrs.evolve(project, settings_of_copy=None) if has_own_cluster else project
     async with AsyncExitStack() as stack:
         if plan.starts_dependencies:
             await stack.enter_async_context(running_dependencies(context, options, name, project))

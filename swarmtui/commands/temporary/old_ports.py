@@ -43,7 +43,7 @@ async def unguarded_listener(context: Context, port: int, file: ClusterFile, pro
     return context.machine.describe_port_holder(port) or "another program"
 
 
-def survey_variables(
+def old_port_warnings(
     moved_file: ClusterFile, changes: Sequence[PortChange], inherited: Mapping[str, str]
 ) -> list[StartWarning]:
     """Return a warning for each old port that is left in a service's variables. Their values may be secret."""

@@ -111,7 +111,7 @@ def fixed_ports(file: ClusterFile, *, free_ports: bool) -> dict[int, str]:
     return fixed
 
 
-def moved_ports(file: ClusterFile, *, free_ports: bool) -> dict[int, str]:
+def replaced_tcp_ports(file: ClusterFile, *, free_ports: bool) -> dict[int, str]:
     """Return the TCP ports that `with_own_ports` replaces, each with its service's name."""
     return {change.old: change.service.name for change in tcp_port_changes(file, free_ports=free_ports)}
 

@@ -32,12 +32,12 @@ from swarmtui.commands.selection.resolved import ResolvedProject, resolve_projec
 from swarmtui.commands.selection.scopes import Scope
 from swarmtui.commands.selection.variables import read_dot_env
 from swarmtui.commands.temporary.isolation import isolate_project
-from swarmtui.commands.temporary.old_ports import survey_variables
+from swarmtui.commands.temporary.old_ports import old_port_warnings
 from swarmtui.commands.temporary.ports import (
     Reservations,
     declared_ports,
     fixed_ports,
-    moved_ports,
+    replaced_tcp_ports,
     tcp_port_changes,
     with_own_ports,
 )
@@ -134,11 +134,11 @@ async def start_project(
         file=moved_file,
         directory=directory,
         dot_env={name: inherited[name] for name in dot_env if name in inherited},
-        replaced_ports=moved_ports(file, free_ports=request.free_ports),
+        replaced_ports=replaced_tcp_ports(file, free_ports=request.free_ports),
         unstarted_ports=project.unstarted_ports,
     )
     await _check_sharing(context, request, sharing, warn)
-    for warning in survey_variables(moved_file, tcp_port_changes(file, free_ports=request.free_ports), inherited):
+    for warning in old_port_warnings(moved_file, tcp_port_changes(file, free_ports=request.free_ports), inherited):
         if warning.port not in request.accept_ports:
             warn(warning)
     loaded = LoadedProject(base, with_own_redis_data(moved_file, directory, base), project.paths)

@@ -133,7 +133,7 @@ async def _apply_file(
         is_compose=project.first_path is not None and is_yaml(project.first_path.name),
         is_restore=project.is_restore,
         was_running=deployment.was_running,
-        has_kept_files=_has_kept_files(deployment),
+        reads_all_kept_files=_reads_all_kept_files(deployment),
         remove_orphans=removes_orphans and may_remove_orphans(context, file, project.identity, tables.services),
         no_deps=options.no_deps,
         reset=options.reset,
@@ -146,7 +146,7 @@ async def _apply_file(
     return await apply(context, request, tables, record_project)
 
 
-def _has_kept_files(deployment: Deployment) -> bool:
+def _reads_all_kept_files(deployment: Deployment) -> bool:
     """Whether the command reads all the files that the cluster keeps, or else just the default ones."""
     project = deployment.project
     if project.selection is None or project.selection.files == project.selection.defaults:

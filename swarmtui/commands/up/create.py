@@ -48,9 +48,9 @@ async def prepare_cluster(
             case Prepare.TAKE_BACK_VOLUMES:
                 from swarmtui.commands.up.take_back import take_back_volumes  # loads an HTTP client
 
-                assert project.former is not None
-                former = await take_back_volumes(context, project.former, has_containers=project.has_containers)
-                project = attrs.evolve(project, former=former)
+                assert project.former_cluster is not None
+                former = await take_back_volumes(context, project.former_cluster, has_containers=project.has_containers)
+                project = attrs.evolve(project, former_cluster=former)
             case Prepare.CREATE_CLUSTER:
                 _create_cluster(context, project)
             case Prepare.RECORD_PROJECT:
@@ -116,13 +116,13 @@ def _record_services_for_next_start(
     record_left_out(project.directory, unselected_names, names_in_files)
 
     # A stopped or copied cluster has services already. Their old versions must not start before `up` applies the file.
-    has_stored_services = had_cluster or project.copied is not None
+    has_stored_services = had_cluster or project.settings_of_copy is not None
     record_holds_pending(project.directory, has_stored_services and not is_running)
 
 
 def _create_cluster(context: Context, project: LoadedProject) -> None:
     """Create the cluster and report it. If another `up` has just created it, report that instead."""
-    file = project.copied or project.file
+    file = project.settings_of_copy or project.file
     if file is None:
         raise CommandFailed(f"there is no cluster in {project.base}")
     try:
@@ -131,7 +131,7 @@ def _create_cluster(context: Context, project: LoadedProject) -> None:
         advice = "create a cluster in this directory with: swarmtui up --managers 3"
         raise CommandFailed(f"cannot create {project.base}: {error.strerror}; {advice}") from None
     backup = project.backup.with_held_services(project.services) if project.backup is not None else None
-    new_manifest = context.machine.create(file, project.base, project.paths, backup, project.former)
+    new_manifest = context.machine.create(file, project.base, project.paths, backup, project.former_cluster)
     context.interrupted = "the cluster was created but is not running; start it with: swarmtui up"
     if new_manifest is not None:
         context.out.show(Line(f"created cluster {_describe_cluster(new_manifest)}{_describe_source_backup(project)}"))

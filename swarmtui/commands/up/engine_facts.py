@@ -46,7 +46,7 @@ def first_node_environment(project: LoadedProject, manifest: Manifest) -> TaskEn
     return TaskEnvironment(manifest, node, Layout(project.directory).node(node.name).directory, {})
 
 
-async def read_uses(
+async def read_data_uses(
     context: Context, project: LoadedProject, manifest: Manifest, shared: SharedVolumes
 ) -> list[DataUse]:
     """Return other containers' mounts of the project's volumes and directories."""

@@ -92,11 +92,11 @@ async def read_state(context: Context, project: LoadedProject) -> DirectoryState
     with try_lock(project.directory, alone=False) as is_free:
         if not is_free:
             return DirectoryState.BEING_DELETED
-    if project.copied is not None:
+    if project.settings_of_copy is not None:
         return DirectoryState.COPY
     # A deleted cluster holds the project's ports until its host has exited. So wait for it even if the new cluster is
     # not going to take back its volumes.
-    former = project.former
+    former = project.former_cluster
     if former is None and not project.cluster_exists:
         former = next(iter(former_clusters(project.base)), None)
     has_ended = former is None or await wait_until_ended(context, former, project.directory)
@@ -104,7 +104,7 @@ async def read_state(context: Context, project: LoadedProject) -> DirectoryState
         return DirectoryState.RUNNING if context.machine.is_running(project.directory) else DirectoryState.STOPPED
     if not has_ended:
         return DirectoryState.ENDING
-    return DirectoryState.NO_CLUSTER if project.former is None else DirectoryState.DELETED
+    return DirectoryState.NO_CLUSTER if project.former_cluster is None else DirectoryState.DELETED
 
 
 async def _ask_host(context: Context, project: LoadedProject) -> tuple[DirectoryState, str | None]:
@@ -149,7 +149,7 @@ async def survey_data(context: Context, project: LoadedProject, state: Directory
     running_manifest = manifest if is_running else None
     network_problem = await find_network_problem(context, services, running_manifest)
     volume_problems, warnings = await find_declared_volume_problems(context, services, project.base, manifest)
-    uses = await engine_facts.read_uses(context, project, manifest, shared_volumes_of(file))
+    uses = await engine_facts.read_data_uses(context, project, manifest, shared_volumes_of(file))
     existing_data_notes = []
     if not is_running:
         existing_data_notes = await engine_facts.describe_existing_data(context, project, manifest, state)
@@ -164,7 +164,7 @@ def _manifest_after_creation(context: Context, project: LoadedProject, state: Di
     The stand-in has only what the names of volumes depend on. Its ID is empty and so matches no volume's label, unless
     it takes the ID of a former cluster.
     """
-    file = project.copied or project.file
+    file = project.settings_of_copy or project.file
     if state.has_cluster or file is None:
         return context.machine.manifest(project.directory)
     planned = Manifest(
@@ -179,7 +179,7 @@ def _manifest_after_creation(context: Context, project: LoadedProject, state: Di
         is_linked_worktree=file.is_linked_worktree,
         uses_compose_names=bool(file.compose_project),
     )
-    return project.former.continued_by(planned) if project.former is not None else planned
+    return project.former_cluster.continued_by(planned) if project.former_cluster is not None else planned
 
 
 async def _with_compose_volumes_decided(context: Context, project: LoadedProject) -> LoadedProject:

@@ -57,7 +57,7 @@ async def run_run(context: Context, arguments: Arguments) -> None:
     name = arguments.get_text("service")
     options = UpOptions.from_arguments(arguments)
     project = _load_with_service(context, options, name)
-    if project.existing is not None and project.existing.is_temporary:
+    if project.existing_cluster is not None and project.existing_cluster.is_temporary:
         await _run_one_off(context, arguments, await _without_file_services(context, project, name))
         return
     async with prepared_for_run(context, options, name, project, no_deps=arguments.get_flag("no_deps")) as prepared:
@@ -71,7 +71,7 @@ async def _without_file_services(context: Context, project: LoadedProject, name:
     own. Raises CommandFailed if it has no service called `name`.
     """
     if name not in await _running_services(context, project.directory):
-        refuse_project_files(project.existing)
+        refuse_project_files(project.existing_cluster)
     return attrs.evolve(project, file=project.file and attrs.evolve(project.file, services={}))
 
 
@@ -89,12 +89,12 @@ async def _run_one_off(context: Context, arguments: Arguments, project: LoadedPr
         file_with_images = await provide_images(context, single_service_file, project.env_file.parent, options, Note)
         file_specs |= file_with_images.services
     deployed: dict[str, Service] = {}
-    if project.copied is None:
+    if project.settings_of_copy is None:
         deployed = await _running_services(context, project.directory)
     service = with_overrides(_effective_spec(name, file_specs, deployed), arguments, context.place.start)
     file = str(project.first_path.relative_to(project.base)) if project.first_path is not None else ""
     manifest = None
-    if project.cluster_exists and project.copied is None:
+    if project.cluster_exists and project.settings_of_copy is None:
         manifest = context.machine.manifest(project.directory)
     sources = project.file.sources if project.file is not None else ()
     files = read_task_files(context, service, sources)

@@ -32,7 +32,7 @@ from swarmtui.util.errors import ExpectedError
 from swarmtui.util.threads import run_in_thread
 
 NAMES_SHOWN_MAX = 3
-LOOP_MIN = 5  # this many quick restarts suggest that the service writes the file itself
+LOOP_RESTARTS_MIN = 5  # this many quick restarts suggest that the service writes the file itself
 LOOP_GAP_S = 5.0  # a restart is quick if it follows the previous one within this time
 NO_RULES = 'no service has files to watch; add `develop: {watch: [src]}` (in TOML `develop.watch = ["src"]`)'
 
@@ -138,7 +138,7 @@ async def _watch_rule_paths(
 
 def _loop_warning(name: str, file: str) -> str:
     advice = "if the service writes this file, list it in develop.watch.ignore or in .gitignore"
-    return f"{name} was restarted {LOOP_MIN} times in a row for {file}; {advice}"
+    return f"{name} was restarted {LOOP_RESTARTS_MIN} times in a row for {file}; {advice}"
 
 
 @attrs.define
@@ -158,7 +158,7 @@ class LoopDetector:
             count, last_restart_at = self._streaks.get((name, path), (0, now))
             count = count + 1 if now - last_restart_at <= LOOP_GAP_S else 1
             self._streaks[name, path] = count, now
-            if count == LOOP_MIN:
+            if count == LOOP_RESTARTS_MIN:
                 suspects.append(path)
         return suspects
 

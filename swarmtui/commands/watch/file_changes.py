@@ -68,7 +68,7 @@ class _Watcher:
     def __init__(self, watched: WatchedDirectories) -> None:
         self.watched = watched
         self.needs_scan = True  # directories may have been created since the scan
-        self.lost_directory = False  # Linux stops watching a deleted directory, even if it is recreated
+        self.has_lost_directory = False  # Linux stops watching a deleted directory, even if it is recreated
         self._directories = directories = watched.directories
         self._states: FileStates | None = None
         self._read_at = monotonic()
@@ -121,13 +121,13 @@ class _Watcher:
     def _handle_lost_event(self, path: Path) -> set[Path]:
         """Like `_handle_event`, for a path that has changed without an event."""
         names = self._handle_event(Change.added if os.path.lexists(path) else Change.deleted, path)
-        self.lost_directory |= bool(names)  # its directory may have been recreated, unnoticed too
+        self.has_lost_directory |= bool(names)  # its directory may have been recreated, unnoticed too
         return names
 
     def _handle_event(self, change: Change, path: Path) -> set[Path]:
         """Return the watched paths that the event affects, and record whether a new scan is needed."""
         is_deleted = change is Change.deleted
-        self.lost_directory |= is_deleted and path in self._directories
+        self.has_lost_directory |= is_deleted and path in self._directories
         names = self.watched.watched_paths(path)
         if not names:
             return names
@@ -160,7 +160,7 @@ async def _change_batches(scan: Callable[[], Awaitable[WatchedDirectories]]) -> 
             while True:
                 needs_scan = watcher.needs_scan
                 watcher.needs_scan = False
-                if watcher.lost_directory or (needs_scan and await scan() != watcher.watched):
+                if watcher.has_lost_directory or (needs_scan and await scan() != watcher.watched):
                     async with aclosing(watcher) as old_watcher:
                         watcher, first_batch = await _start_watcher(scan)
                         last_batch = await old_watcher.read_last()

@@ -54,7 +54,7 @@ def test_a_volume_is_deleted_only_if_it_is_ours_unprotected_and_used(kind: str) 
 
 def test_down_refuses_exactly_if_a_rule_forbids_it_and_deletes_only_with_volumes() -> None:
     rules = Rules(container_volumes=frozenset({"data"}))
-    in_use = [replace(KINDS["named"], key=key, outside_user="backup") for key in ("data", "unused")]
+    in_use = [replace(KINDS["named"], key=key, outside_container="backup") for key in ("data", "unused")]
     options = [
         DownOptions(volumes=a, remove_orphans=b, rmi=c) for a, b, c in itertools.product(BOTH, BOTH, ("", "all"))
     ]

@@ -10,7 +10,7 @@ from swarmtui.client.temporary import without_volume_paths
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.temporary.addresses import local_ports_in_settings
 from swarmtui.commands.temporary.isolation import isolate_project
-from swarmtui.commands.temporary.old_ports import survey_variables
+from swarmtui.commands.temporary.old_ports import old_port_warnings
 from swarmtui.commands.temporary.ports import fixed_ports, tcp_port_changes, with_own_ports
 from swarmtui.objects.addresses import published_address
 from swarmtui.objects.specs import ContainerSpec
@@ -242,7 +242,7 @@ def test_variables_that_lead_to_the_callers_volumes_are_not_inherited() -> None:
 )
 def test_an_old_port_that_is_left_in_a_variable_is_reported(kind: str, variables: str, ports: list[int]) -> None:
     file = read(PORTS + f"  app: {{{kind}: x, environment: {{{variables}}}}}")
-    warnings = survey_variables(moved(file), tcp_port_changes(file, free_ports=True), {})
+    warnings = old_port_warnings(moved(file), tcp_port_changes(file, free_ports=True), {})
     assert [warning.port for warning in warnings] == ports
     assert all("app still has 5432 in DB;" in warning.text and "sesame" not in warning.text for warning in warnings)
 
