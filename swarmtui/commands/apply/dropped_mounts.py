@@ -24,9 +24,8 @@ from swarmtui.project.cluster_file import ClusterFile
 async def with_dropped_mounts(context: Context, request: ApplyRequest, stored: Iterable[Service]) -> ClusterFile:
     """Return the file with the dropped mounts that its services keep, and report them.
 
-    A service keeps such a mount until `down` or `up -V`.
-
-    As in Compose, `run` keeps none: tests whose files drop a volume must not work on its data.
+    A service keeps such a mount until `down` or `up -V`. As in Compose, `run` keeps none: tests whose files drop a
+    volume must not work on its data.
     """
     if request.verb is Verb.DEPLOY:
         return request.file

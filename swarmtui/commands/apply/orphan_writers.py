@@ -61,7 +61,6 @@ async def _node_that_runs(context: Context, task: Task, wait_s: float) -> str:
     """Return the name of the task's node, or "" if the task has ended or ends within `wait_s`.
 
     A node that is cut off cannot report that a task has ended, so the task's status file is read too.
-
     `up` may have just started a node that was down, which needs a moment to end its old tasks.
     """
     deadline = trio.current_time() + wait_s

@@ -88,6 +88,7 @@ def _can_revive(service: Service, tasks: Sequence[Task]) -> bool:
     """Whether `revived` can run the ended tasks again. If not, `force_update` is used, which replaces all tasks.
 
     It can if some replicas are to keep running, or if the service was left out and all its tasks have ended.
+    It never can for a job.
     """
     if service.is_job:
         return False

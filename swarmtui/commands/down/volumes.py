@@ -89,7 +89,8 @@ def _is_path_of(volume: Volume, target: str) -> bool:
 def volume_directories(directory: Path) -> list[Path]:
     """Return the volumes of processes, which are the entries of `.swarmtui/volumes/`.
 
-    If `volumes` itself is a link, there are none: the files that it leads to are not the cluster's to delete.
+    The files that a link leads to are not the cluster's to delete. So there are no volumes if `volumes` itself is a
+    link, and an entry that is a link stands only for the link.
     """
     parent = directory / VOLUMES_DIRECTORY
     try:

@@ -235,10 +235,9 @@ class _Selector:
             directory = self._machine.find(str(self._named_cluster()), self._start)
         else:
             directory = self._nearest_cluster(scope, stopped_default)
-        if (
-            task_credentials
-            and self._machine.manifest(directory).id == self._machine.manifest(Path(task_credentials)).id
-        ):
+        if not task_credentials:
+            return directory
+        if self._machine.manifest(directory).id == self._machine.manifest(Path(task_credentials)).id:
             advice = f"for anything else, add {discovery.cluster_option(directory.parent)}"
             raise CommandFailed(f"a task may only use the keys and locks of its cluster; {advice}")
         return directory

@@ -80,8 +80,8 @@ def _record_project(context: Context, options: UpOptions, project: LoadedProject
     if project.file is not None:
         record_data_rules(directory, project.file)
         if project.first_path is not None:
-            # The host starts the services that the cluster already has, and their processes inherit its environment.
-            # So it must know beforehand which variables hold secrets.
+            # Processes inherit the host's environment, except for the variables that hold secrets. These are recorded
+            # before the host starts, because the services that the cluster already has may start at once.
             withhold_secret_variables(directory, project.file.sources, project.first_path)
     with suppress(OSError):  # the user has been told that the directory is not writable
         save_shell_variables(directory, context.place.environment)
