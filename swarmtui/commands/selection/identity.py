@@ -147,9 +147,8 @@ def read_identity(
     """Compare the command with the cluster that it selected. `selection` has its files, if they were selected too."""
     options = context.place.project
     base = directory.parent
-    is_selected = (
-        bool(explicit_selector(context)) or base == context.machine.default_base()
-    )  # by --cluster, or built in
+    # Files and variables cannot contradict --cluster, nor the built-in default cluster.
+    is_selected = bool(explicit_selector(context)) or base == context.machine.default_base()
     is_named = bool(options.name) and options.name in (cluster.name, cluster.compose_project)  # by -p
     is_task = bool(context.place.selector) and directory.name != DIRECTORY_NAME  # its credentials have no project
     names_files = bool(options.paths) or (selection is not None and selection.is_named)
