@@ -73,7 +73,7 @@ class _CancellableBlock:
         task = asyncio.current_task()
         assert task is not None
         self._task = task
-        self._cancelled_before = task.cancelling()
+        self._earlier_cancel_count = task.cancelling()
         self._is_running = False
         self._was_interrupted = False
 
@@ -91,5 +91,5 @@ class _CancellableBlock:
     def __exit__(self, kind: type[BaseException] | None, *_: object) -> bool:
         self._is_running = False
         # Swallow the cancellation only if no one else has cancelled the task as well.
-        is_only_cancellation = self._was_interrupted and self._task.uncancel() <= self._cancelled_before
+        is_only_cancellation = self._was_interrupted and self._task.uncancel() <= self._earlier_cancel_count
         return is_only_cancellation and kind is asyncio.CancelledError

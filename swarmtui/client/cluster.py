@@ -61,7 +61,7 @@ async def connect_to(
         cluster = Cluster(path, manifest, credentials, nursery)
         cluster.host._injected.warns = warns
         yield cluster
-        await cluster.host._injected.warn_of_misses(scan=True, all_end=is_temporary)
+        await cluster.host._injected.warn_of_misses(scan=True, as_if_ended=is_temporary)
         nursery.cancel_scope.cancel()
 
 

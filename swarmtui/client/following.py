@@ -43,7 +43,7 @@ async def follow_records(search: LeaderSearch, call: WatchRecords) -> AsyncItera
     Raises NoHost or NoCluster if the cluster is stopped or deleted.
     """
     connections = search.connections
-    source = (await search.find()).best
+    source = (await search.find()).best_manager
     if not source:
         connections.check_runs()
         return
@@ -71,4 +71,4 @@ async def _has_better_source(search: LeaderSearch, source: str) -> bool:
     survey = await search.ask_all()
     if survey.best_contact is Contact.FOLLOWS:  # in slow motion or over slow links, no read is confirmed in time
         return survey.contact(source) < Contact.FOLLOWS
-    return await search.should_leave(source, survey)
+    return await search.has_better_route(source, survey)

@@ -45,16 +45,16 @@ from swarmtui.util.exception_groups import open_unwrapping_nursery
 
 TTL_MIN_S = 6.0  # the minimum default TTL; a killed holder keeps the lock this long
 GRACE_S = 2.0  # the time that the `async with` body gets to exit before the lease expires
-RENEWALS = 5  # at least how often the lease is renewed within one TTL
+RENEWALS_PER_TTL = 5  # at least how often the lease is renewed within one TTL
 RENEWAL_INTERVAL_MAX_S = 2.0
-ELECTIONS = 2  # a lease must outlast this many elections, of up to two election timeouts each
+ELECTIONS_PER_TTL = 2  # a lease must outlast this many elections, of up to two election timeouts each
 RETRY_S = 0.1  # the delay between retries while there is no leader or no quorum
 # A waiter also polls, because the manager that it watches may be cut off. It waits this long for each key ahead of it.
 POLL_INTERVAL_S = 2.0
 RELEASE_TIMEOUT_S = 3.0  # for releasing the lock; after that the lease is left to expire
 
 LOCK_NAME = re.compile(r"[A-Za-z0-9_.:-]{1,128}")
-BLOCKED = (
+LOOP_BLOCKED_REASON = (
     "its body blocked the event loop, so the lease was not renewed; run blocking code in a thread, for example with "
     "trio.to_thread.run_sync"
 )
@@ -62,13 +62,13 @@ BLOCKED = (
 
 def default_ttl_s(election_timeout_s: float, grace_s: float = GRACE_S) -> float:
     """Return a default TTL that outlasts the renewal interval, two elections and the grace period."""
-    wanted_s = (ELECTIONS * 2 * election_timeout_s + grace_s) / (1 - 1 / RENEWALS)
+    wanted_s = (ELECTIONS_PER_TTL * 2 * election_timeout_s + grace_s) / (1 - 1 / RENEWALS_PER_TTL)
     return min(max(TTL_MIN_S, wanted_s), LEASE_TTL_MAX_S)
 
 
 def renewal_interval_s(ttl_s: float) -> float:
     """Return the time between renewals. Even a long lease is renewed often, to notice that a recovery has lost it."""
-    return min(ttl_s / RENEWALS, RENEWAL_INTERVAL_MAX_S)
+    return min(ttl_s / RENEWALS_PER_TTL, RENEWAL_INTERVAL_MAX_S)
 
 
 class LockHeld(Refused):
@@ -170,7 +170,7 @@ class _Contender:
             return None
         # After an outage, the lease may have too little time left to start the body.
         with trio.move_on_after(self._lease.ttl_s) as waiting:
-            needed_s = self._grace_s + self._lease.ttl_s / RENEWALS
+            needed_s = self._grace_s + self._lease.ttl_s / RENEWALS_PER_TTL
             while self._valid_until - trio.current_time() < needed_s:  # noqa: ASYNC110
                 await trio.sleep(RETRY_S)
         if waiting.cancelled_caught:
@@ -275,7 +275,7 @@ class _Contender:
             return ""
         if self._renewing:
             return self._describe_failed_renewals(self._lease.ttl_s - self._grace_s)
-        return BLOCKED
+        return LOOP_BLOCKED_REASON
 
     def _describe_failed_renewals(self, duration_s: float) -> str:
         message = f"its lease could not be renewed for {duration_s:g} s"

@@ -87,11 +87,11 @@ class Nodes:
         """Set a node's availability. `order` says whether a drain stops or starts tasks first. Raises Conflict on a
         conflicting concurrent update."""
         new_availability = Availability(availability)
-        await self._change(
+        await self._change_spec(
             await self.inspect(node), lambda spec: with_availability(spec, new_availability, UpdateOrder(order))
         )
 
-    async def _change(self, node: Node, change: Callable[[NodeSpec], NodeSpec]) -> None:
+    async def _change_spec(self, node: Node, change: Callable[[NodeSpec], NodeSpec]) -> None:
         await change_spec(self._cluster, node, change, lambda node, spec: attrs.evolve(node, spec=spec))
 
     # ---- roles ----
@@ -105,7 +105,7 @@ class Nodes:
         if is_new_promotion and record.role is NodeRole.MANAGER:
             raise Refused("demoting", f"{record.name} is being demoted; try again when it is a worker")
         if timeout_s > 0 and (is_new_promotion or not await self._is_voter(record.id)):
-            await self._check_running(record, is_new_promotion)
+            await self._refuse_if_not_running(record, is_new_promotion)
             await self._wait_for_leader()  # fail early if there is no leader to carry out the promotion
         if is_new_promotion:
             await self._set_desired_role(record, NodeRole.MANAGER)
@@ -133,15 +133,15 @@ class Nodes:
         await wait_until(
             f"{name} to become a voter",
             lambda: self._is_voter(node_id),
-            lambda: self._why_not_voter(node_id),
+            lambda: self._why_not_ready_or_voter(node_id),
             timeout_s,
             say,
         )
 
-    async def _check_running(self, node: Node, is_new_promotion: bool) -> None:
+    async def _refuse_if_not_running(self, node: Node, is_new_promotion: bool) -> None:
         """Raise Refused, suggesting the command that starts the node, if it is not running."""
         status = await self._cluster.status()
-        state = next((row.state for row in status.nodes if row.id == node.id), "")
+        state = next((node_status.state for node_status in status.nodes if node_status.id == node.id), "")
         if state not in _START_COMMANDS:
             return
         start = f"swarmtui {_START_COMMANDS[state]} {node.name}"
@@ -154,14 +154,14 @@ class Nodes:
         raise Refused("off", f"{node.name} is {state}; its promotion is pending until it is running: {start}")
 
     async def _set_desired_role(self, node: Node, role: NodeRole) -> None:
-        await self._change(node, lambda spec: attrs.evolve(spec, role=role))
+        await self._change_spec(node, lambda spec: attrs.evolve(spec, role=role))
 
     async def _check_demotable(self, node: Node) -> None:
         """Raise Refused if demoting the node would lose the quorum."""
         deadline = trio.current_time() + LEADER_TIMEOUT_S
         while True:
             leader = await self._wait_for_leader()
-            refusal = await self._why_not_leave(leader, node.id)
+            refusal = await self._ask_why_cannot_leave(leader, node.id)
             if refusal is not None:
                 break
             if trio.current_time() > deadline:
@@ -170,7 +170,7 @@ class Nodes:
         if refusal:
             raise Refused("quorum", f"{node.name} cannot be demoted: {refusal}")
 
-    async def _why_not_leave(self, leader: str, node_id: str) -> str | None:
+    async def _ask_why_cannot_leave(self, leader: str, node_id: str) -> str | None:
         """Return why the manager may not leave, "" if it may, or None if `leader` has failed or no longer leads."""
         try:
             answer = await self._cluster.ask(leader, MayLeave(node_id))
@@ -215,15 +215,15 @@ class Nodes:
             return None
         return answer if isinstance(answer, NodeReport) else None
 
-    async def _why_not_voter(self, node_id: str) -> str:
+    async def _why_not_ready_or_voter(self, node_id: str) -> str:
         """Return why the node is not yet ready or not yet a voter, or "" if the reason is unknown."""
         status = await self._cluster.status()
-        row = next((row for row in status.nodes if row.id == node_id), None)
+        node_status = next((node_status for node_status in status.nodes if node_status.id == node_id), None)
         if status.leader is None:
             return _no_leader_message(status)
-        if row is not None and row.state in _START_COMMANDS:
-            return f"it is {row.state}"
-        if row is not None and row.state == "unknown":
+        if node_status is not None and node_status.state in _START_COMMANDS:
+            return f"it is {node_status.state}"
+        if node_status is not None and node_status.state == "unknown":
             return "it is unreachable"
         report = await self._leader_report()
         if learner := next((peer for peer in _learners(report) if peer.node_id == node_id), None):
@@ -240,7 +240,7 @@ class Nodes:
         if status.leader is None:
             return _no_leader_message(status)
         try:
-            return await self._why_not_leave(status.leader, node_id) or ""
+            return await self._ask_why_cannot_leave(status.leader, node_id) or ""
         except Refused:
             return ""
 
@@ -267,7 +267,7 @@ class Nodes:
         await wait_until(
             f"{entry.name} to be ready",
             lambda: self._is_ready(entry.id),
-            lambda: self._why_not_voter(entry.id),
+            lambda: self._why_not_ready_or_voter(entry.id),
             timeout_s,
             say,
         )
@@ -281,14 +281,14 @@ class Nodes:
         If two joins pick the same name, the host refuses the second, which then retries with another.
         """
         while True:
-            taken = {node.name for node in await self.list()}
-            taken |= {node.name for node in self._cluster.manifest.nodes}
-            taken |= await self._names_on_host()
-            if requested.name in taken:
+            taken_names = {node.name for node in await self.list()}
+            taken_names |= {node.name for node in self._cluster.manifest.nodes}
+            taken_names |= await self._names_on_host()
+            if requested.name in taken_names:
                 raise Refused(
                     "exists", f"node {requested.name} already exists; choose another name, or remove it first"
                 )
-            free_names = (f"n{number}" for number in range(1, len(taken) + 2) if f"n{number}" not in taken)
+            free_names = (f"n{number}" for number in range(1, len(taken_names) + 2) if f"n{number}" not in taken_names)
             name = requested.name or next(free_names)
             entry = attrs.evolve(requested, name=name)
             await self._cluster.transact(Transaction((Create(node_record(entry)),)))
@@ -324,7 +324,7 @@ class Nodes:
             await self._check_manager_removable(record, force)
             await self.demote(record.id, timeout_s=timeout_s, say=say)
             record = await self.inspect(record.id)
-        elif record.status.state is NodeState.READY and not force and not await self._is_off(record):
+        elif record.status.state is NodeState.READY and not force and not await self._has_no_process(record):
             advice = f"stop it first: swarmtui stop {record.name}, or swarmtui node rm --force {record.name}"
             raise Refused("ready", f"node {record.name} is not down and can't be removed; {advice}")
         await self._cluster.transact(Transaction((Remove(Node.TABLE, record.id, spec_version=record.spec_version),)))
@@ -334,11 +334,11 @@ class Nodes:
             return  # the node is on another machine, or a later removal will delete its directory
 
     async def _check_manager_removable(self, manager: Node, force: bool) -> None:
-        is_off = manager.status.state is NodeState.DOWN or await self._is_off(manager)
+        is_off = manager.status.state is NodeState.DOWN or await self._has_no_process(manager)
         if force and is_off:
             return
         status = await self._cluster.status()
-        if any(row.id == manager.id and row.removed for row in status.nodes):
+        if any(node_status.id == manager.id and node_status.removed for node_status in status.nodes):
             return
         message = (
             f"node {manager.name} is a cluster manager and a member of the raft cluster; "
@@ -348,7 +348,7 @@ class Nodes:
             message += f"; it is down, so you can demote and remove it with: swarmtui node rm --force {manager.name}"
         raise Refused("manager", message)
 
-    async def _is_off(self, node: Node) -> bool:
+    async def _has_no_process(self, node: Node) -> bool:
         """Whether the local host reports that the node has no process."""
         try:
             report = await self._cluster.host.report()

@@ -89,7 +89,7 @@ async def start_service(cluster: ServiceCalls, step: Start | Revive, spec: Servi
         new_spec = spec if current.spec == step.service.spec else None
         return apply_start(current, new_spec, is_restart=step.is_restart)
 
-    for dependency in step.first:  # another command may have started it meanwhile
+    for dependency in step.stopped_dependencies:  # another command may have started it meanwhile
         await change_service(cluster, dependency, start_if_stopped)
     return await change_service(cluster, step.service, start)
 
@@ -106,21 +106,23 @@ async def restart_service(cluster: ChangeCalls, service: Service, spec: ServiceS
     return await change_service(cluster, service, restart)
 
 
-async def revive_exited_replicas(cluster: ServiceCalls, service: Service, only: str = "") -> Service | None:
+async def revive_exited_replicas(cluster: ServiceCalls, service: Service, only_slot: str = "") -> Service | None:
     """Start the replicas that have exited for good, and return the new record. Return None if there are none.
 
-    `only` limits that to one replica, such as `web.1`.
+    `only_slot` limits that to one replica, such as `web.1`.
     """
     records = (await cluster.records(Task.TABLE, Node.TABLE, service_id=service.id)).records
     tasks = [record for record in records if isinstance(record, Task)]
     nodes = [record for record in records if isinstance(record, Node)]
-    selected_tasks = [task for task in tasks if only in ("", task.name)]
+    selected_tasks = [task for task in tasks if only_slot in ("", task.name)]
     if service.is_job or not compute_convergence(service, selected_tasks, nodes).ended:
         return None
     try:
-        return await change_service(cluster, service, partial(with_slots_revived, service_tasks=tasks, only=only))
+        return await change_service(
+            cluster, service, partial(with_slots_revived, service_tasks=tasks, only_slot=only_slot)
+        )
     except Refused as error:
-        if not only or error.rule != OLDER_CLUSTER:
+        if not only_slot or error.rule != OLDER_CLUSTER:
             raise
     # Releases up to 0.7.0 can only revive all replicas, and this one has been stopped already.
     return await revive_exited_replicas(cluster, service)
@@ -145,4 +147,4 @@ async def apply_power_action(
             await wait_until_ended(cluster, [task], with_grace=True)
             for service in names.services:
                 if service.id == task.service_id:
-                    await revive_exited_replicas(cluster, service, only=task.name)
+                    await revive_exited_replicas(cluster, service, only_slot=task.name)

@@ -35,13 +35,13 @@ class Stop:
 
 @attrs.frozen
 class Start:
-    """Start a service that is stopped or has no task left. `first` are its stopped dependencies, in order.
+    """Start a service that is stopped or has no task left. Its `stopped_dependencies` are started first, in order.
 
     A stopped scheduled job only resumes its schedule, unless `is_restart`.
     """
 
     service: Service
-    first: tuple[Service, ...] = ()
+    stopped_dependencies: tuple[Service, ...] = ()
     is_restart: bool = False
 
 

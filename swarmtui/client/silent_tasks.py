@@ -20,7 +20,7 @@ from swarmtui.util.exception_groups import open_unwrapping_nursery
 
 LISTEN_TIMEOUT_S = 10.0  # for a program to start listening
 CONNECT_TIMEOUT_S = 1.0
-HANG_UP_S = 0.05
+STAYS_OPEN_S = 0.05
 PROBED_TASKS_MAX = 100
 
 
@@ -82,7 +82,7 @@ async def is_port_listening(port: int) -> bool:
     with trio.move_on_after(CONNECT_TIMEOUT_S):
         if stream := await loopback.connect(port):
             async with stream:
-                return await loopback.stays_open(stream, HANG_UP_S)
+                return await loopback.stays_open(stream, STAYS_OPEN_S)
     return False
 
 

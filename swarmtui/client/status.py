@@ -39,14 +39,14 @@ NO_ANSWER_TIMEOUT_S = 5.0  # while nothing has answered; on a busy machine hands
 NEXT_ANSWER_S = 0.1  # extra wait after each answer, because late answers tend to arrive together
 OBJECTS_TIMEOUT_S = 2.0  # for listing the records, of which there may be many
 
-_POWERED_OFF = {
+_STATES_BY_POWER = {
     Power.KILLED: "down",
     Power.EXITED: "down",
     Power.REFUSED: "down",
     Power.STOPPED: "stopped",
     Power.PAUSED: "paused",
 }
-_OFF = ("down", "stopped")
+_STATES_WITHOUT_PROCESS = ("down", "stopped")
 
 
 async def gather_status(connections: NodeConnections) -> tuple[ClusterStatus, Records | None, HostReport | None]:
@@ -72,7 +72,7 @@ class _Responses(Struct):
 
     manifest: Manifest
     reports: dict[str, NodeReport] = field(default_factory=dict)
-    refused: set[str] = field(default_factory=set)  # the IDs of the nodes that refused the connection
+    refused_ids: set[str] = field(default_factory=set)  # the IDs of the nodes that refused the connection
     host: HostReport | None = None
 
     @property
@@ -85,9 +85,9 @@ class _Responses(Struct):
         if self.host:
             off = {id for id, power in self.power_by_node.items() if power.power is not Power.RUNNING}
         else:
-            off = self.refused
+            off = self.refused_ids
         managers = [node.id for node in self.manifest.managers]
-        return assess_quorum(self.reports.values(), managers, off, self.refused, self._unnoticed_cuts())
+        return assess_quorum(self.reports.values(), managers, off, self.refused_ids, self._unnoticed_cuts())
 
     def _unnoticed_cuts(self) -> Cuts:
         """Return the cut links during slow motion, because a leader then notices them late or never."""
@@ -120,7 +120,7 @@ async def _ask_all_nodes(connections: NodeConnections) -> _Responses:
                 answer = await connections.ask(node.name, GetStatus(), NO_ANSWER_TIMEOUT_S)
             except ClientError as error:
                 if isinstance(error, NotReached) and error.refused:
-                    responses.refused.add(node.id)
+                    responses.refused_ids.add(node.id)
                     update_deadline()
             else:
                 if isinstance(answer, NodeReport):
@@ -184,7 +184,9 @@ def _build_status(responses: _Responses, objects: Records | None, assessment: Qu
         state = _node_state(node.id, report, power, responses, assessment)
         status = _node_status(node, report, state, power, stored.get(node.id))
         is_outside_raft = leader is not None and node.id not in dict((*leader.voters, *leader.learners))
-        return attrs.evolve(status, removed=is_outside_raft and status.role == "manager" and status.state in _OFF)
+        return attrs.evolve(
+            status, removed=is_outside_raft and status.role == "manager" and status.state in _STATES_WITHOUT_PROCESS
+        )
 
     return ClusterStatus(
         cluster=manifest.id,
@@ -247,13 +249,13 @@ def _node_state(
     responses: _Responses,
     assessment: QuorumAssessment,
 ) -> str:
-    if power is not None and power.power in _POWERED_OFF:
-        return _POWERED_OFF[power.power]
+    if power is not None and power.power in _STATES_BY_POWER:
+        return _STATES_BY_POWER[power.power]
     if report is not None:
         role = report.raft_role or "worker"
         # Released versions show a pre-candidate as "candidate". `NodeStatus.pre_vote` tells them apart.
         return "candidate" if role == "pre-candidate" else role
-    if node_id in responses.refused:
+    if node_id in responses.refused_ids:
         return "down" if responses.host is None else "unknown"
     if node_id in assessment.heard:
         return "leader" if node_id == assessment.leader else "follower"

@@ -178,7 +178,7 @@ class _Caller:
         return is_same_thread and (self.task is None or other.task in (None, self.task))
 
 
-_running: dict[TemporaryConnection, _Caller] = {}
+_callers_by_connection: dict[TemporaryConnection, _Caller] = {}
 
 
 class TemporaryConnection(Connection):
@@ -218,7 +218,7 @@ class TemporaryConnection(Connection):
     @asynccontextmanager
     async def _run_cluster(self, extra_variables: Mapping[str, str]) -> AsyncIterator[Cluster]:
         held_ports: list[int] = []
-        for connection, caller in _running.copy().items():
+        for connection, caller in _callers_by_connection.copy().items():
             if self._caller.blocks(caller):
                 held_ports += connection.fixed_ports
         request = attrs.evolve(self.request, held_ports=tuple(held_ports))
@@ -238,7 +238,7 @@ class TemporaryConnection(Connection):
             for text in reply.cautions:
                 warn_without_failing(UserWarning(text))
             self.fixed_ports = reply.fixed_ports
-            _running[self] = self._caller
+            _callers_by_connection[self] = self._caller
             self.notes = reply.notes
             self.port_uses = OldPortReader(Path(reply.directory))
             async with connect_to(Path(reply.directory), warns=True, is_temporary=True) as cluster:
@@ -254,7 +254,7 @@ class TemporaryConnection(Connection):
                     if use.port not in request.accept_ports:
                         warnings.warn(OldPortWarning(str(use), use.port), stacklevel=1)
         finally:
-            _running.pop(self, None)
+            _callers_by_connection.pop(self, None)
             with trio.CancelScope(shield=True):
                 error = await _remove_cluster(owner)
         if error:  # not reached if the block raised, so that its exception takes precedence

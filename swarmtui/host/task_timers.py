@@ -107,7 +107,7 @@ class TaskTimers:
         tasks = [other for other in view.tasks.values() if other.service_id == task.service_id]
         if service is None or task not in killed_for_good(service, tasks, view.nodes.values()):
             return True
-        change = Update(with_slots_revived(service, tasks, only=task.name), version=service.version)
+        change = Update(with_slots_revived(service, tasks, only_slot=task.name), version=service.version)
         if not await self._nodes.propose(self._manifest().managers, Transaction((change,)), CALL_TIMEOUT_S):
             return False
         self._events.emit("host", f"starting {task.name} again: time is up", about=service.id)

@@ -25,7 +25,7 @@ def down_nodes(nodes: Iterable[Node]) -> frozenset[str]:
     return frozenset(node.id for node in nodes if node.status.state is NodeState.DOWN)
 
 
-def replica_counts(service: Service, tasks: Iterable[Task], down_ids: Collection[str] = ()) -> tuple[int, int]:
+def recorded_replica_counts(service: Service, tasks: Iterable[Task], down_ids: Collection[str] = ()) -> tuple[int, int]:
     """Return the numbers of running and desired tasks. `tasks` must all belong to the service."""
     tasks = list(tasks)
     wanted_tasks = [task for task in tasks if task.desired_state <= TaskState.RUNNING and task.node_id not in down_ids]
@@ -49,14 +49,17 @@ def count_replicas(
     `down` has the IDs of the nodes that the managers have marked down. `halted` nodes are known to be dead or paused,
     which the managers notice later or, without a quorum, never. Their tasks are still wanted, but do not run.
     """
-    running, _ = replica_counts(service, (task for task in tasks if not is_paused(task)), {*down, *halted})
-    _, desired = replica_counts(service, tasks, down)
+    running, _ = recorded_replica_counts(service, (task for task in tasks if not is_paused(task)), {*down, *halted})
+    _, desired = recorded_replica_counts(service, tasks, down)
     return running, desired
 
 
 def docker_replica_counts(service: Service, tasks: Iterable[Task], down_ids: Collection[str] = ()) -> tuple[int, int]:
-    """Like `replica_counts`, but as in Docker a replicated job's desired count is its concurrency, even when done."""
-    running, desired = replica_counts(service, tasks, down_ids)
+    """Like `recorded_replica_counts`, but with the desired count that Docker shows for a replicated job.
+
+    That is the number of tasks that the job may run at once, even after it has finished.
+    """
+    running, desired = recorded_replica_counts(service, tasks, down_ids)
     if isinstance(service.mode, ReplicatedJobMode) and not service.schedule and not service.stopped:
         return running, service.mode.max_concurrent or service.mode.replicas
     return running, desired

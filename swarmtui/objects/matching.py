@@ -34,17 +34,17 @@ def matches_spec(task: Task, service: Service, node: Node | None = None) -> bool
     return with_placement(task.spec, attrs.evolve(task.spec.placement, constraints=constraints)) == template
 
 
-def with_slots_revived(service: Service, service_tasks: Sequence[Task], only: str = "") -> Service:
+def with_slots_revived(service: Service, service_tasks: Sequence[Task], only_slot: str = "") -> Service:
     """Return the service, marked so that its ended tasks are replaced even if the restart policy has given up.
 
-    `only` limits that to one slot, such as `web.1`. A paused update is resumed if no task of the old version is still
-    running.
+    `only_slot` limits that to one slot, such as `web.1`. A paused update is resumed if no task of the old version is
+    still running.
     """
     if all(matches_spec(task, service) for task in service_tasks if task.desired_state <= TaskState.RUNNING):
         service = apply_resume(service)
     index = max([service.revived, *(task.version for task in service_tasks)])
-    if only:
-        return attrs.evolve(service, revived_slots={**service.revived_slots, only: index})
+    if only_slot:
+        return attrs.evolve(service, revived_slots={**service.revived_slots, only_slot: index})
     return attrs.evolve(service, revived=index, revived_slots={})
 
 

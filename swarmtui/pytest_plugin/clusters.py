@@ -25,7 +25,7 @@ class Settings:
     files: Sequence[str] = ()
     accepted_ports: frozenset[int] = frozenset()
     is_strict: bool = False
-    is_worker: bool = False  # whether other processes run tests of the same project
+    is_xdist_worker: bool = False  # whether other processes run tests of the same project
 
 
 @attrs.frozen
@@ -86,7 +86,7 @@ class Clusters:
         if problem := old_ports.judge(connection.port_uses.take(), cluster.directory):
             self.remove()
             raise StartFailed(problem)
-        blocks_other_workers = self._settings.is_worker and bool(connection.fixed_ports)
+        blocks_other_workers = self._settings.is_xdist_worker and bool(connection.fixed_ports)
         self._running = RunningCluster(
             cluster,
             Resetter(cluster),

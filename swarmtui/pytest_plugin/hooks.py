@@ -20,17 +20,17 @@ ACCEPT_MISSES = "ignore::swarmtui.client.FaultMissedWarning"
 
 @attrs.define
 class _Test:
-    """The state of the current test. `earlier_faults` counts the network faults that earlier tests injected."""
+    """The state of the current test. `earlier_fault_count` counts the network faults that earlier tests injected."""
 
     running: RunningCluster
     began: float
-    earlier_faults: int
-    has_missed: bool = False
+    earlier_fault_count: int
+    is_failed_by_plugin: bool = False
     is_reset: bool = False
     reset_error: str = ""
     port_uses: list[OldPortUse] = attrs.Factory(list)
 
-    def take_port_uses(self) -> str:
+    def judge_new_port_uses(self) -> str:
         """Keep the new uses for the report, and return why they fail the test, or ""."""
         new_uses = self.running.port_uses.take()
         self.port_uses += new_uses
@@ -71,7 +71,7 @@ class FixtureHooks:
         if self._test is None or _accepts_misses(item):
             return result
         if misses := _find_misses(self._test):
-            self._test.has_missed = True
+            self._test.is_failed_by_plugin = True
             advice = f'if that is intended, add @pytest.mark.filterwarnings("{ACCEPT_MISSES}")'
             lines = ["a fault missed, so the test may have passed without it:", *misses, advice]
             pytest.fail("\n".join(lines), pytrace=False)
@@ -82,9 +82,9 @@ class FixtureHooks:
         try:
             result = yield
         finally:
-            problem = self._test.take_port_uses() if self._test is not None else ""
+            problem = self._test.judge_new_port_uses() if self._test is not None else ""
         if problem and self._test is not None:
-            self._test.has_missed = True
+            self._test.is_failed_by_plugin = True
             pytest.fail(problem, pytrace=False)
         return result
 
@@ -94,7 +94,7 @@ class FixtureHooks:
         test = self._test
         if test is None:
             return report
-        if report.when == "call" and test.has_missed and hasattr(report, "wasxfail"):
+        if report.when == "call" and test.is_failed_by_plugin and hasattr(report, "wasxfail"):
             report.outcome = "failed"  # the test's body passed, so this is not the failure that xfail expects
             del report.wasxfail
         if report.failed:
@@ -102,7 +102,7 @@ class FixtureHooks:
                 report.sections.append(("swarmtui start", "\n".join(test.running.notes)))
             if port_uses := [*test.port_uses, *test.running.port_uses.take()]:
                 report.sections.append(("swarmtui refusals", "\n".join(map(str, port_uses))))
-            report.sections.extend(report_sections(test.running.cluster, test.began, test.earlier_faults))
+            report.sections.extend(report_sections(test.running.cluster, test.began, test.earlier_fault_count))
         return report
 
     @pytest.hookimpl(wrapper=True)
@@ -127,7 +127,7 @@ def _find_misses(test: _Test) -> list[str]:
     # A fault is known to have affected nothing only once it has ended.
     if any(fault.ended is None for fault in host.faults()):
         heal_quietly(test.running.cluster)
-    return describe_misses(host.faults()[test.earlier_faults :])
+    return describe_misses(host.faults()[test.earlier_fault_count :])
 
 
 def _reset(test: _Test) -> None:
@@ -136,7 +136,7 @@ def _reset(test: _Test) -> None:
     except ClientError as error:
         test.reset_error = str(error)
     with suppress(ClientError):
-        if test.running.cluster.host.faults()[test.earlier_faults :]:
+        if test.running.cluster.host.faults()[test.earlier_fault_count :]:
             heal_quietly(test.running.cluster)  # or a later test would be warned of a fault whose time was up
 
 
@@ -167,5 +167,5 @@ def _read_settings(config: pytest.Config) -> Settings:
         files=config.getini("swarmtui_files"),
         accepted_ports=frozenset(map(int, ports)),
         is_strict=_read_strict(config),
-        is_worker=hasattr(config, "workerinput"),  # set by pytest-xdist
+        is_xdist_worker=hasattr(config, "workerinput"),  # set by pytest-xdist
     )

@@ -25,10 +25,10 @@ class OldPorts:
 
     def __init__(self, accepted: Collection[int]) -> None:
         self._accepted = accepted
-        self._unguarded: set[int] = set()  # ports at which another program may serve the test's tasks
+        self._unguarded_ports: set[int] = set()  # ports at which another program may serve the test's tasks
 
     def warn(self, warning: StartWarning) -> None:
-        self._unguarded.update(warning.served_ports)
+        self._unguarded_ports.update(warning.served_ports)
         warn_without_failing(warning.as_warning())
 
     def judge(self, port_uses: Sequence[OldPortUse], directory: Path) -> str:
@@ -40,11 +40,11 @@ class OldPorts:
             if use.is_task:
                 problems[use.port] = str(use)
             else:  # It may have been any program.
-                self._unguarded.add(use.port)
+                self._unguarded_ports.add(use.port)
                 text = f"{use}; if no service uses that port, {_how_to_accept(use.port)}"
                 warn_without_failing(OldPortWarning(text, use.port))
-        if self._unguarded:
-            for port in sorted(self._unguarded & _connected_ports(directory)):
+        if self._unguarded_ports:
+            for port in sorted(self._unguarded_ports & _connected_ports(directory)):
                 problems[port] = (
                     f"a task of the test is connected to the old port {port} and can change the data there, "
                     "so take the address from a variable"

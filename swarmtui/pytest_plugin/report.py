@@ -31,10 +31,10 @@ def describe_misses(faults: Sequence[FaultReport]) -> list[str]:
     return [f"{fault.text}: {warning}" for fault in faults for warning in fault.warnings]
 
 
-def report_sections(cluster: BlockingCluster, began: float, earlier_faults: int) -> Iterator[tuple[str, str]]:
-    """Yield titles and texts. `earlier_faults` is the number of network faults that earlier tests injected."""
+def report_sections(cluster: BlockingCluster, began: float, earlier_fault_count: int) -> Iterator[tuple[str, str]]:
+    """Yield titles and texts. `earlier_fault_count` is the number of network faults that earlier tests injected."""
     for title, lines in (
-        ("swarmtui faults", _fault_lines(cluster, began, earlier_faults)),
+        ("swarmtui faults", _fault_lines(cluster, began, earlier_fault_count)),
         ("swarmtui output", _output_lines(cluster, began)),
     ):
         section_lines: list[str] = []
@@ -46,10 +46,10 @@ def report_sections(cluster: BlockingCluster, began: float, earlier_faults: int)
             yield title, "\n".join(section_lines)
 
 
-def _fault_lines(cluster: BlockingCluster, began: float, earlier_faults: int) -> Iterator[str]:
+def _fault_lines(cluster: BlockingCluster, began: float, earlier_fault_count: int) -> Iterator[str]:
     events = [event for event in cluster.events(since=began, follow=False) if event.kind == "fault"]
     yield from (f"{event.time - began:7.3f} s  {event.text}" for event in events)
-    faults = cluster.host.faults()[earlier_faults:]
+    faults = cluster.host.faults()[earlier_fault_count:]
     for fault in faults:
         if fault.connections:
             yield f"{fault.text}: affected {counted(fault.connections, 'connection')}"

@@ -60,7 +60,7 @@ class ClusterBaseline:
         return (self.specs, self.stopped_ids, self.node_pids) == (initial.specs, initial.stopped_ids, initial.node_pids)
 
     @property
-    def condition(self) -> object:
+    def health_summary(self) -> object:
         """A summary for comparing states. If it equals that of a healthy state, the cluster is still healthy."""
         tasks = {
             task.id: (task.status.state, task.desired_state, is_paused(task), is_unhealthy(task)) for task in self.tasks
@@ -150,39 +150,41 @@ class Resetter:
 
     def __init__(self, cluster: BlockingCluster) -> None:
         self._cluster = cluster
-        self._initial = self._healthy = self._latest = self._read_state()
+        self._initial_state = self._healthy_state = self._latest_state = self._read_state()
 
     def reset(self) -> bool:
         """Return whether another test may use the cluster. Raises ClientError if it does not become healthy."""
         deadline = time.monotonic() + RESET_TIMEOUT_S
         starts = Counter[str]()
-        before = self._healthy
+        before = self._healthy_state
         while True:
             try:
                 self._repair(starts)
             except (NoHost, NoCluster):  # the test shut it down
                 return False
             except ClientError:
-                if self._latest.specs != self._initial.specs:  # the test may have broken a service on purpose
+                if (
+                    self._latest_state.specs != self._initial_state.specs
+                ):  # the test may have broken a service on purpose
                     return False
                 if time.monotonic() >= deadline or max(starts.values(), default=0) >= STARTS_MAX:
                     raise
                 time.sleep(POLL_INTERVAL_S)
             else:
-                return self._latest.can_replace(self._initial) and not self._may_have_lost_task(before)
+                return self._latest_state.can_replace(self._initial_state) and not self._may_have_lost_task(before)
 
     def _may_have_lost_task(self, before: ClusterBaseline) -> bool:
         """Whether a task has exited with code 0, perhaps because of a fault.
 
         It may be a worker, which must run again, or a slow script, which must not. A new cluster suits both.
         """
-        if not newly_completed(before, self._latest):
+        if not newly_completed(before, self._latest_state):
             return False
-        slots = {task.name: task.id for task in newest_tasks(self._initial.tasks)}
-        scheduled = {service.id for service in self._latest.services if service.schedule}
+        slots = {task.name: task.id for task in newest_tasks(self._initial_state.tasks)}
+        scheduled = {service.id for service in self._latest_state.services if service.schedule}
         has_restarts = any(
             slots.get(task.name) != task.id
-            for task in newest_tasks(self._latest.tasks)
+            for task in newest_tasks(self._latest_state.tasks)
             if task.service_id not in scheduled
         )
         return has_restarts or any(event.kind == "fault" for event in self._cluster.events(follow=False))
@@ -202,15 +204,15 @@ class Resetter:
             raise NoHost("the cluster is shutting down")
         if host.faults or any(node.power is not Power.RUNNING for node in host.nodes):
             heal_quietly(self._cluster)
-        state = self._latest = self._read_state()
+        state = self._latest_state = self._read_state()
         frozen = self._cluster.tasks.frozen(state.tasks, strict=True)
-        if state.condition == self._healthy.condition and not frozen:
+        if state.health_summary == self._healthy_state.health_summary and not frozen:
             return
         for task in (*filter(is_paused, state.tasks), *frozen):
             self._cluster.tasks.signal(task.id, "resume")
         if frozen:  # look again: the record of a task that has just ended may still say that it runs
             raise TryAgain(f"{frozen[0].name} was paused or killed by another program")
-        for name in services_to_start(self._initial, state):
+        for name in services_to_start(self._initial_state, state):
             self._cluster.host.power(f"service/{name}", "start")
             starts[name] += 1
         for name in services_to_restart(state):
@@ -220,7 +222,7 @@ class Resetter:
         self._cluster.services.wait_healthy(timeout_s=ROUND_S)
         # A Procfile's server counts as healthy when the time is up, so give it the full time to listen.
         self._cluster.services.wait_healthy(timeout_s=LISTEN_TIMEOUT_S)
-        self._healthy = self._latest = self._read_state()
+        self._healthy_state = self._latest_state = self._read_state()
 
     def _read_state(self) -> ClusterBaseline:
         host = self._cluster.host.report(HOST_TIMEOUT_S)

@@ -65,10 +65,10 @@ class Connection:
         address: str = "",
         faults: LinkFaults | None = None,
         on_refused: Callable[[RefusedInput], None] | None = None,
-        clients: Budget | None = None,
+        client_budget: Budget | None = None,
         throttle: Throttle | None = None,
     ) -> None:
-        """`clients` (a queue budget) and `throttle` are shared by all client connections of one listener."""
+        """`client_budget` (for queued bytes) and `throttle` are shared by all client connections of one listener."""
         self.local = local
         self.identity = identity
         self.address = address
@@ -82,7 +82,7 @@ class Connection:
         self._throttle = None if identity.is_node else throttle
         self._faults = faults if identity.is_node_or_task and local.is_node else None
         self._on_refused = on_refused
-        self._outgoing = OutgoingFrames(self._faults, identity, clients)
+        self._outgoing = OutgoingFrames(self._faults, identity, client_budget)
         self._queues = self._outgoing.queues
         report_forgery = partial(_report_forgery, on_refused, identity, address)
         self._incoming = IncomingFrames(Admission(local, identity), report_forgery, self._outgoing.record_loss)

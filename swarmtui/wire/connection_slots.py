@@ -57,34 +57,35 @@ class ConnectionSlots:
     def __init__(self, limit: int, on_evicted: Callable[[Connection, str], None]) -> None:
         self._limit = limit
         self._on_evicted = on_evicted
-        self._taken: dict[ConnectionSlot, None] = {}
-        self._held: Counter[Identity] = Counter()
+        self._taken_slots: dict[ConnectionSlot, None] = {}
+        self._counts_by_owner: Counter[Identity] = Counter()
 
     def allocate(self, connection: Connection) -> ConnectionSlot:
         """Allocate a slot for the connection, evicting another connection if necessary. Raises NoSlot."""
         slot = ConnectionSlot(connection, trio.CancelScope())
         if _is_always_admitted(slot.owner):
             return slot
-        if len(self._taken) >= self._limit:
+        if len(self._taken_slots) >= self._limit:
             self._make_room(slot.owner)
-        self._taken[slot] = None
-        self._held[slot.owner] += 1
+        self._taken_slots[slot] = None
+        self._counts_by_owner[slot.owner] += 1
         return slot
 
     def release(self, slot: ConnectionSlot) -> None:
         """Free the slot of a connection that is closed or closing."""
-        if slot in self._taken:
-            del self._taken[slot]
-            self._held[slot.owner] -= 1
-            if not self._held[slot.owner]:
-                del self._held[slot.owner]
+        if slot in self._taken_slots:
+            del self._taken_slots[slot]
+            self._counts_by_owner[slot.owner] -= 1
+            if not self._counts_by_owner[slot.owner]:
+                del self._counts_by_owner[slot.owner]
 
     def _make_room(self, newcomer: Identity) -> None:
-        top_holder = max(self._held, key=lambda owner: (self._held[owner], owner == newcomer))
+        top_holder = max(self._counts_by_owner, key=lambda owner: (self._counts_by_owner[owner], owner == newcomer))
         holder_name = (
             f"tasks on {top_holder.name or top_holder.node_id}" if top_holder.role is PeerRole.TASK else str(top_holder)
         )
-        text = f"too many connections: {len(self._taken)} open, {self._held[top_holder]} of them from {holder_name}"
+        holder_count = self._counts_by_owner[top_holder]
+        text = f"too many connections: {len(self._taken_slots)} open, {holder_count} of them from {holder_name}"
         victim = self._choose_slot_to_evict(top_holder, newcomer)
         if victim is None:
             raise NoSlot(text)
@@ -94,7 +95,7 @@ class ConnectionSlots:
         self._on_evicted(victim.connection, text)
 
     def _choose_slot_to_evict(self, top_holder: Identity, newcomer: Identity) -> ConnectionSlot | None:
-        slots = [slot for slot in self._taken if slot.owner == top_holder]
+        slots = [slot for slot in self._taken_slots if slot.owner == top_holder]
         idle_before = trio.current_time() - IDLE_S
         idle = [
             slot for slot in slots if not slot.connection.calls_in_progress and slot.connection.heard_at < idle_before

@@ -127,7 +127,7 @@ class _Acceptor:
                     address=address,
                     faults=self.faults,
                     on_refused=self.on_refused,
-                    clients=self.client_budget,
+                    client_budget=self.client_budget,
                     throttle=self.throttle,
                 )
                 if self.faults is not None and identity.is_node_or_task:

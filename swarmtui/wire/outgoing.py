@@ -22,13 +22,13 @@ RETRANSMIT_S = 0.2  # on a reliable channel, loss becomes this delay, like a TCP
 class OutgoingFrames:
     """The sending state of a connection. `lost_frames` is set if it must close because a fault dropped a frame."""
 
-    def __init__(self, faults: LinkFaults | None, peer: Identity, clients: Budget | None = None) -> None:
-        self.queues = make_queues(clients)
+    def __init__(self, faults: LinkFaults | None, peer: Identity, client_budget: Budget | None = None) -> None:
+        self.queues = make_queues(client_budget)
         self.counters = Statistics()
         self.lost_frames = False
         self._faults = faults
         self._peer = peer
-        self._ready = 0  # frames in the queues, not counting delayed ones
+        self._ready_count = 0  # frames in the queues, not counting delayed ones
         self._delayed: deque[tuple[float, Queue, bytes]] = deque()
 
     @property
@@ -64,7 +64,7 @@ class OutgoingFrames:
                 due = max(due, self._delayed[-1][0])
             self._delayed.append((due, queue, frame))
             return True
-        self._ready += 1
+        self._ready_count += 1
         queue.frames.append(frame)
         return False
 
@@ -82,17 +82,17 @@ class OutgoingFrames:
             now = NODE_CLOCK.links.now()
             while self._delayed and self._delayed[0][0] <= now:
                 _, queue, frame = self._delayed.popleft()
-                self._ready += 1
+                self._ready_count += 1
                 queue.frames.append(frame)
         frames: list[bytes] = []
-        if not self._ready:
+        if not self._ready_count:
             return frames
         size = 0
         is_cut = self.is_cut
         for queue in self.queues:
             while queue.frames and (not frames or size + len(queue.frames[0]) <= SEND_BYTES_MAX):
                 frame = queue.frames.popleft()
-                self._ready -= 1
+                self._ready_count -= 1
                 queue.count_removed(len(frame))
                 if is_cut:
                     self.record_loss(queue.channel)
@@ -106,7 +106,7 @@ class OutgoingFrames:
     def clear(self) -> None:
         """Free the queued frames of a closed connection now, without waiting for the garbage collector."""
         self._delayed.clear()
-        self._ready = 0
+        self._ready_count = 0
         for queue in self.queues:
             queue.clear()
 

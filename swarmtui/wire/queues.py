@@ -71,12 +71,12 @@ class Queue(Struct, eq=False):
         self.room.unpark_all()
 
 
-def make_queues(clients: Budget | None = None) -> list[Queue]:
-    """Return one queue per channel, indexed by its number. CLIENT and OUTPUT use the shared budget `clients`."""
+def make_queues(client_budget: Budget | None = None) -> list[Queue]:
+    """Return one queue per channel, indexed by its number. CLIENT and OUTPUT use the shared `client_budget`."""
     private_budget = Budget()
     queues = []
     for channel in Channel:
         limits = QUEUES[channel]
-        budget = clients if clients is not None and channel >= Channel.CLIENT else private_budget
+        budget = client_budget if client_budget is not None and channel >= Channel.CLIENT else private_budget
         queues.append(Queue(channel, limits.frames_max, limits.bytes_max, budget))
     return queues

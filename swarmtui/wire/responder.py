@@ -81,18 +81,18 @@ class Responder:
         self._unread_limit_s = math.inf if connection.identity.is_node else UNREAD_LIMIT_S  # never drop a node
         self._allowed = frozenset(allowed[self._role])
         self._on_refused = on_refused
-        self._running: dict[int, _RunningCall] = {}
-        connection.calls_in_progress = self._running
+        self._running_calls: dict[int, _RunningCall] = {}
+        connection.calls_in_progress = self._running_calls
 
     def handle(self, message: Message, channel: Channel = Channel.CLIENT) -> bool:
         """Handle a received message. Return whether it was a request or belonged to one."""
         if isinstance(message, Request):
             self._start(message, channel)
         elif isinstance(message, Cancel):
-            if (running := self._running.get(message.id)) is not None:
+            if (running := self._running_calls.get(message.id)) is not None:
                 running.scope.cancel()
         elif isinstance(message, More):
-            if (running := self._running.get(message.id)) is not None:
+            if (running := self._running_calls.get(message.id)) is not None:
                 running.add_credit(message.count)
         else:
             return False
@@ -110,13 +110,13 @@ class Responder:
             if self._on_refused is not None:
                 self._on_refused(RefusedInput(peer, self._connection.address, "call", reason))
             self._fail(request.id, channel, "forbidden", reason)
-        elif request.id in self._running:
+        elif request.id in self._running_calls:
             self._fail(request.id, channel, "protocol", f"call {request.id} is already in progress")
-        elif len(self._running) >= REQUESTS_MAX:
+        elif len(self._running_calls) >= REQUESTS_MAX:
             reason = f"{REQUESTS_MAX} calls are already in progress on this connection"
             self._fail(request.id, channel, "overload", reason)
         else:
-            running = self._running[request.id] = _RunningCall()
+            running = self._running_calls[request.id] = _RunningCall()
             self._nursery.start_soon(self._run, request, channel, running)
 
     async def _run(self, request: Request, channel: Channel, running: _RunningCall) -> None:
@@ -139,7 +139,7 @@ class Responder:
             log.error("answering %s", name, exc_info=error)
             self._fail(request.id, channel, INTERNAL, f"{name} failed: {type(error).__name__}: {error}")
         finally:
-            del self._running[request.id]
+            del self._running_calls[request.id]
 
     async def _send(self, id: int, answer: Answer, channel: Channel, stream: _RunningCall | None = None) -> None:
         """Send a response, in parts if it is a long list of records.

@@ -16,18 +16,18 @@ class Throttle:
     """Limits how much client input is handled in one pass of the event loop."""
 
     def __init__(self) -> None:
-        self._work = 0
-        self._pass = 0
+        self._work_units = 0
+        self._pass_number = 0
 
     async def wait(self) -> None:
         """Return at once if the limit has not been reached. Otherwise let the event loop make a pass first."""
-        while self._work >= WORK_MAX:
-            waited_in = self._pass
+        while self._work_units >= WORK_MAX:
+            waited_in = self._pass_number
             await trio.lowlevel.checkpoint()
-            if self._pass == waited_in:  # the first task to resume resets the limit
-                self._pass += 1
-                self._work = 0
+            if self._pass_number == waited_in:  # the first task to resume resets the limit
+                self._pass_number += 1
+                self._work_units = 0
 
     def record(self, messages: int, size: int) -> None:
         """Count `messages` that were decoded from `size` bytes."""
-        self._work += messages + size // BYTES_PER_UNIT
+        self._work_units += messages + size // BYTES_PER_UNIT

@@ -10,7 +10,7 @@ import trio.testing
 
 from swarmtui.client import Cluster, LockHeld, LockLost, Refused, TryAgain, Unknown
 from swarmtui.client.locks import GRACE_S as DEFAULT_GRACE_S
-from swarmtui.client.locks import RENEWALS, default_ttl_s, renewal_interval_s
+from swarmtui.client.locks import RENEWALS_PER_TTL, default_ttl_s, renewal_interval_s
 from swarmtui.objects.codec import encode
 from swarmtui.objects.operations import LEASE_TTL_MAX_S, Remove, Transaction, Update
 from swarmtui.objects.records import KeyValue, Lease
@@ -106,7 +106,7 @@ async def test_a_lease_is_short_and_outlasts_two_elections(world, cluster):
     assert default_ttl_s(1e6) <= LEASE_TTL_MAX_S
     for election_timeout_s in (0.1, 0.5, 3.0, 10.0):
         ttl_s = default_ttl_s(election_timeout_s)
-        left_s = ttl_s - ttl_s / RENEWALS - DEFAULT_GRACE_S
+        left_s = ttl_s - ttl_s / RENEWALS_PER_TTL - DEFAULT_GRACE_S
         assert left_s >= 2 * 2 * election_timeout_s - 1e-6
 
 

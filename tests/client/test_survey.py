@@ -57,6 +57,6 @@ def test_followers_without_a_leader_may_have_a_quorum_until_they_have_asked_for_
 
 def test_a_demoted_manager_is_never_chosen():
     found = survey(report("a", "", "", ""))
-    assert found.best == ""
+    assert found.best_manager == ""
     assert found.best_contact is Contact.SILENT
     assert not found.may_have_quorum

@@ -9,7 +9,7 @@ from swarmtui.client.requests.write_watchdog import LATE_AFTER_S, Watchdog
 
 async def test_a_late_write_stays_with_a_manager_as_long_as_it_answers_other_writes(nursery, autojump_clock):
     search = AsyncMock(connections=Mock(nursery=nursery, term_seen=1))
-    search.should_leave.return_value = True
+    search.has_better_route.return_value = True
     watchdog = Watchdog(search)
     late = watchdog.begin("n1", trio.current_time())
     for _ in range(10):

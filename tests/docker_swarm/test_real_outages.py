@@ -7,7 +7,7 @@ from swarmtui.docker_swarm.client import DockerSwarm
 from swarmtui.docker_swarm.errors import NoSwarmLeader, NotAManager
 from swarmtui.docker_swarm.logs import SwarmLogLine, open_logs
 from swarmtui.docker_swarm.poller import PollState, PollTiming
-from swarmtui.objects.counting import down_nodes, replica_counts
+from swarmtui.objects.counting import down_nodes, recorded_replica_counts
 from tests.docker_swarm.observing import observing
 from tests.docker_swarm.real_swarm import real_swarm, wait_until
 from tests.real_engine.container_engine import why_unavailable
@@ -21,7 +21,7 @@ pytestmark = [
 
 def running(update):
     snapshot = update.snapshot
-    return replica_counts(snapshot.services[0], snapshot.tasks, down_nodes(snapshot.nodes))[0]
+    return recorded_replica_counts(snapshot.services[0], snapshot.tasks, down_nodes(snapshot.nodes))[0]
 
 
 async def test_polling_and_logs_survive_a_dead_worker_a_killed_leader_and_a_lost_quorum(monkeypatch):

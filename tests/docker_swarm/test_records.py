@@ -7,7 +7,7 @@ import pytest
 
 from swarmtui.docker_swarm.snapshot import SnapshotBuilder
 from swarmtui.docker_swarm.specs import read_service_spec
-from swarmtui.objects.counting import down_nodes, replica_counts
+from swarmtui.objects.counting import down_nodes, recorded_replica_counts
 from swarmtui.objects.jobs import run_progress
 from swarmtui.objects.matching import matches_spec
 from swarmtui.objects.records import Cluster
@@ -68,7 +68,7 @@ async def test_tasks_of_a_dead_node_are_not_counted(mode, counts):
     state.add_service("web", 4, mode=mode)
     state.kill_node("n3")
     snapshot = await snapshot_of(state)
-    assert replica_counts(snapshot.services[0], snapshot.tasks, down_nodes(snapshot.nodes)) == counts
+    assert recorded_replica_counts(snapshot.services[0], snapshot.tasks, down_nodes(snapshot.nodes)) == counts
 
 
 async def test_a_changed_value_makes_tasks_outdated():

@@ -9,7 +9,7 @@ from swarmtui.health.convergence import compute_convergence
 from swarmtui.health.slot_progress import SlotMark
 from swarmtui.health.troubles import diagnose_service
 from swarmtui.health.verdict import judge_service
-from swarmtui.objects.counting import replica_counts
+from swarmtui.objects.counting import recorded_replica_counts
 from swarmtui.objects.records import Node, NodeStatus, Service, Task, TaskStatus
 from swarmtui.objects.specs import (
     ContainerSpec,
@@ -66,7 +66,7 @@ def test_a_task_on_a_down_node_is_not_counted():
     ]
     assert compute_convergence(WEB, tasks, down).is_converged
     assert compute_convergence(WEB, tasks, NODES).surplus == 1
-    assert replica_counts(WEB, tasks[:1], {"id1"}) == (0, 2)
+    assert recorded_replica_counts(WEB, tasks[:1], {"id1"}) == (0, 2)
 
 
 def test_a_slot_that_waits_for_a_replacement_has_not_ended_with_an_earlier_task():

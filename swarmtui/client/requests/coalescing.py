@@ -21,16 +21,16 @@ class Coalescer(Generic[T]):
         self._nursery = nursery
         self._send = send
         self._size_max = size_max
-        self._open: list[T] | None = None
+        self._open_batch: list[T] | None = None
 
     def add(self, request: T) -> None:
-        if self._open is None or len(self._open) >= self._size_max:
+        if self._open_batch is None or len(self._open_batch) >= self._size_max:
             batch: list[T] = []
             self._nursery.start_soon(self._close_and_send, batch)
-            self._open = batch
-        self._open.append(request)
+            self._open_batch = batch
+        self._open_batch.append(request)
 
     async def _close_and_send(self, batch: list[T]) -> None:
-        if self._open is batch:
-            self._open = None
+        if self._open_batch is batch:
+            self._open_batch = None
         await self._send(batch)

@@ -72,7 +72,7 @@ class Watchdog:
                 nursery.start_soon(self._cancel_if_cut_off, manager, survey)
 
     async def _cancel_if_cut_off(self, manager: str, survey: ManagerReports) -> None:
-        if not await self._search.should_leave(manager, survey):
+        if not await self._search.has_better_route(manager, survey):
             return
         if trio.current_time() < self._answered_at.get(manager, -math.inf) + LATE_AFTER_S:
             return  # it is only busy, and repeating its writes would add to the load

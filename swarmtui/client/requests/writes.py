@@ -115,7 +115,7 @@ class Writes:
         self._search = search
         self._finder = LeaderFinder(search)
         self._session: WriteSession | None = None
-        self._submitting = 0  # tasks that are in `submit`
+        self._submitter_count = 0  # tasks that are in `submit`
         self._coalescer = Coalescer(self._connections.nursery, self._deliver_batch, BATCH_MAX)
 
     # ---- submitting ----
@@ -126,9 +126,9 @@ class Writes:
             self._connections.versions.check(transaction)
         await self._prepare_session()
         write = self._new_write(transaction, timeout_s)
-        self._submitting += 1
+        self._submitter_count += 1
         try:
-            if self._submitting == 1:
+            if self._submitter_count == 1:
                 # With nothing to batch, send from this task. This is 4 % faster, or 20 % on a busy machine.
                 await self._deliver([write])
             else:
@@ -138,7 +138,7 @@ class Writes:
             write.is_abandoned = True
             raise
         finally:
-            self._submitting -= 1
+            self._submitter_count -= 1
         outcome = write.final_outcome()
         if outcome.fate is not Fate.DONE:
             raise outcome_to_error(outcome)

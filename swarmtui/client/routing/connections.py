@@ -251,7 +251,7 @@ class NodeConnections:
             return NoHost(f"the cluster {self.manifest.name} is not running; start it with swarmtui up")
         links = [self._roster.link(manager.id) for manager in self.manifest.managers]
         for link in links:
-            if link.overload:
-                return NotReached(link.name, link.overload)
+            if link.overload_message:
+                return NotReached(link.name, link.overload_message)
         silent = sum(not link.is_refused for link in links)
         return NoQuorum(0, majority(asked), asked, known=silent < majority(asked))

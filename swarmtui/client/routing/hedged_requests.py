@@ -52,10 +52,10 @@ class HedgedRequest(Generic[T]):
     ask: Callable[[str], Awaitable[T | None]]
     is_enough: Callable[[T], bool]
     first: str = ""
-    _names: list[str] = attrs.field(factory=list, init=False)
+    _manager_names: list[str] = attrs.field(factory=list, init=False)
     _answers: dict[str, T | None] = attrs.field(factory=dict, init=False)
-    _late: str = attrs.field(default="", init=False)  # the first manager, if it exceeded QUIET_S
-    _silent: set[str] = attrs.field(factory=set, init=False)
+    _late_manager: str = attrs.field(default="", init=False)  # the first manager, if it exceeded QUIET_S
+    _silent_managers: set[str] = attrs.field(factory=set, init=False)
     _refusal: Refused | None = attrs.field(default=None, init=False)
     _scope: trio.CancelScope = attrs.field(factory=trio.CancelScope, init=False)
     _is_hedged: bool = attrs.field(default=False, init=False)
@@ -63,11 +63,11 @@ class HedgedRequest(Generic[T]):
     async def get_responses(self) -> list[T]:
         """Send the request and return all responses received up to the first acceptable one. Raises Refused."""
         names = [manager.name for manager in self.connections.managers()]
-        self._names = sorted(names, key=lambda name: name != self.first) if self.first else names
+        self._manager_names = sorted(names, key=lambda name: name != self.first) if self.first else names
         async with open_unwrapping_nursery() as nursery:
             self._scope = nursery.cancel_scope
-            if self._names:
-                first = self._names[0]
+            if self._manager_names:
+                first = self._manager_names[0]
                 nursery.start_soon(self._hedge_when_quiet, first, nursery)
                 await self._ask_one(first)
                 if not self._scope.cancel_called:
@@ -84,9 +84,9 @@ class HedgedRequest(Generic[T]):
         if self._is_hedged:
             return
         self._is_hedged = True
-        for name in self._names[1:]:
+        for name in self._manager_names[1:]:
             nursery.start_soon(self._ask_one, name)
-        for name in self._names:
+        for name in self._manager_names:
             nursery.start_soon(self._watch_for_silence, name)
 
     async def _ask_one(self, name: str) -> None:
@@ -101,22 +101,22 @@ class HedgedRequest(Generic[T]):
     def _finish_if_done(self) -> None:
         """End the request if a response is acceptable, or if no manager is left that is worth waiting for."""
         answers = [answer for answer in self._answers.values() if answer is not None]
-        unanswered = set(self._names) - self._answers.keys()
-        only_silent_remain = bool(answers) and unanswered <= self._silent
+        unanswered = set(self._manager_names) - self._answers.keys()
+        only_silent_remain = bool(answers) and unanswered <= self._silent_managers
         if any(map(self.is_enough, answers)) or not unanswered or only_silent_remain:
             self._scope.cancel()
 
     async def _hedge_when_quiet(self, name: str, nursery: trio.Nursery) -> None:
         if name not in self.connections.suspects:
             await _wait_until_quiet(self.connections, name)
-            self._late = name
+            self._late_manager = name
         self._ask_all_others(nursery)
 
     async def _watch_for_silence(self, name: str) -> None:
         """Mark the manager as silent if it stops responding before it has answered."""
         await wait_until_unresponsive(self.connections, name)
         if name not in self._answers:
-            self._silent.add(name)
+            self._silent_managers.add(name)
             self._finish_if_done()
 
     def _remember_relay(self) -> None:
@@ -128,9 +128,9 @@ class HedgedRequest(Generic[T]):
 
     def _mark_suspects(self, was_enough: bool) -> None:
         """Mark the managers that gave no usable answer as suspects, so that the next request tries another first."""
-        for name in self._names:
+        for name in self._manager_names:
             answer = self._answers.get(name)
             lags = answer is not None and not self.is_enough(answer)
-            was_overtaken = name == self._late and answer is None
-            if name in self._silent or (was_enough and (lags or was_overtaken)):
+            was_overtaken = name == self._late_manager and answer is None
+            if name in self._silent_managers or (was_enough and (lags or was_overtaken)):
                 self.connections.suspect(name)

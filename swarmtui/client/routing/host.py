@@ -64,12 +64,12 @@ class HostClient:
         self._nursery = nursery
         self._versions = VersionCheck(directory)
         self._link = Link("the host", HOST_ID, self._address, credentials, nursery)
-        self._injected = InjectedFaults(self._find_faults)
+        self._injected = InjectedFaults(self._fetch_fault_reports)
 
     def _address(self) -> str:
-        return self._info().address
+        return self._host_info().address
 
-    def _info(self) -> HostInfo:
+    def _host_info(self) -> HostInfo:
         info = running_host(self._directory)
         if info is None:
             raise NoHost(f"the cluster in {self._directory.parent} is not running; start it with swarmtui up")
@@ -85,7 +85,7 @@ class HostClient:
         """Kill, stop, start, restart, pause or resume a node, service or task, named as for the commands: `n1`,
         `leader`, `web`, `web.2`. Does not wait for new tasks. `for_s` undoes a kill, a pause, or a node's stop
         after that time. The console shows calls with the same `order` as one incident."""
-        if self._are_nodes([node]):
+        if self._are_node_names([node]):
             return await self._run_command(host_calls.PowerNode(node, action, for_s, order))
         names = await self._names()
         try:
@@ -167,7 +167,7 @@ class HostClient:
             await self._injected.add(done.fault_id, argument_warnings)
         return done.text
 
-    async def _find_faults(self, call: host_calls.GetFaults) -> Sequence[FaultReport]:
+    async def _fetch_fault_reports(self, call: host_calls.GetFaults) -> Sequence[FaultReport]:
         answer = await self.ask(call, COMMAND_TIMEOUT_S)
         assert isinstance(answer, host_calls.FaultReports)
         return answer.faults
@@ -175,16 +175,16 @@ class HostClient:
     async def _resolve_sides(self, sides: Sequence[Sequence[str]]) -> tuple[_Sides, tuple[str, ...]]:
         """Return the ends on each side, and warnings about arguments that name both a node and a service."""
         arguments = [argument for side in sides for argument in side]
-        if self._are_nodes(arguments):
+        if self._are_node_names(arguments):
             return tuple(tuple(End(EndKind.NODE, argument) for argument in side) for side in sides), ()
         names = await self._names()
         return resolve_sides(sides, names), describe_shadowed_services(arguments, names)
 
     async def _names(self) -> Names:
-        self._info()  # raise NoHost rather than a misleading "no such service"
+        self._host_info()  # raise NoHost rather than a misleading "no such service"
         return await self._read_names()
 
-    def _are_nodes(self, names: Sequence[str]) -> bool:
+    def _are_node_names(self, names: Sequence[str]) -> bool:
         """Whether these are all node names, which need no lookup. A lookup is slow if a node is unresponsive."""
         return {node.name for node in self._manifest().nodes}.issuperset(names)
 
@@ -244,7 +244,7 @@ class HostClient:
     async def heal_and_report(self, nodes: Sequence[str]) -> Done:
         """Like `heal`, but also return a `summary`, which leaves out the nodes that failed to start."""
         arguments = as_names("nodes", nodes)
-        if self._are_nodes(arguments):
+        if self._are_node_names(arguments):
             return await self.end_faults(host_calls.Heal(arguments))
         names = await self._names()
         report = await self.report(CONNECT_TIMEOUT_S)
@@ -309,7 +309,7 @@ class HostClient:
             await self._link.caller(min(timeout_s, CONNECT_TIMEOUT_S))
             return await self._link.ask(call, timeout_s)
         except NotReached as error:
-            info = self._info()  # raises NoHost if the host has exited
+            info = self._host_info()  # raises NoHost if the host has exited
             raise NotReached(error.node, f"{error.reason} (its pid is {info.pid})", refused=error.refused) from None
 
 

@@ -14,13 +14,13 @@ from swarmtui.wire.host_calls import FaultReport, GetFaults
 
 
 class InjectedFaults:
-    """The network faults that one client has injected. `find` fetches their reports from the host.
+    """The network faults that one client has injected. `fetch_reports` asks the host about them.
 
     No warning is issued until `warns` is set, because the commands print their own notes.
     """
 
-    def __init__(self, find: Callable[[GetFaults], Awaitable[Sequence[FaultReport]]]) -> None:
-        self._find = find
+    def __init__(self, fetch_reports: Callable[[GetFaults], Awaitable[Sequence[FaultReport]]]) -> None:
+        self._fetch_reports = fetch_reports
         self._reports: dict[int, FaultReport | None] = {}  # by ID; None until the host has been asked
         self._argument_warnings: dict[int, tuple[str, ...]] = {}  # by ID
         self._warned: set[tuple[int, str]] = set()
@@ -42,7 +42,7 @@ class InjectedFaults:
         active = {id: report for id, report in self._reports.items() if report is None or report.ended is None}
         if not active:
             return
-        answer = await self._find(GetFaults(tuple(active), scan))
+        answer = await self._fetch_reports(GetFaults(tuple(active), scan))
         latest = {report.id: report for report in answer}
         for id, previous in active.items():
             if id in latest:
@@ -64,14 +64,14 @@ class InjectedFaults:
                 self._reports[id] = attrs.evolve(report, ended=time.time(), held=0)
         await self.warn_of_misses()
 
-    async def warn_of_misses(self, *, scan: bool = False, all_end: bool = False) -> None:
-        """Warn once of each miss. With `all_end`, active faults count as ended."""
+    async def warn_of_misses(self, *, scan: bool = False, as_if_ended: bool = False) -> None:
+        """Warn once of each miss. With `as_if_ended`, active faults count as ended."""
         if not self.warns:
             return
         with suppress(ClientError):  # the call that this follows has succeeded, and must not seem to have failed
             await self.refresh(scan=scan)
         reports = self.reports
-        if all_end:
+        if as_if_ended:
             reports = [attrs.evolve(report, ended=time.time()) for report in reports]
         misses = [(report, text) for report in reports for text in report.warnings]
         new_misses = [(report, text) for report, text in misses if (report.id, text) not in self._warned]

@@ -99,8 +99,8 @@ class LeaderSearch:
             self._search = None
             search.done.set()
 
-    async def should_leave(self, manager: str, survey: ManagerReports) -> bool:
+    async def has_better_route(self, manager: str, survey: ManagerReports) -> bool:
         """Whether another manager leads, or reaches the leader while this one does not."""
-        if survey.best == manager or survey.best_contact < Contact.RELAYS:
+        if survey.best_manager == manager or survey.best_contact < Contact.RELAYS:
             return False
         return bool(survey.leader) or not await self.connections.confirms_read(manager)

@@ -48,7 +48,7 @@ class Link:
         self._nursery = nursery
         self._caller: Caller | None = None
         self._dialling: _PendingDial | None = None
-        self.overload = ""
+        self.overload_message = ""
         """The node's message if it refused the last dial for having too many connections."""
         self.is_refused = False
         """Whether the last dial failed because nothing was listening at the address."""
@@ -125,8 +125,8 @@ class Link:
             self.is_refused = True
             dialling.error = NotReached(self.name, "it is not running", refused=True)
         except TooManyConnections as error:
-            self.overload = str(error)
-            dialling.error = NotReached(self.name, self.overload)
+            self.overload_message = str(error)
+            dialling.error = NotReached(self.name, self.overload_message)
         except (DialFailed, ValueError) as error:
             dialling.error = NotReached(self.name, str(error))
         except ClientError as error:
@@ -135,7 +135,7 @@ class Link:
             dialling.error = NotReached(self.name, "the client is closing")
             raise
         else:
-            self.overload = ""
+            self.overload_message = ""
             self.is_refused = False
             async with connection:
                 self._caller = caller = Caller(connection)

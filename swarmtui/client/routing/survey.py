@@ -76,18 +76,18 @@ class ManagerReports(Struct, frozen=True):
         return sorted(managers, key=merit, reverse=True)
 
     @property
-    def best(self) -> str:
+    def best_manager(self) -> str:
         """The best manager, or "" if none answered."""
         return next(iter(self.ranked()), "")
 
     @property
     def best_contact(self) -> Contact:
-        return self.contact(self.best)
+        return self.contact(self.best_manager)
 
     @property
     def leader(self) -> str:
         """The manager that reported a quorum, or ""."""
-        return self.best if self.best_contact is Contact.LEADS else ""
+        return self.best_manager if self.best_contact is Contact.LEADS else ""
 
     @property
     def may_have_quorum(self) -> bool:

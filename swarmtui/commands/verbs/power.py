@@ -164,12 +164,12 @@ async def _apply_to_service_or_task(
         raise CommandFailed(f"no such node: {target.name}")
     with as_command_errors():
         step = plan_power(view, target, action, context.wall(), skipped)
-        if isinstance(step, Start) and step.first:
+        if isinstance(step, Start) and step.stopped_dependencies:
             # The view has stopped dependencies, but this command may have started them since. So plan with a new one.
             step = plan_power(await _fetch_full_view(context), target, action, context.wall(), skipped)
         spec = None
         if isinstance(step, Start):
-            for dependency in step.first:
+            for dependency in step.stopped_dependencies:
                 context.out.show(Note(f"starting {dependency.name}, which {target.name} depends on"))
             spec = await spec_for_restart(context, step.service)
         written = await carry_out(context.cluster, view, with_time_limit(step, view, for_s), spec)

@@ -97,7 +97,7 @@ async def wait_until_replaced(context: Context, task: Task) -> None:
         )
     for service in tables.services:
         if service.id == task.service_id:
-            revived = await power.revive_exited_replicas(context.cluster, service, only=task.name)
+            revived = await power.revive_exited_replicas(context.cluster, service, only_slot=task.name)
             outcome = UpdateOutcome((revived or service).version)
             await wait_for_service(context, service.id, outcome, quiet=False, until_updated=True, slot=task.name)
 
