@@ -1,4 +1,8 @@
-"""Validates arguments in the client, because a node would reject the whole batch without naming the mistake."""
+"""Validates the types of arguments in the client.
+
+The requests of concurrent callers are sent as one batch. If one had a value of the wrong type, the node would reject
+the whole batch, and would not name the mistake.
+"""
 
 from __future__ import annotations
 

@@ -33,6 +33,8 @@ class AsyncioConnection:
 
 
 class _AsyncioBridge:
+    """The `proxy.Bridge` for asyncio: a call awaits its job in the trio thread."""
+
     def __init__(self, thread: TrioThread) -> None:
         self.thread = thread
 
@@ -52,6 +54,7 @@ class _AsyncioBridge:
 
     @asynccontextmanager
     async def lock(self, context: AbstractAsyncContextManager[Any]) -> AsyncIterator[Any]:
+        """Hold a lock in the trio thread, and cancel the body of the `async with` block if the lock is lost."""
         body = _CancellableBlock()
         hold = self.thread.hold(context, body.interrupt)
         try:

@@ -52,6 +52,7 @@ async def save_backup(
         except BackupRefused as error:
             raise Refused("file", str(error)) from None
         except ClientError as error:  # try the next manager
+            # Once a manager has reported a missing quorum, keep that error, so that --stale is suggested below.
             if not _is_no_quorum(failure):
                 failure = error
     if _is_no_quorum(failure):
@@ -65,6 +66,7 @@ async def _managers_by_progress(state: ReplicatedState) -> list[str]:
     async def ask(name: str) -> NodeReport | None:
         return await state.connections.report(name, REPORT_TIMEOUT_S)
 
+    # No single report is enough, so this collects the reports of all managers that respond.
     answers = await HedgedRequest(state.connections, ask, lambda _: False).get_responses()
     reports = [report for report in answers if report.raft_role]
     return [report.name for report in sorted(reports, key=lambda report: (-report.applied, -report.term, report.name))]
@@ -84,6 +86,10 @@ def _is_no_quorum(failure: ClientError | None) -> bool:
 
 
 async def _save_from(state: ReplicatedState, name: str, path: Path, replace: bool, stale: bool, key: bytes) -> Saved:
+    """Write the state of the manager `name` to `path`. `key` is the key for secrets to include, or b"".
+
+    `replace` allows overwriting an existing file. With `stale`, the manager does not consult a quorum.
+    """
     writer: BackupWriter | None = None
     try:
         async for piece in _receive_pieces(state, name, stale):

@@ -16,7 +16,8 @@ from swarmtui.client.trio_thread import TrioThread
 class BlockingConnection:
     """The context manager of a blocking client.
 
-    A generator-based one would close the connection when garbage-collected, and notebooks keep no reference to it.
+    A notebook may enter it by hand and keep only the cluster. A generator-based context manager would then be
+    garbage-collected and close the connection, so this is a class.
     """
 
     def __init__(self, connection: AbstractAsyncContextManager[Any]) -> None:
@@ -43,6 +44,8 @@ class _HeldLocks(threading.local):
 
 
 class _BlockingBridge:
+    """The `proxy.Bridge` for plain threads: a call blocks until its job in the trio thread is done."""
+
     def __init__(self, thread: TrioThread) -> None:
         self.thread = thread
         self._locks = _HeldLocks()

@@ -20,6 +20,8 @@ Record = TypeVar("Record", Node, Service)
 
 
 class ChangeCalls(Protocol):
+    """The methods of `Cluster` that a change needs."""
+
     async def records(self, *tables: str, consistency: Consistency = ...) -> Records: ...
     async def transact(self, transaction: Transaction) -> Result: ...
 
@@ -60,6 +62,7 @@ async def roll_back(cluster: ChangeCalls, current: Service) -> Service:
 async def resume_update(cluster: ChangeCalls, current: Service) -> None:
     """Resume the service's update if it is paused."""
     if apply_resume(current) is not current:
+        # This read only supplies a current log index, up to which the failures of tasks are ignored.
         read = await read_consistent(cluster.records, current.TABLE)
         await change_service(cluster, current, lambda service: apply_resume(service, read.index))
 

@@ -47,7 +47,8 @@ async def connect_to(
 ) -> AsyncIterator[Cluster]:
     """Connect to the cluster in a known `.swarmtui/` directory. For `prefers_socket`, see `wire.admin_socket`.
 
-    `warns` turns on FaultMissedWarning. The faults of a temporary cluster end with the block.
+    `warns` turns on FaultMissedWarning. `is_temporary` says that the cluster is removed after the block. Its active
+    faults then count as ended when the block exits, so that one which has affected nothing causes a warning too.
     """
     manifest = read_manifest(path)
     role = role or _default_role(path)

@@ -77,13 +77,15 @@ class VersionCheck:
 def unsupported_features(request: object, version: str) -> list[str]:
     """Return the names of everything in the request that a cluster of this version does not support."""
     if version == FIRST_RELEASE and _starts_node(request):
-        # Nodes of the first release load their launcher from the installed package, and cannot run a newer one.
+        # A node of the first release loads its launcher from the installed package when it starts. That package is now
+        # a newer version, whose launcher the node cannot work with.
         return ["starting a node after a newer version is installed"]
     return sorted(set(_unknown_names(request, schema_for_version(version))))
 
 
 @cache
 def schema_for_version(version: str) -> Schema:
+    """Return the classes, fields and enum members that this release and all earlier ones have added."""
     schema: dict[str, set[str]] = {}
     for release, added in json.loads(RELEASES_FILE.read_bytes()).items():
         if rank(release) <= rank(version):
@@ -108,13 +110,13 @@ def _unknown_names(value: Any, schema: Schema) -> Iterator[str]:
             yield from _unknown_names(item, schema)
     elif attrs.has(type(value)) or isinstance(value, Call):
         if name not in schema:
-            yield getattr(value, "WORD", name)
+            yield getattr(value, "WORD", name)  # `WORD` is the feature's name in messages
             return
         for field, default in _defaults(type(value)).items():
             item = getattr(value, field)
             if item == default or f"{name}.{field}" in OPTIONAL:  # a default is never sent
                 continue
-            if isinstance(item, RunState):
+            if isinstance(item, RunState):  # it is sent as separate flags, not as the field `run_state`
                 yield from (flag for flag in STORED_FLAGS[item] if flag not in schema[name])
             elif field in schema[name]:
                 yield from _unknown_names(item, schema)

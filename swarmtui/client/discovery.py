@@ -107,6 +107,7 @@ def find_copy_source(directory: Path) -> Path | None:
         raise NoCluster(uncertain_origin_message(directory, manifest))
     if origin is not Origin.COPY:
         return None
+    # The rival is another directory that holds this cluster now. Without one, name where the cluster last started.
     return facts.rival or Path(manifest.home or directory)
 
 
@@ -198,10 +199,11 @@ def _find_selected(selection: str, start: Path) -> Path:
 
 
 def nearest_cluster(start: Path) -> Path | None:
-    """Return the nearest `.swarmtui/` upward. Raises UntrustedCluster.
+    """Return the nearest `.swarmtui/` at or above `start`, or None. Raises UntrustedCluster.
 
-    Another user could plant one in a shared directory, so the search continues past an untrusted one. It stops with the
-    error only if this user started that cluster, or if there is none further up.
+    Another user could plant a `.swarmtui/` in a shared directory, so the search skips one that is not trusted and
+    continues upward. The error is raised only if that directory is registered, which means that this user started its
+    cluster, or if there is no trusted cluster further up.
     """
     untrusted: UntrustedCluster | None = None
     for base in (start, *start.parents):

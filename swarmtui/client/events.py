@@ -80,7 +80,11 @@ async def _follow_all_sources(
     send: trio.MemorySendChannel[Event],
     scope: trio.CancelScope,
 ) -> None:
-    """Follow every source, including nodes that join later, until `scope` is cancelled or the cluster is deleted."""
+    """Follow every source, including nodes that join later, until `scope` is cancelled or the cluster is deleted.
+
+    `last_seqs` has the sequence number of the last event already received from each source. A source without one starts
+    at the Unix time `since`.
+    """
     followed: dict[str, trio.CancelScope] = {}
     with scope, send:
         async with open_unwrapping_nursery() as nursery:
@@ -109,6 +113,7 @@ def _event_source_names(connections: NodeConnections) -> list[str]:
 
 
 def _event_source(connections: NodeConnections, event: Event) -> str:
+    """Return the name of the node that the event came from, or HOST."""
     return event.node if connections.manifest.node(event.node) is not None else HOST
 
 
@@ -146,6 +151,7 @@ async def _buffered_events(connections: NodeConnections) -> list[Event]:
 
 async def _journalled_events(connections: NodeConnections, buffered: list[Event]) -> list[Event]:
     """Return the journalled events that are older than each source's buffered events."""
+    # Later entries replace earlier ones, so going backwards keeps the oldest event of each source.
     oldest = {_event_source(connections, event): event for event in reversed(buffered)}
     if HOST not in oldest:
         return []  # the host did not answer just now, so do not wait for its journals
@@ -159,6 +165,7 @@ async def _journalled_events(connections: NodeConnections, buffered: list[Event]
 def _observe_source(
     connections: NodeConnections, source: str, after_seq: int, *, follow: bool = True
 ) -> AsyncIterator[object]:
+    """Stream a source's events after `after_seq`, or all buffered ones for -1. With `follow`, also later ones."""
     call = Observe(after_seq, marks=False, follow=follow)
     return connections.host.observe(call) if source == HOST else connections.stream(source, call)
 
@@ -181,7 +188,7 @@ async def _follow_source(
         while True:
             try:
                 current_process = await _process_identity(connections, source)
-                if process not in (None, current_process):
+                if process not in (None, current_process):  # the source has restarted
                     seq = 0
                 process = current_process
                 if seq is None:

@@ -24,10 +24,11 @@ class Backoff:
     """Exponential backoff between a watcher's streams, so that watchers do not flood an overloaded manager."""
 
     def __init__(self) -> None:
-        self._delay_s = RETRY_DELAY_S / 2
+        self._delay_s = RETRY_DELAY_S / 2  # `sleep` doubles it before the first wait
         self._began = trio.current_time()
 
     async def sleep(self) -> None:
+        """Wait before the next stream: briefly if the last one lasted long, and otherwise twice as long as before."""
         lasted_s = trio.current_time() - self._began
         if lasted_s > RETRY_DELAY_MAX_S:
             self._delay_s = RETRY_DELAY_S
@@ -65,10 +66,13 @@ async def follow_records(search: LeaderSearch, call: WatchRecords) -> AsyncItera
 
 
 async def _has_better_source(search: LeaderSearch, source: str) -> bool:
+    """Whether another manager is in better contact with the leader than `source`, which serves the stream now."""
     report = await search.connections.report(source)
     if report is not None and report.holds_quorum:
         return False
     survey = await search.ask_all()
-    if survey.best_contact is Contact.FOLLOWS:  # in slow motion or over slow links, no read is confirmed in time
+    if survey.best_contact is Contact.FOLLOWS:
+        # In slow motion or over slow links, no manager can prove in time that it reaches the leader. One that at least
+        # names a leader is then better than one that does not.
         return survey.contact(source) < Contact.FOLLOWS
     return await search.has_better_route(source, survey)

@@ -24,9 +24,11 @@ SAMPLE_INTERVAL_S = 0.005
 
 
 async def find_frozen_tasks(directory: Path, cluster_id: str, tasks: Iterable[Task], *, strict: bool) -> list[Task]:
-    """Return those of the tasks that should run and do not. `directory` is the cluster's `.swarmtui/`.
+    """Return those of the tasks whose process or container another program has paused.
 
-    `strict` adds those with a stopped child, and those that have ended. The caller must see the tasks' processes.
+    `directory` is the cluster's `.swarmtui/`. `strict` adds the tasks with a stopped child process, and those that have
+    ended although their record says that they run. Processes are looked up by PID, so the caller must run on the same
+    machine as the tasks and be able to see them.
     """
     running = [task for task in tasks if TaskState.STARTING <= task.status.state <= TaskState.RUNNING]
     running = [task for task in running if not is_paused(task)]
@@ -73,7 +75,10 @@ def _has_ended(pid: int) -> bool:
 
 
 async def _container_states(directory: Path, cluster_id: str) -> dict[str, str] | None:
-    """Return each container's state by ID, or None if an engine does not answer, which the agents report."""
+    """Return each container's state by ID, or None if an engine does not answer.
+
+    An unreachable engine is no error here, because the agents report it in their tasks' statuses.
+    """
     from swarmtui.engine.api import Engine, EngineAway, EngineRefused  # slow to import
     from swarmtui.engine.labels import CLUSTER
     from swarmtui.engine.leftovers import node_engines

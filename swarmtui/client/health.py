@@ -1,6 +1,7 @@
 """Waits until services are healthy, and reports the last output of those that are not.
 
-`health.readiness` judges the records. In addition, a new task must listen on its port.
+`health.readiness` decides from the stored records whether a service is ready. This module adds what the records do not
+show: no task may be paused by another program, and a recently started task must listen on its port.
 """
 
 from __future__ import annotations
@@ -53,7 +54,8 @@ async def wait_healthy(state: ReplicatedState, names: Collection[str], timeout_s
                     await wait_for_procfile_servers(Tasks(state), names)
                     break
             await trio.sleep(POLL_INTERVAL_S)
-    if not reasons:  # also if the time ran out while only a Procfile's server was awaited
+    # A Procfile's program need not listen at all, so running out of time in `wait_for_procfile_servers` is no failure.
+    if not reasons:
         return
     output = await last_output(Tasks(state), unhealthy)
     raise NotHealthy("\n".join([f"not healthy after {timeout_s:g} s: {'; '.join(reasons)}", *output]))
@@ -98,6 +100,7 @@ async def _find_unhealthy(state: ReplicatedState, names: Collection[str]) -> dic
     now = time.time()
 
     def judge(frozen: Collection[str]) -> dict[str, str]:
+        """Return the reason for each service that is not ready. `frozen` has the IDs of externally paused tasks."""
         reasons = {}
         for service in services:
             verdict = judge_service(service, tasks, nodes, off_node_ids, frozen)
@@ -126,6 +129,7 @@ async def _find_unhealthy(state: ReplicatedState, names: Collection[str]) -> dic
 
 
 def _select_services(services: Sequence[Service], names: Collection[str]) -> list[Service]:
+    """Return the named services, or without names all that should be running now. Raises Refused."""
     if not names:
         return [service for service in services if not (service.stopped or service.schedule)]
     by_id_or_name = {key: service for service in services for key in (service.id, service.name)}

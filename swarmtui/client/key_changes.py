@@ -53,7 +53,11 @@ async def watch_keys(state: ReplicatedState, prefix: str, after: int) -> AsyncIt
 
 
 async def _limit_to_log(state: ReplicatedState, version: int) -> int:
-    """Return `version` if the log has reached it, or else the log's end, which only a quorum can confirm."""
+    """Return `version` if the log has reached it, or else the log's last index.
+
+    A manager that lags cannot tell where the log ends. So an index below `version` is believed only if a quorum has
+    confirmed it, and until then the read is repeated.
+    """
     backoff = Backoff()
     while True:
         with suppress(NoLeader, NoQuorum, NotReached):
@@ -97,6 +101,7 @@ class ChangeReader:
         changes = []
         for part in parts:
             changes += [KeyChange(key.id, key, key.version) for key in _key_records(part)]
+            # If the manager does not say when each key was removed, use the index of the whole update.
             versions = part.removed_at or (part.index,) * len(part.removed)
             changes += [KeyChange(id, None, version) for (_, id), version in zip(part.removed, versions, strict=False)]
         for change in changes:
@@ -121,6 +126,7 @@ class ChangeReader:
         changes += [
             KeyChange(id, None, index, missed=True) for id in sorted(previous_versions.keys() - self._keys.keys())
         ]
+        # A key at an old version should already be known at just that version. If it is not, the store was set back.
         went_back = any(
             key.version <= self._version and key.version != previous_versions.get(key.id) for key in current_keys
         )

@@ -59,7 +59,10 @@ class Keys:
         return self._state.transact(_transaction(key, value, expected))
 
     async def _write_unless_locked(self, key: str, value: bytes | None, expected: int | None) -> Result:
-        """Refuse to change the key of a holder or waiter, which would let two clients hold the lock."""
+        """Write a key under the prefix of locks, unless it belongs to a holder or a waiter. Raises Refused if it does.
+
+        Changing such a key could let two clients hold the lock at once.
+        """
         while True:
             record = await read_consistent(self.get, key)
             if record is not None and record.lease:

@@ -81,16 +81,21 @@ class LockClaim(Struct, frozen=True):
         return [key for key in (keys.holder, *earlier) if key is not None]
 
     def take_free_lock(self) -> Transaction:
+        """Return the write that creates the lease and the holder's key. It fails if there is a holder."""
         return Transaction((Create(self.lease), self._create(self.key)))
 
     def join_queue(self) -> Transaction:
+        """Return the write that creates the lease and this client's waiter key."""
         return Transaction((Create(self.lease), self._create(self._queue_key)))
 
     def take_turn(self) -> Transaction:
+        """Return the write that exchanges the waiter key for the holder's key. It fails if there is a holder."""
         return Transaction((Remove(KeyValue.TABLE, self._queue_key), self._create(self.key)))
 
     def release(self) -> Transaction:
+        """Return the write that removes the lease, and with it this client's keys."""
         return Transaction((Remove(Lease.TABLE, self.lease.id),))
 
     def _create(self, key: str) -> Put:
+        """Return a Put that attaches `key` to the lease. Expecting version 0 makes it fail if the key exists."""
         return Put(key, self.lease.holder.encode(), 0, self.lease.id)

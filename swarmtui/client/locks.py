@@ -62,6 +62,7 @@ LOOP_BLOCKED_REASON = (
 
 def default_ttl_s(election_timeout_s: float, grace_s: float = GRACE_S) -> float:
     """Return a default TTL that outlasts the renewal interval, two elections and the grace period."""
+    # An outage can begin just before a renewal is due, when 1 / RENEWALS_PER_TTL of the TTL has already passed.
     wanted_s = (ELECTIONS_PER_TTL * 2 * election_timeout_s + grace_s) / (1 - 1 / RENEWALS_PER_TTL)
     return min(max(TTL_MIN_S, wanted_s), LEASE_TTL_MAX_S)
 
@@ -152,7 +153,7 @@ class _Contender:
         self._lease_requested = False  # the lease was requested, so it may exist
         self._lease_created = trio.Event()  # the lease exists
         self._version = 0  # the lease's last known version
-        self._valid_until = math.inf
+        self._valid_until = math.inf  # on trio's clock; the lease cannot expire before then
         self._renewing = False
         self._renewal_error = ""  # why the latest renewal failed
         self._is_holding = False
@@ -160,7 +161,10 @@ class _Contender:
     # ---- acquiring ----
 
     async def acquire(self, deadline: float) -> Fence | None:
-        """Acquire the lock, or return None if a new claim must be made. Raises LockHeld or TryAgain."""
+        """Acquire the lock. Raises LockHeld or TryAgain once the deadline has passed.
+
+        Return None if this lease is gone or in doubt, so that the caller must start again with a new one.
+        """
         try:
             version = await self._take_key(deadline)
         except Unknown:  # if the write does commit, its lease is released or expires
@@ -187,7 +191,10 @@ class _Contender:
             raise TryAgain(f"lock {self._name} was not acquired: {reason}")
 
     async def _take_key(self, deadline: float) -> int:
-        """Take the holder's key, queueing until the deadline if necessary. Return its version, or 0."""
+        """Take the holder's key, queueing until the deadline if necessary. Raises LockHeld.
+
+        Return the key's version, or 0 if this client lost its place in the queue.
+        """
         if (await self._read_lock()).is_free and await self._create_lease(self._claim.take_free_lock()):
             return self._version
         if trio.current_time() < deadline:
@@ -252,6 +259,7 @@ class _Contender:
         with trio.move_on_after(timeout_s) as waiting:
             async for change in self._state.watch_records(KeyValue.TABLE, prefix=key.id):
                 is_missing = change.reset and all(record.id != key.id for record in change.records)
+                # A manager that lags may not have the key yet, so its absence counts only at a later index.
                 if change.index > key.version and (is_missing or (KeyValue.TABLE, key.id) in change.removed):
                     waiting.cancel()  # unlike `return`, this also closes the stream
 
@@ -273,6 +281,7 @@ class _Contender:
             return "its lease was revoked"
         if not self.scope.cancelled_caught and trio.current_time() < self._valid_until:
             return ""
+        # The time ran out. Either a renewal was being retried, or the renewing task never got to run.
         if self._renewing:
             return self._describe_failed_renewals(self._lease.ttl_s - self._grace_s)
         return LOOP_BLOCKED_REASON
@@ -311,6 +320,7 @@ class _Contender:
 
 
 def _holder_name() -> str:
+    """Describe this process for other clients, as in `web.2 on n3, pid 4711`."""
     service, slot, node = (os.environ.get(f"SWARMTUI_{suffix}", "") for suffix in ("SERVICE", "SLOT", "NODE"))
     location = f"{service}.{slot} on {node}" if service and node else socket.gethostname()
     return f"{location}, pid {os.getpid()}"

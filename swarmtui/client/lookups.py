@@ -29,7 +29,10 @@ TIMEOUT_S = 2.0  # for one manager to confirm a batch
 
 
 class _Read(Struct, eq=False):
-    """One key in a batch. `row` is valid only if `has_row` is set."""
+    """One key in a batch. `row` is its record, or None if it does not exist.
+
+    If the batch could not be read, `has_row` stays False, and the caller reads the key separately.
+    """
 
     key: str
     row: KeyValue | None = None
@@ -38,6 +41,8 @@ class _Read(Struct, eq=False):
 
 
 class Lookups:
+    """Implements `cluster.kv.get`."""
+
     def __init__(self, state: ReplicatedState) -> None:
         self._state = state
         self._connections = state.connections

@@ -1,7 +1,11 @@
 """`cluster.nodes`: lists, updates, promotes, demotes, adds and removes nodes.
 
-As in Docker, a change that would lose the quorum is refused before anything is written. The leader's role manager
-checks again before it acts, and completes the change without the client, so every wait here can safely be cancelled.
+A promotion or demotion only writes the desired role to the node's record (`spec.role`). The leader's role manager then
+changes the Raft membership and the current role (`role`). It does so without the client, so every wait here can safely
+be cancelled.
+
+As in Docker, a demotion that would lose the quorum is refused before anything is written. The role manager checks again
+before it acts, because a manager may have failed in the meantime.
 """
 
 from __future__ import annotations
@@ -102,8 +106,11 @@ class Nodes:
         refused. Raises Unknown on timeout; the promotion continues in the background."""
         record = await self.inspect(node)
         is_new_promotion = record.spec.role is not NodeRole.MANAGER
-        if is_new_promotion and record.role is NodeRole.MANAGER:
+        is_being_demoted = is_new_promotion and record.role is NodeRole.MANAGER
+        if is_being_demoted:
             raise Refused("demoting", f"{record.name} is being demoted; try again when it is a worker")
+        # A caller that does not wait may queue the promotion of a node that is off. One that waits would only time out,
+        # so it is refused now, unless the node is a voter already and there is nothing to wait for.
         if timeout_s > 0 and (is_new_promotion or not await self._is_voter(record.id)):
             await self._refuse_if_not_running(record, is_new_promotion)
             await self._wait_for_leader()  # fail early if there is no leader to carry out the promotion
@@ -139,7 +146,11 @@ class Nodes:
         )
 
     async def _refuse_if_not_running(self, node: Node, is_new_promotion: bool) -> None:
-        """Raise Refused, suggesting the command that starts the node, if it is not running."""
+        """Raise Refused, suggesting the command that starts the node, if it is not running.
+
+        `is_new_promotion` only selects the message. It is False if an earlier command has requested the promotion
+        already.
+        """
         status = await self._cluster.status()
         state = next((node_status.state for node_status in status.nodes if node_status.id == node.id), "")
         if state not in _START_COMMANDS:
@@ -157,7 +168,7 @@ class Nodes:
         await self._change_spec(node, lambda spec: attrs.evolve(spec, role=role))
 
     async def _check_demotable(self, node: Node) -> None:
-        """Raise Refused if demoting the node would lose the quorum."""
+        """Raise Refused if demoting the node would lose the quorum, or NoQuorum or NoLeader if no leader can say."""
         deadline = trio.current_time() + LEADER_TIMEOUT_S
         while True:
             leader = await self._wait_for_leader()
@@ -171,7 +182,11 @@ class Nodes:
             raise Refused("quorum", f"{node.name} cannot be demoted: {refusal}")
 
     async def _ask_why_cannot_leave(self, leader: str, node_id: str) -> str | None:
-        """Return why the manager may not leave, "" if it may, or None if `leader` has failed or no longer leads."""
+        """Ask the leader whether a manager may leave the Raft cluster now.
+
+        Return the reason if it may not, and "" if it may. Return None if there is no answer, because `leader` has
+        failed or no longer leads.
+        """
         try:
             answer = await self._cluster.ask(leader, MayLeave(node_id))
         except (NotReached, Unknown):
@@ -198,6 +213,7 @@ class Nodes:
         raise NoLeader(NO_LEADER_TO_ASK)
 
     async def _is_worker(self, node_id: str) -> bool:
+        """Whether the node has finished becoming a worker. A node that was removed meanwhile is no manager either."""
         record = await self._find(node_id)
         return record is None or record.role is NodeRole.WORKER
 
@@ -206,6 +222,7 @@ class Nodes:
         return report is not None and node_id in {id for id, _ in report.voters}
 
     async def _leader_report(self) -> NodeReport | None:
+        """Return the leader's own status report, or None if there is no leader or it does not answer."""
         status = await self._cluster.status()
         if status.leader is None:
             return None
@@ -226,7 +243,8 @@ class Nodes:
         if node_status is not None and node_status.state == "unknown":
             return "it is unreachable"
         report = await self._leader_report()
-        if learner := next((peer for peer in _learners(report) if peer.node_id == node_id), None):
+        learner = next((peer for peer in _learners(report) if peer.node_id == node_id), None)
+        if learner is not None:
             return f"it is catching up, {learner.catch_up}"
         if status.faults:
             host = await self._cluster.host.report()
@@ -276,9 +294,10 @@ class Nodes:
         return await self.inspect(entry.id)
 
     async def _create_node(self, requested: NodeEntry) -> NodeEntry:
-        """Create the node's record and directory. A node without a name gets the next free one.
+        """Create the node's record and directory, and return its entry. A node without a name gets the next free one.
 
-        If two joins pick the same name, the host refuses the second, which then retries with another.
+        Two concurrent joins can pick the same free name. The host refuses the second one, which then removes its record
+        again and retries with another name.
         """
         while True:
             taken_names = {node.name for node in await self.list()}
@@ -288,6 +307,7 @@ class Nodes:
                 raise Refused(
                     "exists", f"node {requested.name} already exists; choose another name, or remove it first"
                 )
+            # Among n1 to nN+1 there is always a free name if N names are taken.
             free_names = (f"n{number}" for number in range(1, len(taken_names) + 2) if f"n{number}" not in taken_names)
             name = requested.name or next(free_names)
             entry = attrs.evolve(requested, name=name)
@@ -297,6 +317,7 @@ class Nodes:
                 return entry
             except Refused:
                 await self._cluster.transact(Transaction((Remove(Node.TABLE, entry.id),)))
+                # Retry only if the name was chosen here, and another join has taken it in the meantime.
                 if requested.name or name not in await self._names_on_host():
                     raise
 
@@ -320,6 +341,7 @@ class Nodes:
                 raise Refused("absent", f"no such node: {node}; see swarmtui node ls")
             await self._cluster.host.forget(entry.id)  # an interrupted removal has already deleted the record
             return
+        # A node whose promotion or demotion is still under way counts as a manager too.
         if NodeRole.MANAGER in (record.role, record.spec.role):
             await self._check_manager_removable(record, force)
             await self.demote(record.id, timeout_s=timeout_s, say=say)
@@ -334,11 +356,17 @@ class Nodes:
             return  # the node is on another machine, or a later removal will delete its directory
 
     async def _check_manager_removable(self, manager: Node, force: bool) -> None:
+        """Raise Refused unless `remove` may demote and remove this manager in one go.
+
+        That is allowed with `force` if the manager is down. It is also allowed if the manager is off and the leader no
+        longer has it as a Raft member, since removing its record then cannot affect the quorum.
+        """
         is_off = manager.status.state is NodeState.DOWN or await self._has_no_process(manager)
         if force and is_off:
             return
         status = await self._cluster.status()
-        if any(node_status.id == manager.id and node_status.removed for node_status in status.nodes):
+        has_left_raft = any(node_status.id == manager.id and node_status.removed for node_status in status.nodes)
+        if has_left_raft:
             return
         message = (
             f"node {manager.name} is a cluster manager and a member of the raft cluster; "
@@ -349,13 +377,16 @@ class Nodes:
         raise Refused("manager", message)
 
     async def _has_no_process(self, node: Node) -> bool:
-        """Whether the local host reports that the node has no process."""
+        """Whether the local host reports that the node has no process. False if the host cannot be asked.
+
+        The host knows of an exit at once, whereas the managers may mark the node as down only after a timeout.
+        """
         try:
             report = await self._cluster.host.report()
         except (NoHost, Refused, Unknown):
             return False
-        power = next((power for power in report.nodes if power.node_id == node.id), None)
-        return power is not None and power.power not in (Power.RUNNING, Power.PAUSED)
+        process = next((process for process in report.nodes if process.node_id == node.id), None)
+        return process is not None and process.power not in (Power.RUNNING, Power.PAUSED)
 
     async def move(self, node: str, address: str = "") -> str:
         """Change a stopped node's address and return it. An empty address picks a free port. Works without a quorum."""
@@ -370,4 +401,5 @@ def _no_leader_message(status: ClusterStatus) -> str:
 
 
 def _learners(report: NodeReport | None) -> list[PeerReport]:
+    """Return the members that receive the leader's log but cannot vote yet, because they are still catching up."""
     return [peer for peer in report.peers if peer.catch_up] if report is not None else []

@@ -1,4 +1,7 @@
-"""Carries out the steps of `power_plan`, for the commands and for `cluster.host.power`."""
+"""Carries out the steps of `power_plan`, for the commands and for `cluster.host.power`.
+
+A *power action* is kill, stop, start, restart, pause or resume.
+"""
 
 from __future__ import annotations
 
@@ -63,8 +66,13 @@ async def carry_out(cluster: PowerCalls, names: Names, step: Step, spec: Service
 
 
 async def _signal_tasks(cluster: PowerCalls, names: Names, step: Signal) -> None:
-    """Signal each task. One that is stopping may have ended already, which is no error if another was signalled."""
-    if step.for_s is not None:  # learn of the host's refusal before anything changes
+    """Signal each task, and with `for_s` have the host undo that later.
+
+    A task that was already stopping may have ended by now, and its node then refuses the signal. That is no error if an
+    earlier task has been signalled.
+    """
+    if step.for_s is not None:
+        # The host may refuse the time limit. Ask with no tasks first, so that none is signalled in that case.
         await cluster.host._undo_later((), step.action, step.for_s)
     has_signalled = False
     for task in step.tasks:
@@ -79,6 +87,10 @@ async def _signal_tasks(cluster: PowerCalls, names: Names, step: Signal) -> None
 
 
 async def start_service(cluster: ServiceCalls, step: Start | Revive, spec: ServiceSpec | None = None) -> Service | None:
+    """Start a service after its stopped dependencies. Return its new record, or None if nothing was to be revived.
+
+    The service switches to `spec`, if given, unless its spec has been changed since the step was planned.
+    """
     if isinstance(step, Revive):
         return await revive_exited_replicas(cluster, step.service)
 
@@ -99,6 +111,8 @@ async def stop_service(cluster: ChangeCalls, service: Service) -> Service:
 
 
 async def restart_service(cluster: ChangeCalls, service: Service, spec: ServiceSpec | None) -> Service:
+    """Restart a service and return its new record. It switches to `spec` unless its spec has changed meanwhile."""
+
     def restart(current: Service) -> Service:
         new_spec = spec if current.spec == service.spec else None
         return apply_restart(current, new_spec)
@@ -124,7 +138,8 @@ async def revive_exited_replicas(cluster: ServiceCalls, service: Service, only_s
     except Refused as error:
         if not only_slot or error.rule != OLDER_CLUSTER:
             raise
-    # Releases up to 0.7.0 can only revive all replicas, and this one has been stopped already.
+    # A cluster of 0.7.0 or earlier cannot revive a single slot. Giving up would leave the replica down, because it has
+    # been stopped already, so revive all exited replicas instead.
     return await revive_exited_replicas(cluster, service)
 
 

@@ -68,7 +68,7 @@ class RestartTask:
 
 @attrs.frozen
 class Signal:
-    """Signal these tasks. There are none if they are already as the action would leave them.
+    """Signal these tasks. `tasks` is empty if there is nothing to do, as for killing a task that has ended.
 
     With `for_s`, the host undoes a kill or pause after that time.
     """
@@ -139,6 +139,7 @@ def _refuse_if_tasks_are_coming(names: Names, service: Service, running_tasks: S
     convergence = compute_convergence(service, names.tasks, names.nodes)
     started = {task.name for task in running_tasks if task.desired_state <= TaskState.RUNNING}
     is_updating = phase_of(service) in (Phase.PENDING, Phase.UPDATING, Phase.ROLLING_BACK)
+    # Replicas that have exited for good, or that fit on no node, get no new task.
     missing = convergence.wanted - len(started) - convergence.ended - convergence.unplaceable
     awaits_new_task = missing > 0 or (is_updating and convergence.outdated)
     if awaits_new_task and not convergence.is_settled:
@@ -166,15 +167,17 @@ def _plan_for_task(names: Names, target: TaskTarget, action: PowerAction, now: f
 
 
 def plan_start(names: Names, service: Service, skipped: Collection[str] = ()) -> Start | Revive:
+    """Return Start for a service that is stopped or has no task left, and otherwise Revive."""
     if service.stopped or not current_tasks(names, service):
         return Start(service, _stopped_dependencies(names, service, skipped))
     return Revive(service)
 
 
 def _stopped_dependencies(names: Names, service: Service, skipped: Collection[str]) -> tuple[Service, ...]:
-    """Return the dependencies to start first.
+    """Return the stopped services that this one depends on, even indirectly, in the order in which to start them.
 
-    An optional one that has finished or that `up` left out is not among them: its profile may be inactive.
+    An optional dependency is omitted if it has run to its end, or if `up` did not select it. In that case it may belong
+    to a profile that the user has not activated.
     """
     by_name = {other.name: other for other in names.services if other.name not in skipped}
     needed: set[str] = set()
@@ -230,7 +233,11 @@ def _refuse_if_update_paused(names: Names, service: Service) -> None:
 
 
 def _refuse_if_not_replaced(service: Service, target: TaskTarget) -> None:
-    """Refuse to restart a task that would only be stopped. A job would also take the exit for its result."""
+    """Refuse to restart one task of a stopped service or of a job.
+
+    A task is restarted by stopping it, after which the leader creates a new one. For a stopped service the leader
+    creates none, and a job would count the exit as the task's result.
+    """
     name = service.name
     if service.stopped:
         raise Refused("task", f"cannot restart {target.name}: {name} is stopped; start it with: swarmtui start {name}")

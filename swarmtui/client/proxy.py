@@ -1,7 +1,8 @@
 """Exposes a `Cluster` that runs in a `TrioThread` to other threads, passing each call to a `Bridge`.
 
-What a method returns determines how it is bridged, so a new client method needs no change here. A plain method that
-returns a coroutine must do nothing else, because it is called twice.
+What a method returns determines how it is bridged, so a new client method needs no change here. A method that is not
+`async def` is therefore called once just to see its result. If that is a coroutine, the coroutine is discarded and the
+method is called again, so such a method must have no side effects of its own.
 """
 
 from __future__ import annotations
@@ -69,6 +70,7 @@ class BlockingProxy:
         return f"<swarmtui {type(self._target).__name__}>"
 
     def _find(self, name: str) -> Any:
+        """Return an attribute of the target, wrapped if necessary. A wrapper is stored, so that it is made once."""
         if name.startswith("_"):
             raise AttributeError(name)
         if name == "manifest":  # it may be read from disk again, which needs trio's clock
@@ -92,6 +94,7 @@ class BlockingProxy:
 
 
 def _bridge_method(method: Callable[..., Any], bridge: Bridge) -> Callable[..., Any]:
+    """Wrap a method of the client so that it can be called from outside the trio thread."""
     is_coroutine = inspect.iscoroutinefunction(method)
 
     @wraps(method)

@@ -21,7 +21,7 @@ from swarmtui.util.errors import ExpectedError
 from swarmtui.version import __version__
 
 RECORDING_FORMAT = 1  # increase only if older readers would misread a file; they skip unknown lines and fields
-GZIP = 16 + zlib.MAX_WBITS
+GZIP = 16 + zlib.MAX_WBITS  # the `wbits` with which zlib uses the gzip format
 READ_BYTES = 4096  # per read; this much decompresses to at most 4 MB
 LINE_BYTES_MAX = 32 * 1024 * 1024
 
@@ -52,6 +52,7 @@ class RecordingWriter:
         self._compressor = zlib.compressobj(wbits=GZIP)
         self._lines: list[bytes] = []
         self.add(now, Header(RECORDING_FORMAT, __version__))
+        # Clear the manifest's paths, which only make sense on this machine.
         self.add(
             now, attrs.evolve(manifest, home="", former_homes=(), cluster_file="", later_files=(), base_directory="..")
         )
@@ -70,6 +71,7 @@ class RecordingWriter:
             self._file.close()
 
     def _write(self, mode: int) -> None:
+        """Compress and write the buffered lines. `mode` is the flush mode of zlib."""
         lines, self._lines = self._lines, []
         try:
             self._file.write(self._compressor.compress(b"".join(lines)) + self._compressor.flush(mode))

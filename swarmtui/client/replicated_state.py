@@ -35,6 +35,8 @@ def _is_fresh(records: Records) -> bool:
 
 
 class ReplicatedState:
+    """One client's access to the replicated store. `Cluster` and the resource APIs are built on it."""
+
     def __init__(self, connections: NodeConnections) -> None:
         self.connections = connections
         connections.host._read_names = self.names
@@ -97,7 +99,8 @@ class ReplicatedState:
             raise NoLeader(
                 f"{quorum.reachable} of {quorum.voters} managers are running, but none responded in time; try again"
             )
-        # A manager waits two election timeouts, and the first election may begin only then, or be split.
+        # There is a quorum, but the managers refused the read after waiting two election timeouts for a leader. The
+        # election may have begun only at the end of that time, or its votes may have been split, so ask once more.
         second_responses = await ask_managers()
         if fresh := next(filter(_is_fresh, second_responses), None):
             return fresh

@@ -1,4 +1,8 @@
-"""`cluster.secrets` and `cluster.configs`. Secrets are encrypted before they are sent, and are never returned."""
+"""`cluster.secrets` and `cluster.configs`. Secrets are encrypted before they are sent, and are never returned.
+
+A *value* is a secret or a config. Changing one adds a record with the same name and the next *generation*. A service's
+reference is *bound* when it has the ID of one such record (`objects.secret_references`).
+"""
 
 from __future__ import annotations
 
@@ -188,7 +192,8 @@ def staging_operation(
     if newest is None:
         return Create(record)
     if isinstance(newest, Secret) and not newest.fingerprint:
-        # Keep the secret's ID: a new one would update the services that use it, and run finished jobs again.
+        # This secret was restored without its data, so fill that in and keep its ID. A new ID would update the services
+        # that use the secret, and run finished jobs again.
         return Update(values._with_data(newest, _to_bytes(data)), version=newest.version)
     if _has_same_content(newest, record):
         return None
@@ -231,6 +236,7 @@ async def reference_binder(cluster: ChangeCalls) -> Callable[[ServiceSpec], Serv
 
 
 def bind_references(records: Iterable[object], spec: ServiceSpec) -> ServiceSpec:
+    """Give each of the spec's unbound references the ID of the newest value of its name. Raises Refused."""
     values = newest_by_name(record for record in records if isinstance(record, Secret | Config))
 
     def bind_to_newest(kind: str, reference: FileReference) -> FileReference:

@@ -20,7 +20,7 @@ from swarmtui.util.exception_groups import open_unwrapping_nursery
 
 LISTEN_TIMEOUT_S = 10.0  # for a program to start listening
 CONNECT_TIMEOUT_S = 1.0
-STAYS_OPEN_S = 0.05
+STAYS_OPEN_S = 0.05  # how long a connection must stay open to show that a program has accepted it
 PROBED_TASKS_MAX = 100
 
 

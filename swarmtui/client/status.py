@@ -58,6 +58,7 @@ async def gather_status(connections: NodeConnections) -> tuple[ClusterStatus, Re
             raise error
     assessment = responses.assessment
     managers = [report for report in responses.reports.values() if report.raft_role]
+    # Read the records from the leader, or else from the manager that has applied the most.
     best = max(
         managers, key=lambda report: (report.node_id == assessment.leader, report.applied, report.term), default=None
     )
@@ -90,7 +91,11 @@ class _Responses(Struct):
         return assess_quorum(self.reports.values(), managers, off, self.refused_ids, self._unnoticed_cuts())
 
     def _unnoticed_cuts(self) -> Cuts:
-        """Return the cut links during slow motion, because a leader then notices them late or never."""
+        """Return the links that injected faults have cut, but only during slow motion.
+
+        At normal speed the leader's report shows a cut within moments. In slow motion the leader notices it late or
+        never, so the host's list of faults is used instead.
+        """
         if self.host is None or not any(fault.kind == "pace" for fault in self.host.faults):
             return ()
         managers = (node.id for node in self.manifest.managers)
@@ -249,6 +254,7 @@ def _node_state(
     responses: _Responses,
     assessment: QuorumAssessment,
 ) -> str:
+    """Return the node's state for `status`, from the best evidence: the host, the node itself, or the others."""
     if power is not None and power.power in _STATES_BY_POWER:
         return _STATES_BY_POWER[power.power]
     if report is not None:
@@ -256,6 +262,7 @@ def _node_state(
         # Released versions show a pre-candidate as "candidate". `NodeStatus.pre_vote` tells them apart.
         return "candidate" if role == "pre-candidate" else role
     if node_id in responses.refused_ids:
+        # If the host answered, it has not reported the node as off.
         return "down" if responses.host is None else "unknown"
     if node_id in assessment.heard:
         return "leader" if node_id == assessment.leader else "follower"

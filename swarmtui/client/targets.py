@@ -163,7 +163,11 @@ def nodes_with_host_name(argument: str, nodes: Sequence[Node]) -> list[Node]:
 
 
 def resolve_end(argument: str, view: Names) -> End:
-    """Resolve one end of a network fault. For compatibility, a node's name, ID or role wins over a service's name."""
+    """Resolve one end of a network fault (`objects.traffic`).
+
+    If the argument could mean both a node and a service, `resolve` would refuse it as ambiguous. Here the node wins, so
+    that faults written for nodes keep their meaning.
+    """
     if argument == OUTSIDE:
         return OUTSIDE_END
     if f"@{argument}" == OUTSIDE and all(target.name != argument for target in _all_targets(view)):
@@ -188,7 +192,11 @@ def ends_by_argument(rules: Iterable[TrafficRule | None]) -> dict[str, End]:
 
 
 def resolve_heal_target(argument: str, view: Names, faulty_ends: Mapping[str, End]) -> End:
-    """Resolve an argument of `heal`. The `faulty_ends`, which current faults name, resolve without a lookup."""
+    """Resolve an argument of `heal`.
+
+    `faulty_ends` are the services and slots that the current faults name (`ends_by_argument`). They are not looked up
+    in `view`, so a fault can be healed even if its service is not among the records.
+    """
     if argument in faulty_ends and not refers_to_node(argument, view):
         return faulty_ends[argument]
     return resolve_end(argument, view)
@@ -262,6 +270,7 @@ def live_tasks(view: Names, target: ServiceTarget | TaskTarget) -> list[Task]:
     """Return the target's tasks that have a process: first the current ones, then those that are still stopping."""
     down = down_nodes(view.nodes)
     started = filter(has_process, tasks_of(view, target))
+    # A task that should stop and whose node is down is presumed dead, although its record still says that it runs.
     live = [task for task in started if task.desired_state <= TaskState.RUNNING or task.node_id not in down]
     return sorted(live, key=lambda task: (task.desired_state, task.slot, task.node_id, task.spec_version))
 

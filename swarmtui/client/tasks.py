@@ -138,7 +138,10 @@ async def send_signal(nodes: TaskCalls, task: Task, node_names: Mapping[str, str
 
 
 async def wait_until_ended(state: TaskReads, tasks: Sequence[Task], *, with_grace: bool) -> None:
-    """Wait until the store records that these tasks of one service have ended. Give up silently if it does not."""
+    """Wait until the store records that these tasks of one service have ended. Give up silently if it does not.
+
+    `with_grace` extends the wait by the tasks' grace period, for tasks that were asked to stop rather than killed.
+    """
     if not tasks:
         return
     ids = {task.id for task in tasks}
@@ -149,6 +152,7 @@ async def wait_until_ended(state: TaskReads, tasks: Sequence[Task], *, with_grac
             if read.stale:
                 return
             awaited_tasks = [record for record in read.records if isinstance(record, Task) and record.id in ids]
+            # The agent reports the exit. The desired state advances once the leader has reacted to it.
             if all(task.status.state.is_terminal and task.desired_state > TaskState.RUNNING for task in awaited_tasks):
                 return
             await trio.sleep(POLL_INTERVAL_S)

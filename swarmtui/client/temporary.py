@@ -46,18 +46,22 @@ class StartRequest:
     profiles: tuple[str, ...] = ()
     managers: int | None = None
     workers: int | None = None
-    free_ports: bool = True
+    free_ports: bool = True  # whether to replace the published ports with ones that are free
     allow_volumes: tuple[str, ...] = ()
     accept_ports: tuple[int, ...] = ()
     strict: bool = False
     timeout_s: float | None = None
     build: bool = False
     is_for_fixture: bool = False  # whether advice should name pytest's settings instead of the arguments of `start`
-    held_ports: tuple[int, ...] = ()  # held by clusters that cannot end while the caller waits for this one
+    # The fixed ports of the caller's other temporary clusters, as in nested `with` blocks. Those clusters cannot end
+    # while the caller waits for this one, so it is useless to wait for their ports.
+    held_ports: tuple[int, ...] = ()
 
 
 @attrs.frozen
 class StartWarning:
+    """A warning from the owner process, which the caller issues as a Python warning."""
+
     text: str
     port: int = 0  # the first port that it is about, if any
     served_ports: tuple[int, ...] = ()  # the replaced ports at which another program serves the tasks
@@ -131,10 +135,13 @@ def _as_ports(ports: Sequence[int]) -> tuple[int, ...]:
 
 
 def without_volume_paths(variables: Mapping[str, str], directory: Path) -> dict[str, str]:
-    """Omit the variables that lead to the caller's volumes, which it has under `swarmtui run web pytest`.
+    """Return the variables without those whose values contain the path of one of the caller's volumes.
 
-    A volume that holds the test's own `directory` is shared in any case, so its variables are kept. So are those that
-    locate programs.
+    Under `swarmtui run web pytest`, the caller inherits the paths of the development cluster's volumes. If the
+    temporary cluster got them too, a test could change that data.
+
+    Two kinds of variables are kept: those that locate programs, and those for a volume that contains the test's own
+    `directory`, since that volume is shared in any case.
     """
     volumes = [value for key, value in variables.items() if key.startswith(VOLUME_VARIABLE_PREFIX) and value]
     hidden_paths = [path for path in volumes if not directory.is_relative_to(path)]
@@ -178,6 +185,7 @@ class _Caller:
         return is_same_thread and (self.task is None or other.task in (None, self.task))
 
 
+# The temporary clusters that this process is running.
 _callers_by_connection: dict[TemporaryConnection, _Caller] = {}
 
 

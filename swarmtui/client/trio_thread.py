@@ -38,8 +38,8 @@ class TrioThread:
         self.ended = _uncancellable_future()
         self._pid = os.getpid()
         self._token: Future[trio.lowlevel.TrioToken] = _uncancellable_future()
-        self._opening = trio.CancelScope()
-        self._running = trio.CancelScope()
+        self._opening = trio.CancelScope()  # cancelled to close while the resource is still being opened
+        self._running = trio.CancelScope()  # cancelled to close once it is open
         self._nursery: trio.Nursery | None = None
         self._releases: set[trio.Event] = set()  # one per active `HeldContext`
         self._thread = threading.Thread(target=self._run, args=(resource,), name="swarmtui", daemon=True)
@@ -51,6 +51,7 @@ class TrioThread:
         return os.getpid() == self._pid and not sys.is_finalizing()
 
     def start(self, work: Callable[[], Awaitable[Any]]) -> TrioJob:
+        """Run `work` in the trio thread, and return its job without waiting. Raises RuntimeError."""
         if os.getpid() != self._pid:
             raise RuntimeError("a connection cannot be used after a fork; connect again in the new process")
         if threading.current_thread() is self._thread:

@@ -65,6 +65,7 @@ class LeaderFinder:
                 return (NOT_ACCEPTED,) * call.count
         for _ in range(SEARCHES_MAX):
             survey = await self._survey(deadline)
+            # A manager has refused already. Try another only if there is time, and one has a leader or is electing one.
             if refusals and (survey.best_contact < Contact.ELECTING or clock.now() >= deadline):
                 break
             silent = [name for name in self._connected_managers() if name not in survey.reports]
@@ -75,6 +76,7 @@ class LeaderFinder:
             refusals = outcomes or refusals
         if refusals is None:
             raise self._connections.unreachable_error(len(self._connections.manifest.managers))
+        # The manager that refused saw no quorum, but the search shows that enough managers are there to elect a leader.
         if refusals[0].rule == NO_QUORUM and survey.may_have_quorum:
             return (NOT_ELECTED,) * call.count
         return refusals
@@ -146,7 +148,7 @@ class LeaderFinder:
             return self._to_outcomes(caller, call, error)
         finally:
             self._watchdog.end(attempt)
-        return (LEADER_CHANGED,) * call.count
+        return (LEADER_CHANGED,) * call.count  # the watchdog has cancelled the attempt
 
     def _to_outcomes(self, caller: Caller, call: Propose, answer: Answer | CallFailed) -> tuple[Outcome, ...] | None:
         """Convert an answer or failure to outcomes, or to None if the call had no effect. Raises Refused."""

@@ -31,10 +31,12 @@ SKIP_S = 1.0  # how long to avoid a manager that lagged or failed
 
 
 class _Manager(Struct, eq=False):
+    """What this client knows about one manager for quorum reads."""
+
     id: str
     link: Link
     overdue: trio.Event | None = None  # is set when the manager finally responds to a request that timed out
-    skip_until: float = -math.inf
+    skip_until: float = -math.inf  # until this time, do not ask this manager to attest
     lags_until: float = -math.inf  # until this time, do not read values from this manager
     is_connecting: bool = False
 
@@ -62,6 +64,8 @@ class _AttestationRequest(Struct, eq=False):
 
 
 class QuorumReads:
+    """The quorum reads of one client. The *source* of a read supplies the values, and *attesters* confirm them."""
+
     def __init__(self, connections: NodeConnections) -> None:
         self._connections = connections
         self._manifest: Manifest | None = None  # the manifest that `_by_name` was built from
@@ -159,10 +163,11 @@ class QuorumReads:
                 return []
             candidates.sort(key=lambda candidate: candidate is not leader)
         attesters = [candidate for candidate in candidates if candidate.link.connected][:needed]
-        if len(attesters) == needed and (leader not in candidates or leader in attesters):
+        lacks_leader = leader in candidates and leader not in attesters
+        if len(attesters) == needed and not lacks_leader:
             return attesters
         unconnected = [candidate for candidate in candidates if not candidate.link.connected]
-        missing = max(1, needed - len(attesters))
+        missing = max(1, needed - len(attesters))  # with enough attesters, the leader is the one that is missing
         for candidate in unconnected[:missing]:
             if not candidate.is_connecting:
                 candidate.is_connecting = True

@@ -24,11 +24,13 @@ class Attempt:
 
     manager: str
     term: int  # the highest term in which the client knew of a leader at the start
-    check_at: float
+    check_at: float  # on trio's clock; if it is still unanswered then, it is late
     scope: trio.CancelScope = attrs.field(factory=trio.CancelScope)
 
 
 class Watchdog:
+    """Watches one client's attempts to write. Its task runs only while there are any."""
+
     def __init__(self, search: LeaderSearch) -> None:
         self._connections = search.connections
         self._search = search

@@ -29,7 +29,8 @@ from swarmtui.objects.transactions import Bundle
 from swarmtui.wire.node_calls import Fate, Outcome, Propose
 from swarmtui.wire.rules import CHECK_BEFORE_RETRY, NO_LEADER, NO_QUORUM, OVERWRITTEN
 
-# The most writes in one call. Several smaller calls let the client, leader and followers work in parallel.
+# The most writes in one call. A thousand concurrent writes then make three calls, so that the client, the leader and
+# the followers can each work on one. Both smaller and larger batches were measured to be slower.
 BATCH_MAX = 334
 BATCH_BYTES_MAX = 1024 * 1024
 RETRY_FIRST_S = 0.01  # the first retry is immediate; later delays start here and double
@@ -43,7 +44,7 @@ class WriteSession:
     """Numbers writes for `store.sessions`. `since` is the highest log index seen before the session was created."""
 
     def __init__(self, since: int) -> None:
-        self.id = 1 + secrets.randbits(SESSION_BITS)
+        self.id = 1 + secrets.randbits(SESSION_BITS)  # 0 would mean no session
         self.since = since
         self.lowest = 1  # all lower serials are answered
         self.is_expired = False  # the store has forgotten this session
@@ -110,6 +111,8 @@ class _Write(Struct, eq=False):
 
 
 class Writes:
+    """The writes of one client, and the session that numbers them."""
+
     def __init__(self, search: LeaderSearch) -> None:
         self._connections = search.connections
         self._search = search
@@ -172,6 +175,7 @@ class Writes:
     def _current_session(self) -> WriteSession:
         """Return the session for the next write. A new session costs no call: its first request opens it."""
         if self._session is None or self._session.needs_replacing:
+            # With 0, the store would open no session.
             self._session = WriteSession(max(1, self._connections.index_seen))
         return self._session
 

@@ -125,6 +125,7 @@ class NodeConnections:
         return None
 
     def _record_report(self, report: NodeReport) -> None:
+        """Learn the log's progress, the pace of slow motion and the leader's term from a node's report."""
         self.index_seen = max(self.index_seen, report.store_index or report.applied)
         if report.pace != self.clock.factor:
             self.clock.set(report.pace)
@@ -219,6 +220,7 @@ class NodeConnections:
             self.relay = ""
 
     async def _has_recovered(self, suspect: str) -> bool:
+        """Whether a suspect would no longer delay a request: it works again, or it fails or refuses at once."""
         try:
             report = await self.ask(suspect, GetStatus(), SUSPECT_REPORT_S)
         except NotReached as error:
@@ -253,5 +255,7 @@ class NodeConnections:
         for link in links:
             if link.overload_message:
                 return NotReached(link.name, link.overload_message)
+        # A manager that refused the connection is certainly down, but a silent one may just be slow. The quorum is
+        # known to be lost only if the silent ones are too few to form it.
         silent = sum(not link.is_refused for link in links)
         return NoQuorum(0, majority(asked), asked, known=silent < majority(asked))

@@ -107,6 +107,7 @@ class HedgedRequest(Generic[T]):
             self._scope.cancel()
 
     async def _hedge_when_quiet(self, name: str, nursery: trio.Nursery) -> None:
+        """Ask the others once the first one, `name`, has been quiet for a while, or at once if it is a suspect."""
         if name not in self.connections.suspects:
             await _wait_until_quiet(self.connections, name)
             self._late_manager = name
@@ -120,14 +121,21 @@ class HedgedRequest(Generic[T]):
             self._finish_if_done()
 
     def _remember_relay(self) -> None:
-        """Prefer a manager that gave an acceptable answer, because the next in order may have failed as well."""
+        """Have the next request try the manager that gave an acceptable answer before the others.
+
+        Otherwise it would try them in the usual order, in which the next manager may have failed as well.
+        """
         for name, answer in self._answers.items():
             if answer is not None and self.is_enough(answer):
                 self.connections.relay = name
                 return
 
     def _mark_suspects(self, was_enough: bool) -> None:
-        """Mark the managers that gave no usable answer as suspects, so that the next request tries another first."""
+        """Mark the managers that gave no usable answer as suspects, so that the next request tries another first.
+
+        `was_enough` says whether any manager gave an acceptable answer. If none did, a late or unacceptable answer is
+        no sign of a fault in that manager, so only the silent ones are marked.
+        """
         for name in self._manager_names:
             answer = self._answers.get(name)
             lags = answer is not None and not self.is_enough(answer)

@@ -100,6 +100,7 @@ class HostClient:
         return f"{action} {target.name}"
 
     async def _undo_later(self, task_ids: Sequence[str], action: str, for_s: float) -> None:
+        """Have the host undo a kill or pause of these tasks after `for_s` seconds."""
         await self._run_command(host_calls.UndoLater(tuple(task_ids), action, for_s))
 
     async def partition(self, groups: Sequence[Sequence[str]], for_s: float | None = None) -> str:
@@ -151,7 +152,9 @@ class HostClient:
                 source_end.name, target_end.name, one_way, cut, delay.delay_ms, delay.jitter_ms, loss, for_s
             )
             return await self._inject(call, argument_warnings)
-        has_delay = not cut and (delay != Delay() or not breaks_connections)  # the host refuses an empty delay
+        # A rule without a delay, a reset or a refusal would mean a cut. So if the caller asked for no effect at all,
+        # send the empty delay, which the host refuses.
+        has_delay = not cut and (delay != Delay() or not breaks_connections)
         rule = TrafficRule(sides, delay if has_delay else None, one_way, resets=bool(reset), refuses=bool(refuse))
         return await self._inject(host_calls.SetTraffic(rule, for_s))
 
@@ -162,6 +165,7 @@ class HostClient:
         return self._injected.reports
 
     async def _inject(self, call: Call, argument_warnings: tuple[str, ...] = ()) -> str:
+        """Send a call that begins a network fault, track that fault, and return the host's message."""
         done = await self._ask_for_done(call)
         if done.fault_id:  # an older cluster sends no ID
             await self._injected.add(done.fault_id, argument_warnings)
@@ -214,9 +218,13 @@ class HostClient:
             answered.set()
 
     async def _hold_pace(self, holder: str, answered: trio.Event) -> None:
-        """Keep renewing slow motion. This starts before SetPace is answered, because that answer can be slow."""
+        """Keep renewing slow motion until the host refuses or fails.
+
+        The answer to SetPace can take so long that slow motion would expire, so renewals begin without waiting for it.
+        Until it has arrived (`answered`), the host may not know the holder yet, so a failed renewal is ignored.
+        """
         while True:
-            await trio.sleep(HOLD_S / 5)
+            await trio.sleep(HOLD_S / 5)  # several times per period, so that one late renewal does no harm
             was_answered = answered.is_set()
             try:
                 await self._run_command(host_calls.HoldPace(holder), CONNECT_TIMEOUT_S)

@@ -1,4 +1,7 @@
-"""Keeps the reports of the network faults that one client has injected, and warns of what they miss."""
+"""Keeps the reports of the network faults that one client has injected, and warns of what they miss.
+
+A *miss* is traffic that a fault should have affected but did not, so that a test may pass without meeting the fault.
+"""
 
 from __future__ import annotations
 
@@ -38,7 +41,10 @@ class InjectedFaults:
         await self.warn_of_misses()
 
     async def refresh(self, *, scan: bool = False) -> None:
-        """Update the reports of the faults that were active. Raises ClientError."""
+        """Update the reports of the faults that were active. Raises ClientError.
+
+        With `scan`, the host first searches for connections that bypass the faults.
+        """
         active = {id: report for id, report in self._reports.items() if report is None or report.ended is None}
         if not active:
             return
@@ -65,7 +71,11 @@ class InjectedFaults:
         await self.warn_of_misses()
 
     async def warn_of_misses(self, *, scan: bool = False, as_if_ended: bool = False) -> None:
-        """Warn once of each miss. With `as_if_ended`, active faults count as ended."""
+        """Warn once of each miss. For `scan`, see `refresh`.
+
+        A fault that has affected nothing counts as a miss only once it has ended. `as_if_ended` treats the active
+        faults as ended too, for a cluster that is about to be removed.
+        """
         if not self.warns:
             return
         with suppress(ClientError):  # the call that this follows has succeeded, and must not seem to have failed

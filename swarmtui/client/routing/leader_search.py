@@ -100,7 +100,7 @@ class LeaderSearch:
             search.done.set()
 
     async def has_better_route(self, manager: str, survey: ManagerReports) -> bool:
-        """Whether another manager leads, or reaches the leader while this one does not."""
+        """Whether to stop using `manager`: another one leads, or reaches the leader while it does not."""
         if survey.best_manager == manager or survey.best_contact < Contact.RELAYS:
             return False
         return bool(survey.leader) or not await self.connections.confirms_read(manager)

@@ -1,9 +1,10 @@
 """Ranks the managers by how likely a call through them is to reach the leader. It does no I/O.
 
-A follower's report cannot show that it reaches the leader. It names its leader for up to two election timeouts after a
-cut, and for ever if only its own messages are dropped. It also hears fewer managers than one that is cut off, which
-keeps asking for pre-votes. So only two things count as proof: a leader's report that it holds a quorum, and a read that
-a follower has had confirmed.
+A follower's report cannot show that it reaches the leader. After a cut, the follower still names its leader for up to
+two election timeouts, and for ever if only its own messages are dropped. The number of managers that it hears does not
+help either: a healthy follower hears only the leader, while one that is cut off from the leader keeps asking for
+pre-votes and so hears more. Only two things therefore count as proof: a leader's report that it holds a quorum, and a
+read that a follower has had confirmed.
 """
 
 from __future__ import annotations
@@ -32,6 +33,7 @@ class Contact(enum.IntEnum):
 
 
 def is_electing(report: NodeReport) -> bool:
+    """Whether the manager has no leader, but hears enough managers to elect one."""
     return not report.leader_id and len(report.heard) >= majority(len(report.voters))
 
 
@@ -77,7 +79,7 @@ class ManagerReports(Struct, frozen=True):
 
     @property
     def best_manager(self) -> str:
-        """The best manager, or "" if none answered."""
+        """The name of the manager that is most likely to reach the leader, or "" if none answered."""
         return next(iter(self.ranked()), "")
 
     @property
