@@ -44,6 +44,7 @@ def slot_port(spec: TaskSpec, slot: int) -> int:
     text = next((entry.removeprefix("PORT=") for entry in spec.container_spec.env if entry.startswith("PORT=")), "")
     if spec.is_container or ".Task.Slot" not in text:
         return 0
+    # Only the slot number is known here. Any other field or label becomes "?", so that the result is not a number.
     port = fill_template(text, lambda field: str(slot) if field == "Task.Slot" and slot else "?", lambda _: "?")
     return int(port) if port.isdecimal() else 0
 

@@ -18,12 +18,12 @@ def detail_of(status: TaskStatus) -> str:
 
 
 def was_lost_in_restart(status: TaskStatus) -> bool:
-    """Whether the task's node died and came back before the leader noticed. That counts as lost, not as failed."""
+    """Whether the task's node died and came back before the leader noticed. The task is then lost, not failed."""
     return cause_of(status) == TaskCause.NODE_RESTARTED
 
 
 def was_evicted(status: TaskStatus) -> bool:
-    """Whether the task had to leave a node that had changed. That is a move, not a failure."""
+    """Whether the leader ended the task because it no longer fits its node. That does not count as a failure."""
     return status.cause == TaskCause.EVICTED
 
 

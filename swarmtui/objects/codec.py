@@ -32,8 +32,8 @@ from swarmtui.objects.specs import ServiceMode, TaskSpec
 T = TypeVar("T")
 
 TAG = "is"
-SHARED_SPECS_MAX = 256
-SHARED_SPEC_BYTES_MAX = 16 * 1024
+SHARED_SPECS_MAX = 256  # decoded task specs that are cached, so that the tasks of a service share one object
+SHARED_SPEC_BYTES_MAX = 16 * 1024  # a larger spec is not cached
 
 
 class MalformedObject(ValueError):
@@ -44,6 +44,8 @@ class MalformedObject(ValueError):
 
 
 def _make_strict_hook(*kinds: type) -> Callable[[Any, Any], Any]:
+    """Return a decoding hook that accepts only these exact types. cattrs would convert, as from "1" to 1."""
+
     def structure(value: Any, _: Any) -> Any:
         if type(value) in kinds:
             return value
@@ -129,6 +131,7 @@ _generated: dict[tuple[Any, Any], Any] = {}
 
 
 def _generate_once(generate: Callable[[Any], T], cls: Any) -> T:
+    """Return `generate(cls)`, cached until the next union is registered."""
     if (generate, cls) not in _generated:
         _generated[generate, cls] = generate(cls)
     return cast(T, _generated[generate, cls])
@@ -166,6 +169,7 @@ def _make_converter(detailed_validation: bool) -> cattrs.Converter:
 converter = _make_converter(detailed_validation=False)
 """The shared converter, on which `wire` registers more classes."""
 
+# This predicate matches `tuple[X, ...]`.
 converter.register_structure_hook_factory(lambda cls: get_args(cls)[1:] == (...,), _make_tuple_hook)
 converter.register_structure_hook_factory(_is_optional, _make_optional_hook)
 # Skip the default lookup of cattrs: it tries about twenty ABCs, and each keeps a cache entry for every class.
@@ -220,6 +224,7 @@ def _register_union(target: cattrs.Converter, union: Any) -> None:
 
 @cache
 def _detailed_converter() -> cattrs.Converter:
+    """Return the slower converter, whose errors have the path of the invalid field."""
     result = _make_converter(detailed_validation=True)
     for union in _unions:
         _register_union(result, union)
@@ -227,6 +232,7 @@ def _detailed_converter() -> cattrs.Converter:
 
 
 def _make_tagging_hook(target: cattrs.Converter, member: type) -> Callable[[Any], dict[str, Any]]:
+    """Return an encoding hook for a member of a union, which adds the member's class name under TAG."""
     name = member.__name__
 
     @cache  # Build the hook at first use, when all unions are registered.

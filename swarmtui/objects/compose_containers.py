@@ -9,7 +9,7 @@ from swarmtui.objects.records import Task
 from swarmtui.objects.specs import TaskSpec
 
 COMPOSE_LABEL = "swarmtui.compose"
-NAME_LABEL = "swarmtui.container-name"
+NAME_LABEL = "swarmtui.container-name"  # the name that the container gets in the engine
 
 
 def is_compose_container(spec: TaskSpec) -> bool:

@@ -22,11 +22,15 @@ STOPPING = "stopping"  # a running task that should stop
 
 
 def down_nodes(nodes: Iterable[Node]) -> frozenset[str]:
+    """Return the IDs of the nodes that the managers have marked as down."""
     return frozenset(node.id for node in nodes if node.status.state is NodeState.DOWN)
 
 
 def recorded_replica_counts(service: Service, tasks: Iterable[Task], down_ids: Collection[str] = ()) -> tuple[int, int]:
-    """Return the numbers of running and desired tasks. `tasks` must all belong to the service."""
+    """Return the numbers of running and desired tasks according to the records alone.
+
+    `tasks` must all belong to the service. Those on the nodes in `down_ids` do not count as running.
+    """
     tasks = list(tasks)
     wanted_tasks = [task for task in tasks if task.desired_state <= TaskState.RUNNING and task.node_id not in down_ids]
     running = sum(

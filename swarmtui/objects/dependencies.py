@@ -5,7 +5,8 @@
     service_completed_successfully    all of its tasks have completed
 
 Only tasks of the current spec count, so during an update dependents wait for the new tasks. A dependency that does not
-exist, wants no tasks or runs on a schedule counts as met. But stopping a required one does not complete it.
+exist, wants no tasks or runs on a schedule counts as met. The exception is a required dependency that must complete and
+that the user has stopped: it is met only if its tasks did complete.
 """
 
 from __future__ import annotations
@@ -65,7 +66,11 @@ def seconds_until_met(dependency: Dependency, lookup: RecordLookup) -> float:
 
 
 def _current_tasks(service: Service, lookup: RecordLookup) -> list[Task]:
-    """Return the tasks of the current spec, except those from an earlier time at which the service had that spec."""
+    """Return the tasks that were created for the service's current spec.
+
+    A service can return to an earlier spec, as in a rollback. The ended tasks from that earlier time match the spec
+    again, but say nothing about the present, so they are omitted.
+    """
     matching = []
     outdated: dict[str, list[Task]] = {}  # by slot
     for task in lookup.tasks(service.id):
@@ -77,6 +82,7 @@ def _current_tasks(service: Service, lookup: RecordLookup) -> list[Task]:
 
 
 def _has_replaced(new: Task, old: Task) -> bool:
+    """Whether `old` has ended, and `new` was both created and last written after it."""
     return old.status.state.is_terminal and new.spec_version > old.spec_version and new.version > old.version
 
 
@@ -119,6 +125,7 @@ def describe_waiting(dependencies: Iterable[Dependency]) -> str:
 def make_lookup(
     services: Iterable[Service], tasks: Collection[Task], nodes: Iterable[Node], wall: float
 ) -> RecordLookup:
+    """Index these records for the functions of this module. `wall` is the current time in epoch seconds."""
     by_name = {service.name: service for service in services}
     by_id = {node.id: node for node in nodes}
     by_service: dict[str, list[Task]] = {}
@@ -169,6 +176,7 @@ def _has_failed(task: Task) -> bool:
 
 
 def _is_alive(task: Task, lookup: RecordLookup) -> bool:
+    """Whether the task has not ended and is not about to: it should run, and its node is up and not stopping."""
     node = lookup.node(task.node_id)
     is_node_up = node is not None and node.status.state is not NodeState.DOWN
     is_staying = task.desired_state is TaskState.RUNNING and cause_of(task.status) != TaskCause.NODE_STOPPING
@@ -195,6 +203,7 @@ def _seconds_until_healthy(task: Task, lookup: RecordLookup) -> float:
 
 
 def _is_complete(service: Service, tasks: Iterable[Task]) -> bool:
+    """Whether the job's run has completed or, for another service, a task has completed in every slot."""
     if service.is_job:
         return run_progress(service, tasks).is_complete
     slots = {(task.slot, "" if task.slot else task.node_id) for task in tasks}

@@ -109,7 +109,7 @@ class SessionEnded:
 
 @attrs.frozen
 class ValueWanted:
-    """Agent to leader: a request for a task's secret or config. It is resent until answered."""
+    """Agent to leader: a request for the secret or config `id`, which a task uses. It is resent until answered."""
 
     session: str
     task_id: str

@@ -1,10 +1,17 @@
-"""Interprets `engine_options`: fields of an Engine API request, keyed by dotted path such as `HostConfig.CapAdd`."""
+"""Interprets the `engine_options` of a container or a mount.
+
+These are settings for which a spec has no field of its own, such as Compose's `cap_add`. Each is stored under its
+dotted path in the Engine API's request, as in `{"HostConfig.CapAdd": ["NET_ADMIN"]}`, and the agent copies it there
+when it creates the container. A few options name another service, which the agent must first replace with the ID of
+that service's container.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
 from typing import Any
 
+# Compose's `ipc` and `pid`. The value `service:NAME` shares that namespace with a container of the service NAME.
 NAMESPACE_FIELDS = ("HostConfig.IpcMode", "HostConfig.PidMode")
 VOLUMES_FROM = "HostConfig.VolumesFrom"
 
@@ -27,12 +34,17 @@ SWARM_NAMES = {
 
 
 def with_options(body: Mapping[str, Any], options: Mapping[str, Any]) -> dict[str, Any]:
-    """Return a copy of `body` with the options set. Mappings are merged, and existing entries win."""
+    """Return a copy of the request `body` with each option set at its dotted path.
+
+    An option normally replaces what `body` has at that path. An option whose value is a mapping, such as `Labels`, is
+    merged into the mapping in `body` instead. If both have the same key, the entry in `body` is kept, so an option
+    cannot overwrite a label that swarmtui has set.
+    """
     result = dict(body)
     for path, value in options.items():
-        field, _, rest = path.partition(".")
-        if rest:
-            result[field] = with_options(result.get(field, {}), {rest: value})
+        field, _, inner_path = path.partition(".")
+        if inner_path:
+            result[field] = with_options(result.get(field, {}), {inner_path: value})
         elif isinstance(value, Mapping):
             result[field] = {**value, **result.get(field, {})}
         else:
@@ -41,7 +53,7 @@ def with_options(body: Mapping[str, Any], options: Mapping[str, Any]) -> dict[st
 
 
 def shared_namespaces(options: Mapping[str, Any]) -> dict[str, str]:
-    """Map each field that is set to `service:NAME` to that name."""
+    """Return the services whose IPC or PID namespace the container joins, as in `{"HostConfig.PidMode": "db"}`."""
     modes = {field: options.get(field, "") for field in NAMESPACE_FIELDS}
     return {field: mode.removeprefix("service:") for field, mode in modes.items() if mode.startswith("service:")}
 
@@ -52,9 +64,14 @@ def volume_owners(options: Mapping[str, Any]) -> list[str]:
 
 
 def parse_volumes_from(options: Mapping[str, Any]) -> list[tuple[bool, str, str]]:
-    """Parse each entry of `volumes_from` into (is a service, name, suffix), with the suffix `:ro`, `:rw` or ""."""
+    """Parse each entry of `volumes_from`, which names a service or a container whose mounts are inherited.
+
+    Return (is a service, name, access suffix) for each. `db:ro` and `service:db:ro` become `(True, "db", ":ro")`, and
+    `container:cache` becomes `(False, "cache", "")`.
+    """
     owners = []
     for entry in options.get(VOLUMES_FROM, ()):
         name, colon, access = entry.removeprefix("container:").removeprefix("service:").partition(":")
-        owners.append((not entry.startswith("container:"), name, colon + access))
+        is_service = not entry.startswith("container:")
+        owners.append((is_service, name, colon + access))
     return owners

@@ -19,7 +19,11 @@ def is_from_project(service: Service) -> bool:
 
 
 def is_from(service: Service, stack: str, outside_file: str) -> bool:
-    """Whether the service belongs to the stack, or else to the file outside the project, or else to the project."""
+    """Whether the service came from this source.
+
+    The source is `stack` if that is given. Otherwise it is `outside_file`, a file that is not part of the project, and
+    if that is "" too, the files of the project.
+    """
     labels = service.spec.labels
     if stack_of(labels) != stack:
         return False

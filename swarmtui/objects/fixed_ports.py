@@ -30,6 +30,7 @@ def fixed_target_port(port: PortConfig) -> int:
 
 
 def has_one_task(spec: ServiceSpec) -> bool:
+    """Whether the service runs at most one task at a time."""
     if isinstance(spec.mode, ReplicatedJobMode):
         return spec.mode.at_once <= 1
     return isinstance(spec.mode, ReplicatedMode) and spec.mode.replicas <= 1

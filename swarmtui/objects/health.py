@@ -45,6 +45,7 @@ class HealthTiming(Struct, frozen=True):
 
 
 def health_timing(health: HealthConfig) -> HealthTiming:
+    """Return the check's timing in seconds, with the default for each field that is 0."""
     default = HealthTiming()
     interval_s = health.interval_ns / SECOND_NS or default.interval_s
     return HealthTiming(
@@ -78,9 +79,10 @@ def is_unhealthy(task: Task) -> bool:
 
 
 def awaits_trial(task: Task) -> bool:
-    """Whether the task's node has yet to report that it ran for HEALTHY_AFTER_S.
+    """Whether the task is on trial, and its node has yet to report that it ran for HEALTHY_AFTER_S.
 
-    Elapsed time is no substitute for that report, because the task or its node may have died in the meantime.
+    A task is *on trial* if it has no health check and other tasks are replaced once it is healthy. Elapsed time is no
+    substitute for the node's report, because the task or its node may have died in the meantime.
     """
     return task.on_trial and not task.status.passed_trial
 

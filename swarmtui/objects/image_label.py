@@ -25,6 +25,7 @@ def image_label(spec: TaskSpec) -> str:
 def with_image_label(spec: TaskSpec, before: TaskSpec | None = None) -> TaskSpec:
     """Return `spec` with an up-to-date default label, unless its label is custom. `before` is the previous spec."""
     image = spec.container_spec.image
+    # A label that equals the previous spec's default was not chosen by the user, so it follows the change.
     has_custom_label = bool(image) and (before is None or image != image_label(before))
     if has_custom_label:
         return spec
@@ -32,7 +33,7 @@ def with_image_label(spec: TaskSpec, before: TaskSpec | None = None) -> TaskSpec
 
 
 def with_placement(spec: TaskSpec, placement: Placement) -> TaskSpec:
-    """Return `spec` with this placement. A default label follows, because its digest covers the placement."""
+    """Return `spec` with this placement. A default label is recomputed, because its digest covers the placement."""
     if placement == spec.placement:
         return spec
     unlabelled = spec if spec.is_container else without_image_label(spec)

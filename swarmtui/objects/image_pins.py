@@ -19,6 +19,7 @@ BUILT_LABEL = "swarmtui.image"  # the ID of the image that `up` built, so that a
 
 
 def built_image(spec: ServiceSpec) -> str:
+    """Return the ID of the image that `up` built for this spec, or "" if it built none."""
     return spec.task_template.container_spec.labels.get(BUILT_LABEL, "")
 
 

@@ -37,6 +37,7 @@ def is_run_requested(service: Service) -> bool:
         return service.spec.task_template.force_update > status.force_update
     if not status.iteration:
         return True
+    # Comparing the versions is a shortcut that avoids the digest. A new version alone, as for a label, starts no run.
     return status.spec_version != service.spec_version and status.work != job_spec_digest(service.spec)
 
 
@@ -118,6 +119,7 @@ def has_finished(service: Service, tasks: Iterable[Task]) -> bool:
 
 
 def desired_task_count(service: Service, run: JobRun) -> int:
+    """Return how many of the job's tasks should be running now."""
     if run.is_over or service.stopped:
         return 0
     remaining = max(0, run.total - run.completed - run.failed)

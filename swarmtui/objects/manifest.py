@@ -26,11 +26,11 @@ class RaftSettings:
 
     heartbeat_s: float = 0.1
     election_timeout_s: float = 0.5
-    snapshot_every: int = 10_000
+    snapshot_every: int = 10_000  # in transactions
     snapshot_every_set: bool = False  # whether the user set `snapshot_every`; it then applies even to a small log
-    keep_entries: int = 500
-    disk_reserve_bytes: int = 64 * 1024 * 1024
-    hurry: bool = True
+    keep_entries: int = 500  # how many log entries a manager keeps when it compacts its log
+    disk_reserve_bytes: int = 64 * 1024 * 1024  # with less free space, the leader rejects new data
+    hurry: bool = True  # whether a refused connection starts an election or marks a node as down at once
     timing: str = ""  # the profile given to `up --timing`, which overrides the file
 
 

@@ -37,8 +37,8 @@ def matches_spec(task: Task, service: Service, node: Node | None = None) -> bool
 def with_slots_revived(service: Service, service_tasks: Sequence[Task], only_slot: str = "") -> Service:
     """Return the service, marked so that its ended tasks are replaced even if the restart policy has given up.
 
-    `only_slot` limits that to one slot, such as `web.1`. A paused update is resumed if no task of the old version is
-    still running.
+    The mark is a log index (`Service.revived`), with which `predates_start` compares each task. `only_slot` limits it
+    to one slot, such as `web.1`. A paused update is resumed if no task of the old version is still running.
     """
     if all(matches_spec(task, service) for task in service_tasks if task.desired_state <= TaskState.RUNNING):
         service = apply_resume(service)

@@ -58,7 +58,7 @@ def rebase_paths(spec: ServiceSpec, directory: Path, project: Path) -> ServiceSp
     """Make a spec's paths, which are relative to `directory`, relative to `project` instead."""
 
     def rewrite(path: str) -> str:
-        if path.startswith(("~", "{{")):
+        if path.startswith(("~", "{{")):  # a home directory or a template, which is not relative to `directory`
             return path
         return relative_if_inside(os.path.normpath(directory / path), project)
 

@@ -142,7 +142,7 @@ class JobStatus:
     error: str = ""
     # These three describe the last spec that the leader saw, so that it can tell when a new run is requested.
     spec_version: int = 0
-    work: str = ""
+    work: str = ""  # its `jobs.job_spec_digest`
     force_update: int = 0
     # The next scheduled run: its time, when that time was computed, and the schedule that was used.
     next_at: float = 0.0
@@ -215,14 +215,17 @@ class Service(_Object):
 
     @property
     def stopped(self) -> bool:
+        """Whether the service may run no tasks, because the user stopped it or `up` did not select it."""
         return self.run_state in (RunState.STOPPED, RunState.LEFT_OUT)
 
     @property
     def held(self) -> bool:
+        """Whether the service starts no task until `up` has applied the file."""
         return self.run_state is RunState.HELD
 
     @property
     def left_out(self) -> bool:
+        """Whether the service is stopped only because `up` did not select it."""
         return self.run_state is RunState.LEFT_OUT
 
     @property

@@ -1,8 +1,11 @@
 """Gives a service's next tasks new containers, or new anonymous volumes, although its spec is unchanged.
 
-A restart reuses a Compose service's stopped container, and every task reuses its slot's anonymous volumes. Two tokens
-in the service's record prevent that once. They are written in the transaction that replaces the tasks, so a refused or
-interrupted command cannot make a later restart lose files. Tasks copy them (`datadir.markers.recreate`).
+A restart reuses a Compose service's stopped container, and every task reuses its slot's anonymous volumes. That holds
+only while the two tokens in the service's record, which each task copies, stay the same (`datadir.markers.recreate`).
+A renewal therefore writes new tokens.
+
+They are written in the same transaction that replaces the tasks. If they were written before it, and the command were
+then refused or interrupted, a later restart would unexpectedly lose the container's files.
 """
 
 from __future__ import annotations

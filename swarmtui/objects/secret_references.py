@@ -29,7 +29,7 @@ SECRETS_VARIABLE = "SWARMTUI_SECRETS"
 BYTES_MAX = {SECRET: 500 * 1024, CONFIG: 1000 * 1024}  # Docker's limits
 NAME_LENGTH_MAX = 64  # Docker's limit
 REFERENCES_MAX = 100  # per service
-OWNER_MAX = 2**31 - 1
+OWNER_MAX = 2**31 - 1  # the highest uid or gid
 MODE_MAX = 0o777
 PRIVATE_MODE = 0o600  # the default file mode
 
@@ -127,7 +127,7 @@ def task_files(spec: ContainerSpec) -> list[TaskFile]:
     files = []
     for kind, reference, target in targets:
         name = target.removeprefix(prefix)
-        if name == target:
+        if name == target:  # the target is outside /run/secrets
             name = reference.key or reference.name
             while name in taken:
                 name = f"{name}.{kind}"

@@ -38,7 +38,8 @@ class Stretch:
     def towards(self, pace: float, *, stop: bool = False) -> Stretch:
         """Return the next factors on the way to `pace`. Apply them only once every node has applied the current ones.
 
-        Slowing down changes the timers first and stops the clock last. Speeding up does the reverse.
+        With `stop`, the clock is to be stopped as well. Slowing down changes the timers first and stops the clock last.
+        Speeding up does the reverse.
         """
         if self.is_stopped:
             return self if stop else Stretch(self.timers, self.beats, is_stopped=False)

@@ -14,7 +14,7 @@ import attrs
 from swarmtui.objects.image_label import without_image_label
 from swarmtui.objects.specs import TaskSpec
 
-Leaf = tuple[str, ...]
+Leaf = tuple[str, ...]  # the path to one setting, such as ("mode", "replicas")
 _COUNTERS = ("force_update",)  # never conflicts, because each change increments it
 
 KEYED_FIELDS: Mapping[str, Callable[[Any], str]] = {

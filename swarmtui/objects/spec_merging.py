@@ -18,7 +18,11 @@ _MISSING = object()  # marks an entry that one side lacks
 
 
 def merge_specs(base: ServiceSpec, file: ServiceSpec, by_hand: ServiceSpec) -> tuple[ServiceSpec, tuple[str, ...]]:
-    """Do a three-way merge. Return the merged spec and the keys where the file overrode a manual change."""
+    """Do a three-way merge. Return the merged spec and the keys where the file overrode a manual change.
+
+    `base` is the spec from the previous version of the file, `file` the one from its current version, and `by_hand` the
+    running spec, which has any manual changes.
+    """
     overridden: list[str] = []
     spec = _merge("", _Sides(base, file, by_hand).map(_without_label), overridden)
     return attrs.evolve(spec, task_template=with_image_label(spec.task_template)), tuple(overridden)
@@ -116,4 +120,5 @@ _FILE_KEYS = {
 
 
 def _file_key(name: str) -> str:
+    """Return the key in the cluster file that sets the spec's field `name`."""
     return _FILE_KEYS.get(name, name.removesuffix("_ns"))

@@ -28,10 +28,11 @@ from swarmtui.objects.states import (
 NAME_LENGTH_MAX = 63  # A service's name must fit in a DNS label (swarmkit controlapi).
 SERVICE_NAME = re.compile(r"(?!-)[_.-]*[A-Za-z0-9][A-Za-z0-9_.-]*")  # as in Compose, but not `-x` or `..`
 ALIASES_LABEL = "swarmtui.aliases"  # a container's other names on its network
-TESTED_PROJECT_LABEL = "swarmtui.tested-project"  # in a temporary cluster, the PROJECT of PROJECT-SERVICE-1
+# In a temporary cluster, the name of the project under test. Its containers also answer to PROJECT-SERVICE-1.
+TESTED_PROJECT_LABEL = "swarmtui.tested-project"
 HOSTNAME_LABEL = "swarmtui.hostname"
 PORT_MAX = 65_535
-ANY_PORT = (1, PORT_MAX)
+ANY_PORT = (1, PORT_MAX)  # a `published_range` that leaves the choice of the port entirely to `up`
 EPHEMERAL_PORTS = (30_000, PORT_MAX)  # starts as in Docker Swarm, below the OS's range for outgoing connections
 REPLICAS_MAX = 10_000  # per service
 
@@ -196,7 +197,7 @@ class TaskSpec:
     resources: ResourceRequirements = ResourceRequirements()
     restart_policy: RestartPolicy = RestartPolicy()
     placement: Placement = Placement()
-    force_update: int = 0
+    force_update: int = 0  # incremented to replace the tasks although nothing else has changed
     runtime: Runtime = attrs.field(default=Runtime.PROCESS, metadata=ADDED)
 
     @property
@@ -274,8 +275,10 @@ class PortConfig:
 
     `target_port` 0 means `auto`: each task listens on its own free port, given in `$PORT` and `{{.Task.Port}}`. With
     `publish_mode` HOST, the container engine listens instead, at `address`. `published_range` is the first and last
-    port that `up` may choose as `published_port`, or () if that is fixed. `asked_for_host_mode` has no effect, but
-    Docker's clients identify a port by the mode that they gave it.
+    port that `up` may choose as `published_port`, or () if that is fixed.
+
+    `asked_for_host_mode` records that a client of the Docker API asked for the mode `host`. It does not change how the
+    port is published. It is kept so that the API can report the same mode back, by which those clients identify a port.
     """
 
     published_port: int

@@ -40,8 +40,8 @@ _INDEX = re.compile(r'\{\{-?\s*index\s+\.Service\.Labels\s+"([^"]*)"\s*-?\}\}')
 _SUM = re.compile(r"\{\{-?\s*add\s+(\d{1,9})\s+\.Task\.Slot\s*-?\}\}")
 _VOLUME = re.compile(r'\{\{-?\s*\.Volume\s+"([A-Za-z0-9][A-Za-z0-9_.-]{0,62})"\s*-?\}\}')
 _GO_ACTION = re.compile(r"\{\{-?\s*(?:(?:if|range|with|print(?:f|ln)?|join|len|slice|eq|ne|and|or|not)\s|\$|.*\|)")
-_BRACES = '{{"{{"}}'
-_ANY = re.compile(r"\{\{.*?(?:\}\}|$)", re.DOTALL)
+_BRACES = '{{"{{"}}'  # the template that expands to a literal `{{`
+_ANY = re.compile(r"\{\{.*?(?:\}\}|$)", re.DOTALL)  # any template, even one that is not closed
 _INNERMOST = re.compile(re.escape(_BRACES) + r"|\{\{(?:[^{}]*\}\})?")
 
 
@@ -72,6 +72,7 @@ def check_template(text: str) -> None:
 
 
 def volumes_in(text: str) -> list[str]:
+    """Return the names of the volumes that `text` mentions as `{{.Volume "NAME"}}`."""
     return _VOLUME.findall(text) if "{{" in text else []
 
 

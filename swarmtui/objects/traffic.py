@@ -37,6 +37,7 @@ class End:
         return f"{self.name}.{self.slot}" if self.slot else self.name
 
     def includes(self, other: End) -> bool:
+        """Whether `other` is this end, or a slot of this service."""
         return other == self or attrs.evolve(other, slot="") == self
 
 
@@ -137,13 +138,17 @@ class TrafficRule:
         return any(self.separates(TaskPlace("", name, slot), target) for name in services for slot in slots)
 
     def covers_direction_to(self, receiver: TaskPlace) -> bool:
+        """Whether the rule affects data on its way to `receiver`. A one-way rule does only for the second side."""
         return not self.one_way or self.side_index(receiver) == 1
 
     def refuses_calls_to(self, target: TaskPlace) -> bool:
         return self.refuses and self.covers_direction_to(target)
 
     def delay_for(self, target: TaskPlace, *, is_outbound: bool) -> Delay | None:
-        """Return the delay between `target` and a caller on another side. `is_outbound` selects the caller's data."""
+        """Return the delay between `target` and a caller on another side, or None if this direction has none.
+
+        `is_outbound` selects the data from the caller to the target, as opposed to the target's replies.
+        """
         if self.one_way and self.covers_direction_to(target) != is_outbound:
             return None
         return self.delay

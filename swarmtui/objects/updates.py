@@ -85,6 +85,7 @@ def current_update(service: Service) -> UpdateStatus | None:
     status = service.update_status
     if status is None or not has_open_update(service):
         return None
+    # A status without a digest cannot be compared with the spec, so it counts as current.
     return status if status.tasks in ("", tasks_digest(service.spec)) else None
 
 
@@ -95,6 +96,7 @@ def active_update_config(service: Service) -> UpdateConfig:
 
 
 def has_open_update(service: Service) -> bool:
+    """Whether the status shows an update or rollback that is running or paused, even if it is superseded."""
     status = service.update_status
     return status is not None and (status.state.is_under_way or status.state.is_paused)
 
@@ -111,7 +113,9 @@ def update_start_version(service: Service) -> int:
     back the version that was rolled back, whose failures must not count twice.
     """
     status = service.update_status
-    if status is None or not status.state.is_under_way or (not status.slots and status.placed is None):
+    if status is None or not status.state.is_under_way:
+        return service.version
+    if not status.slots and status.placed is None:  # The leader has not counted the slots, so it has yet to begin.
         return service.version
     if status.state.is_rollback and current_update(service) is None:
         return service.version
@@ -300,12 +304,20 @@ def without_hold(service: Service) -> Service:
 
 
 def with_pending_status(service: Service) -> Service:
-    """Set `update_status` for a pending update, which would otherwise be forgotten at the record's next write."""
+    """Set `update_status` if an update is pending. Call this before any other change to the record.
+
+    A pending update is recognized by the record's last write having changed the spec (`awaits_update`). After another
+    write it would be forgotten.
+    """
     return _with_update_status(service) if phase_of(service) is Phase.PENDING else service
 
 
 def _with_rollback_target(service: Service, spec: ServiceSpec) -> Service:
-    """Make the current spec the rollback target, unless it is still being rolled out."""
+    """Prepare the change to `spec` by making the current spec the one that a rollback returns to.
+
+    If the current spec is itself still being rolled out, it is not known to work. The older target is then kept, with
+    the mode and the number of replicas of `spec`.
+    """
     is_unproven = not service.restarted and phase_of(service) in (Phase.PENDING, Phase.UPDATING, Phase.PAUSED)
     if service.previous_spec is not None and is_unproven:
         return attrs.evolve(service, previous_spec=attrs.evolve(service.previous_spec, mode=spec.mode))
@@ -331,6 +343,10 @@ def _with_update_status(service: Service) -> Service:
 
 
 def _with_rollback_status(service: Service, wall: float = 0.0, why: str = "", failure: str = "") -> Service:
+    """Return the service with the status of a rollback that starts at the Unix time `wall`.
+
+    `why` and the shorter `failure` describe the failed task. Both are "" for a manual rollback.
+    """
     status = UpdateStatus(
         UpdateState.ROLLBACK_STARTED,
         wall or service.updated_at,

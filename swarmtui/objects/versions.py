@@ -10,7 +10,7 @@ import attrs
 from swarmtui.objects.image_label import image_label
 from swarmtui.objects.specs import TaskSpec, fields_for_digest
 
-DIGITS = 4
+DIGITS = 4  # of the digest
 TAG_LETTERS_MAX = 10
 
 

@@ -131,6 +131,7 @@ def _outlook(service: Service, staying: Sequence[Task], nodes: Mapping[str, Node
     alive = [task for task in current if not has_ended(task) and task.node_id not in down]
     if any(is_runnable(task) or _is_stopping(task) for task in alive):
         return Outlook.ALIVE
+    # If the newest task is of another version, the current version has yet to get its turn in this slot.
     if not current or current[-1] is not staying[-1]:
         return Outlook.COMING
     last = current[-1]
@@ -172,6 +173,7 @@ def _without_surplus_slots(accounts: Sequence[SlotAccount], replicas: int) -> li
     idle = [slot for slot in accounts if not any(map(is_runnable, slot.tasks))]
     missing = max(0, replicas - (len(accounts) - len(idle)))
     candidates = [slot for slot in idle if slot.is_wanted]
+    # Prefer the slots that have ended for good, and then those with the newest task.
     candidates.sort(key=lambda slot: (slot.has_ended, creation_order(slot.tasks[-1])), reverse=True)
     surplus = {slot.name for slot in idle} - {slot.name for slot in candidates[:missing]}
     remaining = []

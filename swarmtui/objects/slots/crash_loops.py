@@ -71,6 +71,7 @@ def recent_crash_loop(slot: SlotAccount, now: float) -> CrashLoop | None:
     crashes = _latest_crashes(slot)
     if not crashes:
         return None
+    # The window begins at the first of the EXITS_MIN crashes, so the time before that crash does not count.
     healthy_between_crashes_s = sum(crash.healthy_s for crash in crashes[1 - EXITS_MIN :])
     if healthy_between_crashes_s > WINDOW_S:
         return None

@@ -100,7 +100,8 @@ def is_attempt(task: Task, service: Service, node: Node | None = None) -> bool:
         return False
     if is_runnable(task) or task.service_spec_version == service.spec_version:
         return True
-    # The service may have had this spec before. The task's spec cannot tell, also because observers get it redacted.
+    # The task matches the spec, but may date from an earlier time at which the service had the same spec. Comparing the
+    # specs cannot reveal that, also because observers get them redacted. So check that no update has begun since.
     update = service.update_status
     return (update is None or task.version >= update.since) and not awaits_update(service)
 
