@@ -44,6 +44,7 @@ def join_records(parts: Sequence[Records]) -> Records:
 
 
 def _part(answer: Records | RecordsChanged, start: int, end: int) -> Records | RecordsChanged:
+    """Return the part of the answer that has the records from `start` up to `end`. Only the first part resets."""
     records = answer.records[start:end]
     if isinstance(answer, Records):
         return attrs.evolve(answer, records=records)
@@ -54,6 +55,7 @@ def _part(answer: Records | RecordsChanged, start: int, end: int) -> Records | R
 
 
 def _end_of_part(records: Sequence[AnyRecord], start: int) -> int:
+    """Return the index after the last record of the part that begins at `start`."""
     end = start
     size = 0
     for record in records[start : start + RECORDS_PER_PART]:

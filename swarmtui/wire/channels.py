@@ -62,6 +62,7 @@ _CLIENTS = frozenset({PeerRole.ADMIN, PeerRole.OBSERVER, PeerRole.HOST, PeerRole
 
 
 def allowed_channels(sender: PeerRole, receiver: PeerRole) -> frozenset[Channel]:
+    """Return the channels on which a peer of the role `sender` may send to one of the role `receiver`."""
     if sender in (PeerRole.MANAGER, PeerRole.WORKER) and receiver in _CLIENTS:
         return _AS_CLIENT | {Channel.OUTPUT}  # responses may use OUTPUT too
     if sender is PeerRole.HOST and receiver in (PeerRole.ADMIN, PeerRole.OBSERVER):

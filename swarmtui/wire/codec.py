@@ -282,7 +282,7 @@ def encode_message(message: Message) -> bytes:
 def decode_message(body: bytes) -> Message:
     """Decode a frame body. Raises only MalformedMessage, whatever the input."""
     try:
-        stop = 4 + _HEAD_LENGTH.unpack_from(body)[0]
+        stop = 4 + _HEAD_LENGTH.unpack_from(body)[0]  # where the head ends, after its 4-byte length
         if stop > len(body):
             raise MalformedMessage(f"the header extends {stop - len(body)} bytes past its frame")
         head = _unpack(body[4:stop])
@@ -315,6 +315,7 @@ def _check_int(value: Any) -> int:
 
 
 def _describe_error(body: bytes, error: Exception) -> str:
+    """Describe why a frame body could not be decoded, with the message's class name if that is readable."""
     try:
         head = _unpack(body[4 : 4 + _HEAD_LENGTH.unpack_from(body)[0]])
         name = head[2] if head[0] in ("Request", "Reply") else head[0]

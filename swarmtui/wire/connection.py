@@ -80,6 +80,7 @@ class Connection:
         """The peer's calls in progress. Set by `Responder`."""
         self._stream = stream
         self._throttle = None if identity.is_node else throttle
+        # Only a node enforces link faults, and only on its connections with other nodes and with tasks.
         self._faults = faults if identity.is_node_or_task and local.is_node else None
         self._on_refused = on_refused
         self._outgoing = OutgoingFrames(self._faults, identity, client_budget)
@@ -254,6 +255,7 @@ class Connection:
             self._writer_wakeup.unpark_all()  # the frame is delayed or lost, which the writer handles
 
     def _close_after_lost_frames(self) -> None:
+        """Begin to close the connection, because a cut has dropped frames of a channel that must not lose any."""
         if not self._closing and self.ended is None:
             self._closes_socket = True
             self._queue_goodbye(FRAMES_LOST)
@@ -302,6 +304,7 @@ class Connection:
             self._writer_done.set()
 
     def _take_frames(self) -> list[bytes]:
+        """Remove and return the frames to write next. If a cut has dropped frames and is over, begin to close."""
         if self._outgoing.lost_frames and not self._outgoing.is_cut:
             self._close_after_lost_frames()
         return self._outgoing.take()

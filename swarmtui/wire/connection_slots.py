@@ -57,7 +57,7 @@ class ConnectionSlots:
     def __init__(self, limit: int, on_evicted: Callable[[Connection, str], None]) -> None:
         self._limit = limit
         self._on_evicted = on_evicted
-        self._taken_slots: dict[ConnectionSlot, None] = {}
+        self._taken_slots: dict[ConnectionSlot, None] = {}  # used as an ordered set
         self._counts_by_owner: Counter[Identity] = Counter()
 
     def allocate(self, connection: Connection) -> ConnectionSlot:
@@ -80,6 +80,7 @@ class ConnectionSlots:
                 del self._counts_by_owner[slot.owner]
 
     def _make_room(self, newcomer: Identity) -> None:
+        """Evict a connection of the identity that has the most, which on a tie is `newcomer`. Raises NoSlot."""
         top_holder = max(self._counts_by_owner, key=lambda owner: (self._counts_by_owner[owner], owner == newcomer))
         holder_name = (
             f"tasks on {top_holder.name or top_holder.node_id}" if top_holder.role is PeerRole.TASK else str(top_holder)
@@ -95,6 +96,7 @@ class ConnectionSlots:
         self._on_evicted(victim.connection, text)
 
     def _choose_slot_to_evict(self, top_holder: Identity, newcomer: Identity) -> ConnectionSlot | None:
+        """Return the slot that `top_holder` loses, or None if the new connection is to be refused instead."""
         slots = [slot for slot in self._taken_slots if slot.owner == top_holder]
         idle_before = trio.current_time() - IDLE_S
         idle = [
@@ -104,7 +106,7 @@ class ConnectionSlots:
             return min(idle, key=lambda slot: slot.connection.heard_at)
         if top_holder == newcomer and newcomer.role is not PeerRole.ADMIN:
             return None
-        return slots[-EVICTABLE_NEWEST_MAX:][0]
+        return slots[-EVICTABLE_NEWEST_MAX:][0]  # the oldest of the newest connections
 
 
 def _is_always_admitted(owner: Identity) -> bool:

@@ -119,7 +119,11 @@ async def dial(
 async def probe(
     address: str, *, node_id: str = "", faults: LinkFaults | None = None, timeout_s: float = PROBE_TIMEOUT_S
 ) -> bool:
-    """Return whether a TCP connection to the address is refused. A timeout or another failure counts as False."""
+    """Return True if nothing is listening at the address, which proves that the peer is not running.
+
+    The result is False if the connection succeeds, but also after a timeout or any other failure. `node_id` selects the
+    link whose `faults` apply.
+    """
     with trio.move_on_after(timeout_s):
         try:
             if faults is not None:

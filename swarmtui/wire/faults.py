@@ -2,7 +2,7 @@
 
 A cut link is silent: frames vanish, dials hang, and even a closed connection goes unnoticed until the cut ends. Each
 end of a link enforces the fault and its time limit independently, on a monotonic clock. Faults are keyed by the node ID
-in the peer's certificate. They never affect the admin, the observer or the host, or they could not be healed.
+in the peer's certificate. They never affect the admin, the observer or the host, so that they can always be healed.
 """
 
 from __future__ import annotations
@@ -98,6 +98,7 @@ class LinkFaults:
     async def _wait_until_allowed(self, peer_id: str, is_allowed: Callable[[str], bool]) -> None:
         while not is_allowed(peer_id):
             left_s = self._deadlines.get(peer_id, math.inf) - self._monotonic()
+            # Wake a millisecond after the fault's time limit, so that it has expired by then.
             with trio.move_on_after(max(0.0, left_s) + 0.001):
                 await self._changed.wait()
 

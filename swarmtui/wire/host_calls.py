@@ -16,7 +16,7 @@ from swarmtui.objects.traffic import OUTSIDE, End, TrafficRule
 from swarmtui.wire.node_calls import LinkFault, RecordsChanged
 
 CONNECTION_DRAIN_S = 2.0  # how long a node waits for the answer to DrainTask
-LEAVE_LIMIT_S = 8.0  # how long a container may then take to leave its service's names
+LEAVE_LIMIT_S = 8.0  # how long a container may then take to give up its service's DNS names
 
 PowerAction = Literal["kill", "stop", "start", "restart", "pause", "resume"]
 
@@ -52,6 +52,7 @@ class NodePower:
 
     @property
     def problem_and_advice(self) -> tuple[str, str]:
+        """`text`, split into what went wrong and what to do about it."""
         problem = self.problem or older_wording.first_clause(self.text)
         return problem, self.text[len(problem) + len("; ") :]
 
@@ -110,6 +111,7 @@ class FaultReport:
         if escapes:
             return escapes
         is_between_services = self.traffic is not None and not self.nodes
+        # `idle` counts those of the connections that had nothing to send, so here no other was affected.
         had_no_effect = self.ended is not None and self.connections == self.idle
         if is_between_services and had_no_effect:
             return (self._why_no_effect(),)

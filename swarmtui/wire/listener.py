@@ -69,7 +69,7 @@ class _Acceptor:
     handshakes_max: int = attrs.field(init=False)
     handshake_lock: trio.Lock = attrs.field(factory=trio.Lock)
     handshakes: dict[int, trio.CancelScope] = attrs.field(factory=dict)  # those in progress, oldest first
-    arrivals: int = 0
+    arrivals: int = 0  # the number of connections so far, which gives each handshake its key
     throttle: Throttle = attrs.field(factory=Throttle)
     client_budget: Budget = attrs.field(factory=lambda: Budget(WAITING_BYTES_MAX))
 

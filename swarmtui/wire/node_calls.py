@@ -40,8 +40,8 @@ class PeerReport:
     node_id: str
     name: str
     state: str  # probe | replicate | snapshot; "" unless this node is the leader
-    match: int
-    heard_s: float | None
+    match: int  # the highest index that is known to be in the peer's log
+    heard_s: float | None  # how long ago the leader last heard from it, if ever
     connected: bool
     lag: int = 0  # entries that are not yet durable on the peer
     catch_up: str = ""  # a learner's progress: `round 2 to 9, last 730 ms`, `ready`, `retrying in 3.2 s`
@@ -63,7 +63,8 @@ class NodeReport:
     raft_role: str
     term: int
     leader_id: str
-    vote: str
+    vote: str  # the member that it voted for in this term, or ""
+    # Log indexes: its first and last entry, the last committed and the last applied one, and that of its snapshot.
     first: int
     last: int
     commit: int
@@ -72,7 +73,7 @@ class NodeReport:
     voters: tuple[tuple[str, str], ...]  # (id, name)
     heard: tuple[str, ...]
     holds_quorum: bool
-    timer_left_s: float | None
+    timer_left_s: float | None  # of its election timer; None if that is not running
     timer_total_s: float | None
     leader_since: float | None  # seconds since the epoch
     peers: tuple[PeerReport, ...]

@@ -29,7 +29,7 @@ class OutgoingFrames:
         self._faults = faults
         self._peer = peer
         self._ready_count = 0  # frames in the queues, not counting delayed ones
-        self._delayed: deque[tuple[float, Queue, bytes]] = deque()
+        self._delayed: deque[tuple[float, Queue, bytes]] = deque()  # (due time, queue, frame)
 
     @property
     def is_cut(self) -> bool:
@@ -51,6 +51,7 @@ class OutgoingFrames:
             fault = self._faults.fault_for_peer(self._peer)
             if fault is not None:
                 delay_s = self._faults.delay_s(fault)
+                # Random loss drops only Raft frames. The other channels must be reliable, so they get a delay.
                 if delay_s is None and not fault.cut_out and queue.channel is not Channel.RAFT:
                     delay_s = RETRANSMIT_S
                 if delay_s is None:

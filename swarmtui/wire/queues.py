@@ -40,6 +40,7 @@ class Queue(Struct, eq=False):
     frames: deque[bytes] = field(default_factory=deque)
     frames_waiting: int = 0
     bytes_waiting: int = 0
+    # The senders that wait until the queue has room.
     room: trio.lowlevel.ParkingLot = field(default_factory=trio.lowlevel.ParkingLot)
 
     def has_room(self, size: int) -> bool:

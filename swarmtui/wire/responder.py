@@ -158,7 +158,11 @@ class Responder:
     async def _send_part(
         self, id: int, answer: Answer, channel: Channel, stream: _RunningCall | None, *, more: bool
     ) -> None:
-        """Send one part of a response, halving it until each piece fits in a frame."""
+        """Send one part of a response, halving it until each piece fits in a frame.
+
+        `stream` is the running call if it is a streaming one, and `more` says whether further parts of this response
+        follow.
+        """
         unsent = [answer]
         while unsent:
             part = unsent.pop()

@@ -170,6 +170,7 @@ class _PendingCall(Struct, eq=False):
     count: int = 0  # records in `parts`
 
     def handle(self, reply: Reply) -> None:
+        """Take the answer or one of its parts. Each part restarts the timeout."""
         if not reply.more and not self.parts:
             self.answer = reply.answer
             self.done.set()

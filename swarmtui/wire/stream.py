@@ -55,6 +55,7 @@ class SocketStream:
             self._send()
 
     def _send(self) -> bool:
+        """Pass the pending data to the socket without blocking. Return whether it has accepted all of it."""
         if self._closed:
             raise trio.ClosedResourceError("this stream was closed")
         data = self._outgoing.read()
