@@ -82,10 +82,12 @@ class Clusters:
         connection.warn = old_ports.warn
         self.remove()
         cluster = self._stack.enter_context(connection)
-        # A service that connects only when it starts would make every test pass without that connection.
+        # A service may use an old port only while it starts. No test would then see that use, and all would pass
+        # without the service's connection. So fail the start instead.
         if problem := old_ports.judge(connection.port_uses.take(), cluster.directory):
             self.remove()
             raise StartFailed(problem)
+        # A fixed port can serve only one cluster at a time, so under pytest-xdist it must be released after each test.
         blocks_other_workers = self._settings.is_xdist_worker and bool(connection.fixed_ports)
         self._running = RunningCluster(
             cluster,

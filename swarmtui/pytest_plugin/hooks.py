@@ -25,8 +25,8 @@ class _Test:
     running: RunningCluster
     began: float
     earlier_fault_count: int
-    is_failed_by_plugin: bool = False
-    is_reset: bool = False
+    is_failed_by_plugin: bool = False  # the body passed, but a fault missed or a task used an old port
+    is_reset: bool = False  # the cluster was reset, and another test may use it
     reset_error: str = ""
     port_uses: list[OldPortUse] = attrs.Factory(list)
 
@@ -137,14 +137,17 @@ def _reset(test: _Test) -> None:
         test.reset_error = str(error)
     with suppress(ClientError):
         if test.running.cluster.host.faults()[test.earlier_fault_count :]:
-            heal_quietly(test.running.cluster)  # or a later test would be warned of a fault whose time was up
+            # A fault whose time limit has passed causes its warning only at a later call. Trigger it now, silently, so
+            # that a later test does not get it.
+            heal_quietly(test.running.cluster)
 
 
 def _read_accepted_ports(config: pytest.Config) -> list[object]:
     try:
         ports = config.getini("swarmtui_accept_ports")
     except (TypeError, pytest.UsageError):
-        # pytest 9 keeps TOML's types in its own table, but has no type of setting for a list of numbers.
+        # In its own table, pytest 9 keeps TOML's types, and rejects numbers where a setting is a list of strings. No
+        # type of setting accepts a list of numbers, so read the file directly.
         assert config.inipath is not None
         document = tomllib.loads(config.inipath.read_text(encoding="utf-8"))
         ports = document.get("tool", document)["pytest"]["swarmtui_accept_ports"]

@@ -28,6 +28,7 @@ class OldPorts:
         self._unguarded_ports: set[int] = set()  # ports at which another program may serve the test's tasks
 
     def warn(self, warning: StartWarning) -> None:
+        """Issue a warning of the start, and remember the old ports that it says another program serves."""
         self._unguarded_ports.update(warning.served_ports)
         warn_without_failing(warning.as_warning())
 

@@ -19,7 +19,11 @@ FILE_TIME_ERROR_S = 2.0  # some file systems round times by this much
 
 
 def real_time() -> float:
-    """Return the time on the cluster's clock, even if a library such as time-machine has moved this process's."""
+    """Return the real Unix time, which the cluster's processes use.
+
+    A library such as time-machine may have moved this process's clock. The kernel still stamps files with the real
+    time, so a new file reveals that.
+    """
     with suppress(OSError), tempfile.TemporaryFile() as file:
         created = os.fstat(file.fileno()).st_mtime
         if abs(time.time() - created) > FILE_TIME_ERROR_S:

@@ -55,7 +55,8 @@ class ClusterBaseline:
     def can_replace(self, initial: ClusterBaseline) -> bool:
         """Whether another test may begin in this healthy state instead of the `initial` one.
 
-        It may not if a node was restarted, because the records may then be outdated.
+        That requires the same specs, the same stopped services and the same node processes. After a node's restart, the
+        records may still show tasks as running that the node has lost.
         """
         return (self.specs, self.stopped_ids, self.node_pids) == (initial.specs, initial.stopped_ids, initial.node_pids)
 
@@ -94,6 +95,7 @@ def services_to_restart(current: ClusterBaseline) -> list[str]:
         if policy.condition is RestartCondition.NONE:
             return False
         exits = list_exits(current.verdict(service).slots)
+        # A kill by the test does not lengthen the delay, but it does use up one of a limited number of attempts.
         return any(policy.max_attempts or not task_exit.by_user for task_exit in exits)
 
     def is_restartable(service: Service) -> bool:
@@ -122,9 +124,8 @@ def _is_down(verdict: ServiceVerdict, initial: ClusterBaseline) -> bool:
     if verdict.convergence.failures or service.is_job:
         return bool(verdict.convergence.failures)
     initially_complete = {task.id for task in initial.tasks if _is_complete(task)}
-    return any(task.id not in initially_complete for task in verdict.completed_tasks) and not _has_completed_script(
-        verdict
-    )
+    completed_during_test = any(task.id not in initially_complete for task in verdict.completed_tasks)
+    return completed_during_test and not _has_completed_script(verdict)
 
 
 def _has_completed_script(verdict: ServiceVerdict) -> bool:
@@ -146,7 +147,10 @@ def heal_quietly(cluster: BlockingCluster) -> None:
 
 
 class Resetter:
-    """Returns a cluster to the healthy state that it has now."""
+    """Returns a cluster to the healthy state that it has when this object is created.
+
+    It keeps three states to compare: that initial one, the last one that was healthy, and the latest one that it read.
+    """
 
     def __init__(self, cluster: BlockingCluster) -> None:
         self._cluster = cluster
@@ -174,9 +178,10 @@ class Resetter:
                 return self._latest_state.can_replace(self._initial_state) and not self._may_have_lost_task(before)
 
     def _may_have_lost_task(self, before: ClusterBaseline) -> bool:
-        """Whether a task has exited with code 0, perhaps because of a fault.
+        """Whether a task has exited with code 0 since `before`, perhaps because of a fault or a restart.
 
-        It may be a worker, which must run again, or a slow script, which must not. A new cluster suits both.
+        The program may be a queue worker that quit when its connection broke, and must run again. It may also be a slow
+        script that has finished, and must not. The records cannot tell which, but a new cluster is right for both.
         """
         if not newly_completed(before, self._latest_state):
             return False
@@ -190,6 +195,7 @@ class Resetter:
         return has_restarts or any(event.kind == "fault" for event in self._cluster.events(follow=False))
 
     def try_reset(self) -> bool:
+        """Like `reset`, but return False instead of raising."""
         with suppress(ClientError):
             return self.reset()
         return False
@@ -220,7 +226,8 @@ class Resetter:
                 self._cluster.host.power(f"service/{name}", "restart")
                 starts[name] += 1
         self._cluster.services.wait_healthy(timeout_s=ROUND_S)
-        # A Procfile's server counts as healthy when the time is up, so give it the full time to listen.
+        # The short wait above also succeeds if it times out while a Procfile's server is not listening yet. So wait
+        # again, for as long as such a server may take.
         self._cluster.services.wait_healthy(timeout_s=LISTEN_TIMEOUT_S)
         self._healthy_state = self._latest_state = self._read_state()
 
