@@ -150,13 +150,13 @@ def with_update_failure(service: Service, tasks: Sequence[Task]) -> Service:
     status = service.update_status
     if status is None:
         return service
-    causes = [task for task in tasks if task.id in status.message]
+    culprit_tasks = [task for task in tasks if task.id in status.message]
     if status.state is UpdateState.ROLLBACK_COMPLETED and service.previous_spec is None:  # a manual rollback keeps it
         failed_tasks = (task for task in tasks if task.status.state in (TaskState.FAILED, TaskState.REJECTED))
-        causes = [
+        culprit_tasks = [
             task for task in failed_tasks if task.created_at >= status.started_at and not matches_spec(task, service)
         ]
-    task = min(causes, key=lambda task: task.status.timestamp, default=None)
+    task = min(culprit_tasks, key=lambda task: task.status.timestamp, default=None)
     if task is None or not task.status.state.is_terminal:
         return service
     name = task.name if task.slot else service.name

@@ -110,7 +110,7 @@ def _complete_argument(
     entry: IndexedCommand, earlier_words: Sequence[str], typed: str, names: NameLookup, cluster: str
 ) -> Iterator[Completion]:
     options = [*(parameter for parameter in entry.parameters if parameter.flags), *common_options(entry)]
-    values: list[str] = []
+    positional_words: list[str] = []
     pending_option: IndexedParameter | None = None  # an option whose value comes next
     for word in earlier_words:
         if pending_option is not None:
@@ -127,7 +127,7 @@ def _complete_argument(
             if option is not None and not option.is_flag and "=" not in word:
                 pending_option = option
         else:
-            values.append(word)
+            positional_words.append(word)
     flag, equals, value = typed.partition("=")
     if pending_option is not None:
         yield from _complete_value(pending_option, typed, names, cluster)
@@ -139,11 +139,11 @@ def _complete_argument(
                     yield Completion(f"{flag}={completion.word}", completion.text)
     elif typed.startswith("-"):
         yield from _complete_flag(options, earlier_words)
-    elif (parameter := _positional_at(entry, len(values))) is not None:
+    elif (parameter := _positional_at(entry, len(positional_words))) is not None:
         for completion in _complete_value(parameter, typed, names, cluster):
-            if completion.word not in values:
+            if completion.word not in positional_words:
                 yield completion
-    elif values and any(parameter.rest for parameter in entry.parameters):
+    elif positional_words and any(parameter.rest for parameter in entry.parameters):
         yield FILE  # a program and its arguments
 
 

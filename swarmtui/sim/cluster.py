@@ -26,10 +26,10 @@ from swarmtui.sim.scheduling.run import Scheduling
 class SimulationFailure(Exception):
     """A violated invariant or a failed recovery. The message contains the seed and the end of the trace."""
 
-    def __init__(self, seed: int, now: float, reason: str, recent: list[str]) -> None:
+    def __init__(self, seed: int, now: float, reason: str, recent_trace: list[str]) -> None:
         self.seed = seed
         self.reason = f"seed {seed} at {now:.6f}: {reason}"
-        super().__init__(self.reason + "\n" + "\n".join(recent))
+        super().__init__(self.reason + "\n" + "\n".join(recent_trace))
 
 
 @attrs.frozen

@@ -158,8 +158,8 @@ class Healing:
         cluster.run_until(cluster.now + seconds)
         if leader is None or cluster.leader is not leader or leader.core is None or leader.core.term != term:
             raise InvariantViolation("a healed cluster keeps its leader", leader=leader and leader.id, term=term)
-        peers = len(leader.core.members.current.members) - 1
-        heartbeats = (seconds / options.heartbeat_s + 2) * peers
+        peer_count = len(leader.core.members.current.members) - 1
+        heartbeats = (seconds / options.heartbeat_s + 2) * peer_count
         if cluster.messages - messages_before > MESSAGES_PER_HEARTBEAT * heartbeats + OTHER_MESSAGES_MAX:
             raise InvariantViolation(
                 "a healed cluster is quiet", sent=cluster.messages - messages_before, heartbeats=heartbeats

@@ -111,9 +111,9 @@ def _latest_result(view: LabView, width: int) -> list[Line]:
     return wrap_paragraph(run.played[-1].sentence, width, "strong") if run.played and not view.is_paging else []
 
 
-def _compare_runs(run: LabRun, other: Played, width: int) -> list[Line]:
+def _compare_runs(run: LabRun, earlier_result: Played, width: int) -> list[Line]:
     now, before = ("OFF", "ON") if run.script.without else ("ON", "OFF")
     return [
-        *wrap_paragraph(other.sentence, width, "quiet", (f"Before, rule {before}:", "quiet")),
+        *wrap_paragraph(earlier_result.sentence, width, "quiet", (f"Before, rule {before}:", "quiet")),
         *wrap_paragraph(run.played[-1].sentence, width, "strong", (f"Now, rule {now}:", "key")),
     ]

@@ -45,7 +45,7 @@ def check_watch(watch: Watched, history: Iterable[Operation]) -> None:
     missing = [(version, key) for version, key in acknowledged if (key, version) not in reported]
     unreported = deque(sorted((version, key) for version, key in missing if version > watch.after))
     copy = dict(watch.listed)
-    is_whole = True
+    copy_has_all_keys = True
     is_after_gap = False
 
     def check_writes_before(end: float) -> None:
@@ -62,14 +62,14 @@ def check_watch(watch: Watched, history: Iterable[Operation]) -> None:
         is_after_gap = change.missed
         if not change.key:
             copy = {}
-            is_whole = False
+            copy_has_all_keys = False
         elif change.record is None:
             copy.pop(change.key, None)
         else:
             copy[change.key] = change.version
     if watch.final is not None:
         check_writes_before(float("inf"))
-        is_current = copy == watch.final if is_whole else copy.items() <= watch.final.items()
+        is_current = copy == watch.final if copy_has_all_keys else copy.items() <= watch.final.items()
         if not is_current:
             differing = sorted(copy.items() ^ watch.final.items())
             raise InvariantViolation("a watch ends with the current keys", client=watch.client, differing=differing)

@@ -72,14 +72,14 @@ class NodeFaults:
     def _report_crash(
         self,
         peer: SimulatedNode,
-        incarnation: int,
+        peer_incarnation: int,
         node: SimulatedNode,
         node_incarnation: int,
         was_leader: bool,
         term: int,
     ) -> None:
         """Tell a peer that the crashed node is unreachable. Also send LeaderLost if it led and is still down."""
-        if peer.incarnation != incarnation or peer.core is None or (peer.id, node.id) in self.cluster.network.cuts:
+        if peer.incarnation != peer_incarnation or peer.core is None or (peer.id, node.id) in self.cluster.network.cuts:
             return
         peer.feed(Unreachable(node.id))
         if was_leader and node.incarnation == node_incarnation:

@@ -174,8 +174,8 @@ class StoredDisk(SimulatedDisk):
             found=stored_state,
             known=model_states,
         )
-        marks = [*self.partial, *[operation.mark for operation in batch if isinstance(operation, WriteChunk)]]
-        self._sync_model_from_storage(marks)
+        partial_marks = [*self.partial, *[operation.mark for operation in batch if isinstance(operation, WriteChunk)]]
+        self._sync_model_from_storage(partial_marks)
         self.working = []
         self.waiting = []
 

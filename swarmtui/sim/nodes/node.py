@@ -231,7 +231,7 @@ class SimulatedNode:
             if core.log.commit > self.commit_seen:
                 sim.observer.check_commit(self, core.log.commit)
                 self.commit_seen = core.log.commit
-            applied = 0
+            applied_index = 0
             for effect in effects:
                 if self.effects_left:
                     self.effects_left -= 1
@@ -243,13 +243,13 @@ class SimulatedNode:
                 if kind is Send:
                     self.hooks.transmit(self, effect.message)  # type: ignore[union-attr]
                 elif kind is Apply:
-                    applied = self._apply_soon(effect.entries)  # type: ignore[union-attr]
+                    applied_index = self._apply_soon(effect.entries)  # type: ignore[union-attr]
                 else:
                     self._carry_out(effect)
-            if not applied:
+            if not applied_index:
                 break
-            core.feed(Applied(applied), self.clock.time)
-            sim.note(self.id, "<", Applied(applied))
+            core.feed(Applied(applied_index), self.clock.time)
+            sim.note(self.id, "<", Applied(applied_index))
         self.schedule_tick()
         self._snapshot_if_due()
         for hook in self.hooks.after_step:

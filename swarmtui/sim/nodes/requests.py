@@ -136,8 +136,8 @@ class Requests:
     def read(self, callback: Callable[[str], None]) -> None:
         """Confirm a read. `callback` receives "" once the local state may be read, or the reason for refusal."""
         if self.node.core is not None:
-            floor = self.sim.observer.acknowledged
-            self.node.run_when_unpaused(lambda: self.reads.begin(partial(self._on_read_confirmed, floor, callback)))
+            min_index = self.sim.observer.acknowledged
+            self.node.run_when_unpaused(lambda: self.reads.begin(partial(self._on_read_confirmed, min_index, callback)))
 
     def resolve_read(self, effect: ReadReady | ReadRefused) -> None:
         if isinstance(effect, ReadReady):

@@ -222,12 +222,12 @@ def _outdated_tasks(store: Store, service: Service, since: int) -> list[str]:
 
 def _why_not_reaped(store: Store) -> str:
     """Describe what the reaper has yet to delete, or return ""."""
-    lengths: Counter[SlotKey] = Counter()
+    history_lengths: Counter[SlotKey] = Counter()
     for task in store.all(Task):
         if task.node_id and not task.status.state.is_terminal and is_down(store.get(Node, task.node_id)):
             continue  # the reaper keeps this task for a day, in case its node returns
         if store.get(Service, task.service_id) is None or task.desired_state is TaskState.REMOVE:
             return f"{task.id} deleted"
-        lengths[slot_key(task)] += 1
+        history_lengths[slot_key(task)] += 1
     limit = get_cluster(store).task_history_limit
-    return next((f"a shorter history of {slot}" for slot, length in lengths.items() if length > limit), "")
+    return next((f"a shorter history of {slot}" for slot, length in history_lengths.items() if length > limit), "")
