@@ -49,7 +49,7 @@ def main(arguments: list[str] | None = None) -> int:
 
 
 def run_one_seed(seed: int, trace: bool) -> bool:
-    """Run one seed, print its summary or failure, and return whether it passed."""
+    """Run one seed, print its summary or failure, and return whether it passed. `trace` also prints every event."""
     try:
         print(SimulatedCluster(seed, trace=print if trace else None).run())
     except SimulationFailure as failure:

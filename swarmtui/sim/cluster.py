@@ -24,7 +24,10 @@ from swarmtui.sim.scheduling.run import Scheduling
 
 
 class SimulationFailure(Exception):
-    """A violated invariant or a failed recovery. The message contains the seed and the end of the trace."""
+    """A violated invariant or a failed recovery.
+
+    `reason` is one line with the seed, the simulated time and the error. The message adds the last lines of the trace.
+    """
 
     def __init__(self, seed: int, now: float, reason: str, recent_trace: list[str]) -> None:
         self.seed = seed
@@ -38,11 +41,11 @@ class RunSummary:
 
     seed: int
     simulated_s: float
-    events: int
-    term: int
-    committed: int
-    digest: int
-    counts: tuple[tuple[str, int], ...]
+    events: int  # how many events the simulation ran
+    term: int  # the highest term of any running node
+    committed: int  # the index of the last committed entry
+    digest: int  # the checksum of all committed entries
+    counts: tuple[tuple[str, int], ...]  # how often each kind of fault or request occurred, by label
 
     def __str__(self) -> str:
         counts = ", ".join(f"{count} {label}" for label, count in self.counts)
@@ -51,7 +54,10 @@ class RunSummary:
 
 
 class SimulatedCluster(Testbed):
-    """A cluster for one run. If `parameters` is omitted, they are derived from the seed."""
+    """A cluster for one run.
+
+    If `parameters` is omitted, they are derived from the seed. `trace`, if given, receives every line of the trace.
+    """
 
     def __init__(
         self, seed: int, parameters: Parameters | None = None, trace: Callable[[str], None] | None = None
@@ -73,12 +79,15 @@ class SimulatedCluster(Testbed):
     def run(self) -> RunSummary:
         """Run the fault phase, the recovery and the final checks. Raises SimulationFailure."""
         try:
+            # The fault phase.
             self.begin()
             self.run_until(self.parameters.duration_s)
+            # The recovery.
             self.contenders.end()
             self.healing.heal()
             self.scheduling.run_until_converged()
             self.healing.recover()
+            # The final checks.
             self.contenders.finish()
             self.healing.check_stable()
             self.healing.check_clients_are_served()

@@ -29,12 +29,15 @@ from swarmtui.sim.nodes.testbed import Testbed
 from swarmtui.storage.recovery import NoSurvivor, summarize_log
 
 LOAD_S = 0.3  # longest time of writes and random link cuts before the power fails
-PROPOSALS = 30
-NEWCOMERS_MAX = 4
+PROPOSALS = 30  # entries proposed during that time
+PAYLOAD_BYTES_MAX = 30
+NEWCOMERS_MAX = 4  # most new members that join the survivor
 GHOSTS_LATE_S = 1.0  # longest delay before an old member restarts with its old disk
 
 
 class NewEpoch:
+    """The last phase of a run with `Parameters.loses_majority`. Call `run` once the cluster has recovered."""
+
     def __init__(self, cluster: Testbed, faults: Faults, clients: Clients, healing: Healing) -> None:
         self.cluster = cluster
         self.faults = faults
@@ -78,7 +81,7 @@ class NewEpoch:
         leader = self.cluster.leader
         assert leader is not None
         for _ in range(PROPOSALS):
-            payload = leader.machine.payload(self.rng, 30)
+            payload = leader.machine.payload(self.rng, PAYLOAD_BYTES_MAX)
             cluster.after(self.rng.uniform(0, LOAD_S), leader.requests.propose, (payload,))
         for other in list(cluster.nodes):
             if other != leader.id and self.rng.random() < 0.5:
@@ -111,6 +114,7 @@ class NewEpoch:
     # ---- starting the new epoch ----
 
     def _force_new_cluster(self, survivor: SimulatedNode) -> None:
+        """Make the survivor's disk that of a new cluster, and replace the observer with one that starts from there."""
         disk = survivor.disk
         assert isinstance(disk, StoredDisk)
         member = summarize_log(disk.restore()).configuration.member(survivor.id)
@@ -151,7 +155,8 @@ class NewEpoch:
     def _retire_other_nodes(self, survivor: SimulatedNode) -> None:
         """Stop all nodes except `survivor` for good, apart from a few ghosts that restart with their old disks.
 
-        A ghost must know `survivor` as a voter, because it learns of its removal only by requesting that node's vote.
+        A ghost must have `survivor` as a voter in its log. Only the survivor can tell it that it was removed, and the
+        survivor does so only when the ghost requests its vote.
         """
         other_nodes = [node for node in self.cluster.nodes.values() if node is not survivor and not node.cannot_restart]
         self.rng.shuffle(other_nodes)

@@ -31,6 +31,8 @@ OTHER_MESSAGES_MAX = 20  # other messages allowed while the cluster is watched
 
 
 class Healing:
+    """Ends the faults, waits for the cluster to recover, and checks the recovered cluster."""
+
     def __init__(self, cluster: Testbed, faults: Faults, clients: Clients, scheduling: Scheduling) -> None:
         self.cluster = cluster
         self.faults = faults
@@ -71,7 +73,7 @@ class Healing:
         lost_count = sum(1 for node in cluster.nodes.values() if node.lost)
         began = cluster.now
         deadline = began + max(HEALING_S, HEALING_TIMEOUTS * timeout_s) + REPLACING_S * lost_count
-        target_index = 0
+        target_index = 0  # the index of the test entry that all members must apply; 0 until it is proposed
         term = 0
         while cluster.now < deadline:
             cluster.run_until(cluster.now + timeout_s / 4)
@@ -105,7 +107,8 @@ class Healing:
         promoted_ids = {promotion.id for promotion in current.promotions}
         # Remove lost learners first. They can never catch up, so their promotions would stay pending forever.
         lost_ids.sort(key=lambda id: id not in promoted_ids)
-        if not lost_ids or core.members.index > core.log.commit or current.is_joint:
+        is_change_in_progress = core.members.index > core.log.commit or current.is_joint
+        if not lost_ids or is_change_in_progress:
             return bool(lost_ids)
         changes: tuple[Change, ...] = (Remove(lost_ids[0]),)
         awaits_replacement = any(promotion.instead_of == lost_ids[0] for promotion in current.promotions)
@@ -159,14 +162,17 @@ class Healing:
         if leader is None or cluster.leader is not leader or leader.core is None or leader.core.term != term:
             raise InvariantViolation("a healed cluster keeps its leader", leader=leader and leader.id, term=term)
         peer_count = len(leader.core.members.current.members) - 1
-        heartbeats = (seconds / options.heartbeat_s + 2) * peer_count
+        heartbeats = (seconds / options.heartbeat_s + 2) * peer_count  # allow an extra round at each end of the period
         if cluster.messages - messages_before > MESSAGES_PER_HEARTBEAT * heartbeats + OTHER_MESSAGES_MAX:
             raise InvariantViolation(
                 "a healed cluster is quiet", sent=cluster.messages - messages_before, heartbeats=heartbeats
             )
         for id in sorted(cluster.observer.removed & cluster.nodes.keys()):
             core = cluster.nodes[id].core
-            if core is not None and core.is_voter and set(core.members.voters) & set(leader.core.members.ids):
+            if core is None or not core.is_voter:
+                continue
+            knows_a_member = bool(set(core.members.voters) & set(leader.core.members.ids))
+            if knows_a_member:  # it has requested that member's vote, so it should have been told of its removal
                 raise InvariantViolation("removed members are notified", node=id)
 
     def check_clients_are_served(self) -> None:

@@ -53,18 +53,18 @@ class Parameters:
     transfers_rate: float = 0.0
     crashes_rate: float = 0.0
     partitions_rate: float = 0.0
-    one_way_rate: float = 0.0
+    one_way_rate: float = 0.0  # rate of network cuts in one direction
     pauses_rate: float = 0.0
-    hints_rate: float = 0.0
+    hints_rate: float = 0.0  # rate of false reports to a node that its leader is down
     stale_leaders_rate: float = 0.0
     disk_failures_rate: float = 0.0
     power_cuts_rate: float = 0.0
     kills_rate: float = 0.0
-    midway_crashes_rate: float = 0.0
-    clogs_rate: float = 0.0
-    resets_rate: float = 0.0
+    midway_crashes_rate: float = 0.0  # rate of crashes between two effects of one step
+    clogs_rate: float = 0.0  # rate of congestions, which hold messages back
+    resets_rate: float = 0.0  # rate of broken connections
     tick_bursts_rate: float = 0.0
-    damages_rate: float = 0.0
+    damages_rate: float = 0.0  # rate of flipped bits and deleted directories
     copies_rate: float = 0.0  # rate of backups and restores of a node's directory
     changes_rate: float = 0.0  # rate of membership changes
     changes_together: float = 0.0  # share of membership changes forced to affect several members
@@ -77,8 +77,8 @@ class Parameters:
     snapshot_entries: int = 1000  # applied entries between two snapshots
     clients: int = 0  # number of kv clients
     client_rate: float = 10.0  # operations per second of one idle client
-    client_patience_s: float = 1.0
-    keys: int = 2
+    client_patience_s: float = 1.0  # mean time until a client gives up on an operation
+    keys: int = 2  # number of keys that the clients use
     watchers: int = 0  # number of clients that watch those keys
     contenders: int = 0  # number of clients that take turns at a lock
     attested: float = 0.0  # share of client reads that are quorum reads
@@ -98,6 +98,7 @@ def draw_parameters(seed: int) -> Parameters:
     rng = random.Random(f"parameters {seed}")
 
     def draw_or_zero(chance: float, low: float, high: float) -> float:
+        """Return a value between `low` and `high` with the given chance, and otherwise 0."""
         is_present = rng.random() < chance
         value = rng.uniform(low, high)
         return value if is_present else 0.0

@@ -119,6 +119,7 @@ def _stale_leader_scenario(base: Parameters, rng: random.Random) -> Parameters:
 
 
 def _role_scenario(base: Parameters, rng: random.Random) -> Parameters:
+    """Promote and demote nodes while a service runs on them."""
     return attrs.evolve(
         with_services(base, 1),
         nodes=rng.choice([3, 3, 4, 5]),
@@ -141,6 +142,7 @@ def _backup_scenario(base: Parameters, rng: random.Random) -> Parameters:
 
 
 Scenario = Callable[[Parameters, random.Random], Parameters]
+# A seed draws one of these. None leaves the parameters unbiased, and an entry that is repeated is more likely.
 SCENARIOS: tuple[Scenario | None, ...] = (
     None,
     None,

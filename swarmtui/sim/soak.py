@@ -6,6 +6,7 @@ import multiprocessing
 import os
 import queue
 import random
+import signal
 import time
 from collections.abc import Callable
 from multiprocessing.queues import Queue
@@ -35,8 +36,8 @@ class SeedResult:
 class SoakReport:
     """The totals of a soak. `simulated_s` is summed over all runs, and `real_s` is the elapsed wall time."""
 
-    first: int
-    ran: int = 0
+    first: int  # the first seed
+    ran: int = 0  # how many seeds have finished
     simulated_s: float = 0.0
     real_s: float = 0.0
     failures: list[SeedResult] = attrs.field(factory=list)
@@ -57,7 +58,7 @@ def soak(
 ) -> SoakReport:
     """Run seeds from `first` on, until `seconds` have passed, `failures_max` have failed or `runs` have finished.
 
-    Each failure is passed to `log` at once, with the command that replays it.
+    Each failure is passed to `log` at once, with the command that replays it. `jobs` is the number of processes.
     """
     jobs = jobs or os.cpu_count() or 1
     began = time.monotonic()
@@ -86,7 +87,7 @@ def soak(
         for worker in workers:
             worker.terminate()
             worker.join()
-    bad_exit_codes = [worker.exitcode for worker in workers if worker.exitcode not in (0, -15)]
+    bad_exit_codes = [worker.exitcode for worker in workers if worker.exitcode not in (0, -signal.SIGTERM)]
     if bad_exit_codes:
         raise RuntimeError(f"a simulator process exited with {bad_exit_codes}")
     return report
@@ -105,6 +106,7 @@ def _collect_result(results: Queue[SeedResult], report: SoakReport, log: Log) ->
 
 
 def _run_worker(seed: int, end_seed: int | None, stride: int, seconds: float, results: Queue[SeedResult]) -> None:
+    """Run every `stride`-th seed from `seed` on, until `end_seed`, the end of the time, or the parent's exit."""
     ends_at = time.monotonic() + seconds
     parent = multiprocessing.parent_process()
     assert parent is not None

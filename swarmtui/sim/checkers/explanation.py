@@ -62,6 +62,7 @@ def shrink_history(operations: Sequence[Operation], steps_max: int = STEPS_MAX) 
 
 
 def _shortest_violating_prefix(operations: Sequence[Operation], steps_max: int) -> list[Operation]:
+    """Bisect for the earliest response that makes the history non-linearizable, and return the history up to it."""
     ends = sorted({operation.ended for operation in operations if operation.ended != NEVER})
     low = 0
     high = len(ends) - 1

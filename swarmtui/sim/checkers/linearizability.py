@@ -128,7 +128,12 @@ class _Frame:
 
 
 class _OrderSearch:
-    """A depth-first search for a valid order. Operations with an unknown outcome (`open`) may be left out of it."""
+    """A depth-first search for a valid order.
+
+    `closed` has the operations with a known outcome, which must all be placed. `open` has the writes with an unknown
+    outcome, which need not be. `order` is the order being tried. `best_order`, `best_register` and `stuck` describe the
+    furthest point that the search has reached, as in `Judgement`.
+    """
 
     def __init__(self, operations: Sequence[Operation], steps_max: int) -> None:
         ordered = sorted(operations, key=lambda operation: (operation.began, operation.ended))
@@ -244,7 +249,9 @@ class _OrderSearch:
             if not placed_unknown >> index & 1 and operation.began <= earliest_end
         ]
         is_version_unknown = register.version is None
-        # The operations that a write could help: the impossible ones, or all if they might reveal its version.
+        # A write is worth placing only if one of these operations is possible after it. Normally they are those that
+        # are impossible now. While the current version is unknown, the possible ones count too, because the version
+        # that they report could be the new write's.
         blocked = [self.closed[index] for index in candidates]
         blocked += [write for _, write in available_writes if write.expected is not None]
         if not is_version_unknown:
@@ -252,6 +259,7 @@ class _OrderSearch:
         if not blocked:
             return
         tried_signatures: set[tuple[object, ...]] = set()
+        # Writes with the same signature have the same visible effect, so only the first of them is tried.
         for index, operation in available_writes:
             observed_value = operation.value if operation.value in self._read_values else None
             signature = (operation.kind is OperationKind.DELETE, observed_value, operation.expected, operation.version)

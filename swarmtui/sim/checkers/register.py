@@ -65,6 +65,7 @@ def _register_at_version(register: KeyRegister, version: int | None) -> KeyRegis
     """Return the register at `version`, or None if it cannot have that version. A `version` of None always fits."""
     if version is None or version == register.version:
         return register
+    # If the register's version is unknown, any version from its floor on is possible, and is known from now on.
     if register.version is None and version >= register.floor > 0 and version != 0:
         return KeyRegister(version, register.value, version)
     return None

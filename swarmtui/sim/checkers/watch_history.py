@@ -4,7 +4,7 @@ The watcher lists the keys, watches from the version of that list, and applies e
 
 - Versions never decrease, and every reported change was written by a client.
 - Every acknowledged write is reported, unless it falls into a reported gap.
-- After a gap, the copy has no outdated key. A marker tells the watcher to forget its copy.
+- After a gap, the copy has no outdated key. A change with an empty key tells the watcher to forget its copy.
 - When the watch has caught up, the copy has the current keys.
 """
 
@@ -22,7 +22,11 @@ from swarmtui.sim.checkers.history import Operation, OperationEnding, OperationK
 
 @attrs.define
 class Watched:
-    """One watch. `listed` has each key's version at `after`. `final` has them at the end, if the watch got there."""
+    """The record of one watch.
+
+    `after` is the version at which the keys were listed and the watch began, and `listed` has each key's version at
+    that point. `final` has each key's version at the end of the run, or is None if the watch did not catch up.
+    """
 
     client: str
     prefix: str
@@ -49,6 +53,7 @@ def check_watch(watch: Watched, history: Iterable[Operation]) -> None:
     is_after_gap = False
 
     def check_writes_before(end: float) -> None:
+        """Check the unreported writes below version `end`: each must lie in a gap, and not leave the copy outdated."""
         while unreported and unreported[0][0] < end:
             version, key = unreported.popleft()
             if not is_after_gap:

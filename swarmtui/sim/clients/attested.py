@@ -27,7 +27,8 @@ TIMEOUT_SHARE = (0.02, 0.3)  # range of a quorum read's timeout, as a share of t
 class _QuorumRead:
     """A quorum read in progress. Exactly one of `on_result` and `fall_back` is called, once.
 
-    `missing` counts the outstanding replies. `floor` is the highest index acknowledged before the read began.
+    `missing` counts the outstanding replies. `floor` is the highest index acknowledged before the read began. `record`
+    is the value that was returned, and `applied` the last index that its node had applied.
     """
 
     floor: int
@@ -41,7 +42,7 @@ class _QuorumRead:
 
 
 class AttestedReads:
-    """The quorum reads of one client."""
+    """The quorum reads of one client. `share` is the chance that one of its reads is a quorum read."""
 
     def __init__(self, cluster: Testbed, client: str) -> None:
         self.cluster = cluster

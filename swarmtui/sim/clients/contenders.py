@@ -1,9 +1,9 @@
 """Simulated clients that take turns at one lock, with the real `LockClaim` and the real store.
 
-A contender repeatedly reads the lock's keys and takes the step that its standing calls for. A request that gets no
-answer in time is abandoned, and may still commit. Leases outlast the run, so a contender that overlooks its own key
-blocks the lock for good, which the final check reports. Expiry is left to the nemesis, because the simulated clocks
-drift by more than any lease allows.
+A contender repeatedly reads the lock's keys and takes the step that its `ClaimState` calls for. A request that gets no
+answer in time is abandoned, and may still commit. Leases never expire within a run. If a contender fails to notice that
+an abandoned request has written its key, that key therefore blocks the lock for good, which the final check reports.
+Expiry is left to the tests in tests/nemesis, because the simulated clocks drift by more than any lease allows.
 """
 
 from __future__ import annotations
@@ -30,6 +30,8 @@ T = TypeVar("T")
 
 
 class Contenders:
+    """All contenders of one run. `holds` records each period for which one of them held the lock."""
+
     def __init__(self, cluster: Testbed) -> None:
         self.cluster = cluster
         self.holds: list[LockHold] = []
@@ -41,7 +43,7 @@ class Contenders:
             contender.start_claim()
 
     def end(self) -> None:
-        """Start no more claims."""
+        """Start no more claims. Those in progress continue."""
         self.is_active = False
 
     def finish(self) -> None:
@@ -56,7 +58,10 @@ class Contenders:
 
 
 class Contender:
-    """A client with one request in flight. `request` numbers it, so that a late answer is ignored."""
+    """A client with one request in flight.
+
+    `request` increases when a request is sent and when it ends, so that a late answer is recognized and ignored.
+    """
 
     def __init__(self, contenders: Contenders, name: str) -> None:
         self.contenders = contenders
@@ -67,6 +72,7 @@ class Contender:
         self.is_finished = False
 
     def start_claim(self) -> None:
+        """Begin a new attempt to take the lock, under a new lease, unless the contenders have been told to stop."""
         self.is_finished = not self.contenders.is_active
         if not self.is_finished:
             lease = Lease(id=f"{self.name}r{self.request}".ljust(25, "x"), holder=self.name, ttl_s=LEASE_TTL_MAX_S)

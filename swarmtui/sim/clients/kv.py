@@ -84,7 +84,11 @@ class Clients:
 
 @attrs.define
 class KvSession:
-    """A client session. `since` is the highest log index that the client had seen when it opened the session."""
+    """A client session.
+
+    `number` is its random ID, and `serial` the number of its latest write. `since` is the highest log index that the
+    client had seen when it opened the session.
+    """
 
     number: int
     since: int
@@ -94,8 +98,9 @@ class KvSession:
 class KvClient:
     """A client with at most one operation in flight.
 
-    `number` identifies the current `operation`, so that late responses are ignored. `copies` counts how often it was
-    sent. `seen` has each key's last known version, for compare-and-swap. `seen_index` is the highest index seen.
+    `number` identifies the current `operation`, so that late responses are ignored. `copies` counts how often that
+    operation was sent. `seen` has each key's last known version, for compare-and-swap. `seen_index` is the highest log
+    index that any response has shown.
     """
 
     def __init__(self, clients: Clients, name: str) -> None:
@@ -129,7 +134,7 @@ class KvClient:
         expected: int | None = None
         if kind is OperationKind.CAS or (kind is OperationKind.DELETE and self.rng.random() < 0.5):
             expected = self.seen.get(key, 0)
-            if kind is OperationKind.DELETE and not expected:
+            if kind is OperationKind.DELETE and not expected:  # no version is known, so delete unconditionally
                 expected = None
         self.operation = Operation(
             client=self.name,
@@ -198,7 +203,10 @@ class KvClient:
             node.run_when_unpaused(lambda: self._write(node, number, transaction, None))
 
     def _write(self, node: SimulatedNode, number: int, transaction: Transaction, via: SimulatedNode | None) -> None:
-        """Propose the write if `node` is the leader. Otherwise forward it, at most once, to the known leader."""
+        """Propose the write if `node` is the leader. Otherwise forward it, at most once, to the known leader.
+
+        `via` is the node that has forwarded the write to `node`, or None if it came from the client.
+        """
         core = node.core
         if core is None:
             return
@@ -291,6 +299,7 @@ class KvClient:
             self._finish_operation(self.operation)
 
     def _finish_operation(self, finished: Operation) -> None:
+        """Record the operation and schedule the next. A read without a response shows nothing, so it is omitted."""
         self.operation = None
         self.cluster.note("", f"{self.name} was told: {finished}", None)
         self.cluster.counts[f"{finished.kind} {finished.ending}"] += 1

@@ -26,7 +26,7 @@ from swarmtui.wire.node_calls import RecordsChanged
 STEP_S = 0.05  # mean time between a watcher's steps
 START_S = 1.0  # mean time before a watcher lists the keys, and from then until it watches
 MOVE_SHARE = 0.05  # chance that a step breaks the stream
-QUEUE_LIMITS = (1, 5, WATCH_CHANGES_MAX)
+QUEUE_LIMITS = (1, 5, WATCH_CHANGES_MAX)  # changes that a node queues for a stream; the small limits cause gaps
 
 
 class Watchers:
@@ -48,6 +48,8 @@ class Watchers:
 
 
 class Watcher:
+    """One watcher. `watch` is None until it has listed the keys, and `stream` while it is connected to no node."""
+
     def __init__(self, cluster: Testbed, name: str) -> None:
         self.cluster = cluster
         self.name = name
@@ -94,6 +96,7 @@ class Watcher:
         return self.rng.choice(list(self.cluster.nodes.values()))
 
     def _connect(self, node: SimulatedNode | None) -> None:
+        """Close the current stream, and open a new one to `node` unless that is None or is not running."""
         assert self.watch is not None
         if self.stream is not None:
             self.stream.changes.close()
@@ -125,9 +128,11 @@ class WatchStream:
 
     @property
     def is_broken(self) -> bool:
+        """Whether the node has stopped, paused or replaced its store since the stream was opened."""
         return _store(self.node) is not self.store
 
     def send_changes(self) -> None:
+        """Put the new changes in flight, or all the keys if the store can no longer tell what has changed."""
         changes = self.changes.take()
         if isinstance(changes, Resync):
             self.in_flight += all_records(self.store, frozenset(self.call.tables), self.call.prefix)
@@ -136,6 +141,7 @@ class WatchStream:
 
 
 def _store(node: SimulatedNode | None) -> Store | None:
+    """Return the node's store, or None if the node is down or paused or has no real store."""
     if node is None or not node.is_running or not isinstance(node.machine, StoreMachine):
         return None
     return node.machine.store

@@ -86,19 +86,23 @@ class Faults:
         self._any_node().requests.read(_ignore_read_result)
 
     def _read_if_active(self, node: SimulatedNode) -> None:
-        """Start a read, unless the fault phase has ended. A later read would fail `Healing.check_stable`."""
+        """Start a read, unless the fault phase has ended.
+
+        After that phase, `Healing.check_stable` expects little but heartbeats, and a read causes further messages.
+        """
         if self.is_active:
             node.requests.read(_ignore_read_result)
 
     def _transfer_leadership(self) -> None:
         leader = self.cluster.leader
         if leader is not None:
-            target = self.cluster.rng.choice(["", self._any_node().id])
+            target = self.cluster.rng.choice(["", self._any_node().id])  # "" lets the leader choose
             leader.requests.transfer_leadership(target)
 
     # ---- leadership ----
 
     def _send_false_leader_lost(self) -> None:
+        """Tell a random node that its leader is down, whether or not that is true."""
         node = self._any_node()
         if node.is_running and node.core is not None:
             node.feed(LeaderLost(node.core.role.leader, node.core.term))

@@ -33,6 +33,8 @@ START_LATE_SHARE = 0.3  # chance that a new node is added before it starts
 
 
 class MemberChanges:
+    """Requests membership changes, and tells the disk faults which disks the cluster can afford to lose."""
+
     def __init__(self, cluster: Testbed, links: RandomLinkFaults) -> None:
         self.cluster = cluster
         self.links = links
@@ -56,6 +58,7 @@ class MemberChanges:
             recipient.requests.change_members(tuple(changes.values()))
 
     def _draw_changes(self, current: Configuration) -> dict[str, Change]:
+        """Draw up to three independent changes, and return them by the ID of the member that they affect."""
         changes: dict[str, Change] = {}
         for _ in range(self.rng.choice([1, 1, 1, 2, 3])):
             change = self._draw_change(current)
@@ -83,6 +86,7 @@ class MemberChanges:
         return len(self.cluster.nodes) < limit
 
     def _draw_change(self, current: Configuration) -> Change | None:
+        """Draw one change. Return None if the kind of change that was drawn is not possible now."""
         kind = self.rng.choice(["learner", "voter", "voter", "promote", "demote", "remove", "remove", "move"])
         if kind in ("learner", "voter"):
             if len(current.voters) >= VOTERS_MAX or not self._may_add_node:
@@ -99,7 +103,11 @@ class MemberChanges:
         return Move(attrs.evolve(member, address=f"sim:{self.rng.randint(100, 999)}"))
 
     def choose_newcomer(self, current: Configuration) -> Member:
-        """Return a node to add: a spare non-member, or else a new node, which may start late."""
+        """Return a node to add.
+
+        A node that was created for an earlier request but never became a member is used again. Otherwise a new node is
+        created, which may start only after it has been added.
+        """
         cluster = self.cluster
         removed_ids = {*cluster.observer.removed, *current.removed}
         later_nodes = (node for node in cluster.nodes.values() if node.has_joined_later and not node.cannot_restart)
@@ -121,6 +129,7 @@ class MemberChanges:
     # ---- keeping a quorum of intact disks ----
 
     def _keeps_quorum(self, current: Configuration, changes: tuple[Change, ...]) -> bool:
+        """Whether a majority of the voters would have an intact disk after these changes."""
         try:
             next_members = next_configuration(current, changes)
         except InvalidChange:
@@ -138,6 +147,10 @@ class MemberChanges:
         )
 
     def _has_intact_quorum(self, configuration: Configuration, excluded_ids: set[str], spare_voters: int) -> bool:
+        """Whether a majority plus `spare_voters` have an intact disk, not counting `excluded_ids`.
+
+        In a joint configuration, this must hold for both the new and the outgoing voters.
+        """
         nodes = self.cluster.nodes
         for voters in (configuration.voters, configuration.outgoing):
             staying_ids = (member.id for member in voters if member.id not in excluded_ids)
@@ -147,6 +160,7 @@ class MemberChanges:
         return True
 
     def _configurations(self) -> list[Configuration]:
+        """Return the current and the previous configuration of every node that is running or can start again."""
         configurations: list[Configuration] = []
         for node in self.cluster.nodes.values():
             if node.core is not None:

@@ -111,6 +111,7 @@ class NodeFaults:
             node.resume()
 
     def send_early_ticks(self) -> None:
+        """Send a random node a burst of ticks, whether or not its deadline has come."""
         node = self._any_node()
         for _ in range(self.rng.randint(2, TICKS_OF_A_BURST_MAX)):
             node.feed(Tick())
@@ -154,7 +155,7 @@ class NodeFaults:
         stopped_nodes = [
             node
             for node in self.cluster.nodes.values()
-            if node.core is None and not node.cannot_restart and node.incarnation
+            if node.core is None and not node.cannot_restart and node.incarnation  # 0 if it has never started
         ]
         if not stopped_nodes:
             return

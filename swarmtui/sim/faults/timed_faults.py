@@ -38,6 +38,7 @@ class TimedFaults:
         self.triggered_count = 0
         parameters = cluster.parameters
         self.step_s = parameters.network.delay_min_s + parameters.network.delay_mean_s + parameters.disk.sync_mean_s
+        # One of these is drawn for each fault. An action that is listed twice is twice as likely.
         self.fault_actions: tuple[Callable[[SimulatedNode], None], ...] = (
             self._crash_leader,
             self._crash_leader,
@@ -123,6 +124,7 @@ class TimedFaults:
 
 
 def rare_states(node: SimulatedNode) -> Iterator[RareState]:
+    """Yield the rare states that the node is in now."""
     core = node.core
     if core is None:
         return

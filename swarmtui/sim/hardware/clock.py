@@ -15,7 +15,7 @@ class SimulatedClock:
         self._true_now = true_now
         self._rate = 1.0
         self._offset = 0.0
-        self._floor = 0.0
+        self._floor = 0.0  # the clock never reads less than this; see `has_reached`
 
     def reset(self, drift: float, rng: random.Random) -> None:
         """Reset the clock on a restart, with a random offset and a rate between 2^-drift and 2^drift."""

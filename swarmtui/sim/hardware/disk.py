@@ -61,14 +61,14 @@ class SimulatedDisk:
         """Create the disk. `genesis` is the cluster's first log entry, or None for a joining node, which has no log."""
         self.rng = rng
         self.hard_state = HardState() if genesis is None else HardState(1, "", 1)
-        self.genesis = configuration
+        self.genesis = configuration  # the members to assume until the log or a snapshot names others
         self.base = 0
         self.entries: list[Entry] = [] if genesis is None else [genesis]
         self.snapshots: dict[SnapshotMark, bytes] = {}
-        self.newest: SnapshotMark | None = None
-        self.partial: dict[SnapshotMark, bytes] = {}
-        self.waiting: list[Operation] = []
-        self.working: list[Operation] = []
+        self.newest: SnapshotMark | None = None  # the snapshot with the highest index
+        self.partial: dict[SnapshotMark, bytes] = {}  # the bytes so far of a snapshot that is being received
+        self.waiting: list[Operation] = []  # the queue
+        self.working: list[Operation] = []  # the current batch
 
     # ---- queries for the invariant checks ----
 
@@ -144,6 +144,7 @@ class SimulatedDisk:
     # ---- operations ----
 
     def _perform(self, operation: Operation) -> Input | None:
+        """Apply one operation to the durable state, and return the report for the node, if the operation has one."""
         if type(operation) is Write:
             self._write(operation)
             return Written(operation.sequence)

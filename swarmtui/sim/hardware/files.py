@@ -3,6 +3,9 @@
 Every operation is applied twice: to the model in `disk`, and to `RaftStorage` on simulated files. A power cut can
 interrupt any write or sync of the current batch. The recovered storage must then equal the model after some prefix of
 that batch, so no reported write is lost and none is half applied.
+
+An "operation" is an item of a batch, such as a `Write`. A "step" is a single call to the file system, such as a sync.
+Faults are injected by counting steps.
 """
 
 from __future__ import annotations
@@ -13,6 +16,7 @@ import random
 from collections.abc import Callable, Iterable
 from functools import partial
 from pathlib import Path
+from typing import NamedTuple
 
 import attrs
 
@@ -31,27 +35,36 @@ from swarmtui.storage.errors import DiskFailure, DiskRefuses, StorageError
 from swarmtui.storage.log import RaftStorage
 
 PATH = Path("/node/raft")
-# The file operations that can fail.
-WRITING_OPERATIONS = frozenset({"write", "sync", "create", "rename", "unlink", "sync directory"})
+WRITING_OPERATIONS = frozenset({"write", "sync", "create", "rename", "unlink", "sync directory"})  # these can fail
 PROGRESS_SYNCED_SHARE = 0.5  # chance that the node's progress file is synced
 PROGRESS_BEFORE_CRASH_SHARE = 0.5  # chance that the progress file is written just before a crash
 PROGRESS_AFTER_BATCH_SHARE = 0.2  # chance that the progress file is written after a batch
 CUT_START_SHARE = 0.2  # chance that the power fails while a node updates its start counter
-START_STEPS = 20
-EPOCH_STEPS = 60  # During --force-new-cluster, the power is cut after at most this many file operations.
-STEPS_OF_A_WRITE = 2
+START_STEPS = 20  # that power cut comes after at most this many steps
+EPOCH_STEPS = 60  # during --force-new-cluster, the power is cut after at most this many steps
+CRASH_STEPS_PER_OPERATION = 12  # a crash comes after at most this many steps for each operation in the batch
+STEPS_OF_A_WRITE = 2  # appending to the log takes two steps: a write and a sync
 GIVEN_UP_SHARE = 0.3  # chance that the process exits instead of retrying after the disk refuses an operation
 PIECE_BYTES = 100  # size of the chunks in which a snapshot is saved
 
 
 class PowerCut(Exception):
-    """Raised to interrupt an operation on the simulated files."""
+    """Raised to interrupt an operation on the simulated files, when the power fails or the process ends."""
+
+
+class Backup(NamedTuple):
+    """A copy of a node's files, with what is needed to tell whether the node would detect its restoration."""
+
+    progress: Seen  # the start count and the term when the copy was made
+    last_index: int
+    files: simulated.SimulatedFileSystem
 
 
 class StoredDisk(SimulatedDisk):
     """A SimulatedDisk that also runs the real storage, with log segments of `segment_bytes`.
 
-    With `counts_starts` it also keeps a start counter and a progress file, which reveal that the directory was restored
+    With `counts_starts` it also keeps the marker files of `storage.directory_age`: a count of the node's starts, and a
+    progress file with its term and commit index. From these, a starting node detects that its directory was restored
     from a backup. `is_older` is set after such a restore.
     """
 
@@ -70,14 +83,14 @@ class StoredDisk(SimulatedDisk):
         self._chunk_results: dict[int, tuple[ChunkOutcome, int]] = {}  # the storage's results, by id of the WriteChunk
         self._is_writing_log = False  # true while log writes are being stored
         self.files = simulated.SimulatedFileSystem()
-        self.files.draw = rng.random
+        self.files.draw = rng.random  # decides which sectors reach the disk when a sync fails
         initial_members = None if genesis is None else configuration
         RaftStorage.create(PATH, node_id, initial_members, file_ops=self.files, segment_bytes=segment_bytes)
         self.storage = self._open()
         self.counts_starts = counts_starts
-        self.progress_at_start = Seen(member=node_id)
+        self.progress_at_start = Seen(member=node_id)  # the start count, term and commit index at the last start
         self.durable_progress = self.progress_at_start  # the start count, term and commit index known to be durable
-        self.backup: tuple[Seen, int, simulated.SimulatedFileSystem] | None = None
+        self.backup: Backup | None = None
         self.is_older = False
 
     def _open(self) -> RaftStorage:
@@ -86,6 +99,7 @@ class StoredDisk(SimulatedDisk):
         )
 
     def finish_batch(self) -> list[Input]:
+        """Apply the current batch to the real storage and then to the model, and return its reports."""
         self._store(self.working)
         reports = super().finish_batch()
         self._chunk_results.clear()
@@ -96,7 +110,7 @@ class StoredDisk(SimulatedDisk):
     def _write_chunk(self, write: WriteChunk) -> Input:
         """Report the real storage's result for a chunk, and verify a snapshot that it reports as complete."""
         result = self._chunk_results.get(id(write))
-        if result is None:
+        if result is None:  # `crash` is replaying the batch on the model alone
             return super()._write_chunk(write)
         outcome, next_offset = result
         self._load_partial_snapshots([write.mark])
@@ -118,7 +132,7 @@ class StoredDisk(SimulatedDisk):
     def _store(self, batch: list[Operation]) -> None:
         """Store a batch as a node's disk task does: consecutive Writes share one frame and one sync."""
         writes: list[Write] = []
-        for operation in [*batch, None]:
+        for operation in [*batch, None]:  # the None at the end flushes the last Writes
             if type(operation) is Write:
                 writes.append(operation)
                 continue
@@ -162,6 +176,7 @@ class StoredDisk(SimulatedDisk):
         self._chunk_results.clear()
         self.storage = self._open()
         stored_state = _comparable_state(self.storage.restored)
+        # Advance the model through the batch, one operation at a time, until it equals what the storage has recovered.
         model_states = [self._model_state_after_restart()]
         for operation in batch:
             if stored_state == model_states[-1]:
@@ -182,7 +197,8 @@ class StoredDisk(SimulatedDisk):
     def _model_state_after_restart(self) -> object:
         """Return the state that the model would have after a restart.
 
-        `restore` may discard the model's log, so the log is put back afterwards: the rest of the batch still needs it.
+        If a received snapshot does not match the log, `restore` discards the model's log. This method is only a query,
+        and the caller may go on to apply more operations, so it puts the log back.
         """
         base = self.base
         entries = self.entries
@@ -194,7 +210,8 @@ class StoredDisk(SimulatedDisk):
     def _sync_model_from_storage(self, marks: list[SnapshotMark]) -> None:
         """Copy the compaction point and the surviving snapshot chunks from the real storage into the model.
 
-        The model cannot predict either. A torn chunk is caught later by the snapshot's checksum.
+        The model cannot predict either of them. `marks` are the snapshots that may have been received in part. If the
+        crash has torn a chunk, the torn bytes are copied too, and the snapshot's checksum reveals that later.
         """
         restored = self.storage.restored
         if restored.entries:
@@ -205,16 +222,22 @@ class StoredDisk(SimulatedDisk):
             self.entries = []
         self._load_partial_snapshots(marks)
         for mark in [*self.snapshots]:
-            if self.storage.snapshots.read(mark, 0, 1) is None:
+            if self.storage.snapshots.read(mark, 0, 1) is None:  # the storage no longer has this snapshot
                 del self.snapshots[mark]
 
     def _load_partial_snapshots(self, marks: list[SnapshotMark]) -> None:
-        parts = {f"{mark.index:016d}-{mark.term}-{mark.checksum}.part": mark for mark in marks}
-        part_names = [name for name in self.files.names(PATH) if name in parts]
-        self.partial = {parts[name]: self.files.read(PATH / name)[: parts[name].size_bytes] for name in part_names}
+        """Set the model's `partial` to the bytes that the real storage has received so far of these snapshots."""
+        mark_by_name = {f"{mark.index:016d}-{mark.term}-{mark.checksum}.part": mark for mark in marks}
+        received: dict[SnapshotMark, bytes] = {}
+        for name in self.files.names(PATH):
+            if name in mark_by_name:
+                mark = mark_by_name[name]
+                received[mark] = self.files.read(PATH / name)[: mark.size_bytes]
+        self.partial = received
 
     def _store_with_failure(self, batch: list[Operation], kind: CrashKind) -> None:
-        steps_left = self.rng.randint(0, 12 * len(batch))
+        """Store the batch, but fail in the way that `kind` says after a random number of steps, if it takes as many."""
+        steps_left = self.rng.randint(0, CRASH_STEPS_PER_OPERATION * len(batch))
         if kind is CrashKind.IO_ERROR:
             steps_left %= STEPS_OF_A_WRITE  # fail early, or most batches would finish before the error
 
@@ -226,7 +249,8 @@ class StoredDisk(SimulatedDisk):
             if kind in (CrashKind.POWER, CrashKind.KILLED):
                 raise PowerCut
             if operation in WRITING_OPERATIONS:
-                self.files.on_step = None  # fail only once: a retried fsync falsely succeeds (fsyncgate)
+                # Fail only once. After a failed fsync, Linux lets the next one succeed although the data is lost.
+                self.files.on_step = None
                 number = errno.EIO if kind is CrashKind.IO_ERROR else errno.ENOSPC
                 raise OSError(number, os.strerror(number), str(path))
 
@@ -269,7 +293,7 @@ class StoredDisk(SimulatedDisk):
             )
         newest = self.storage.restored.snapshot
         if newest is not None:
-            for _ in self.storage.snapshots.open_chunks(newest):
+            for _ in self.storage.snapshots.open_chunks(newest):  # reading to the end verifies the checksum
                 continue
         stored_state = _comparable_state(self.storage.restored)
         model_state = _comparable_state(super().restore())
@@ -279,9 +303,10 @@ class StoredDisk(SimulatedDisk):
     # ---- a new epoch ----
 
     def begin_epoch(self, member: Member, state: recovery.SerializeState) -> SnapshotMark:
-        """Run `swarm init --force-new-cluster` on a stopped node's storage.
+        """Run `swarm init --force-new-cluster` on a stopped node's storage, and return the new cluster's snapshot.
 
-        If the power fails meanwhile, the command must either be complete, or have had no effect and work when repeated.
+        `member` becomes the only voter, and `state` returns the snapshot's content. The first attempt ends with a power
+        cut. After it, the command must either be complete, or have had no effect and work when it is repeated.
         """
         old_state = _comparable_state(self.storage.restored)
 
@@ -291,6 +316,7 @@ class StoredDisk(SimulatedDisk):
 
         self._run_with_power_cut(lambda: recovery.begin_epoch(self.storage, member, snapshot_chunks), EPOCH_STEPS)
         mark = self.storage.restored.snapshot
+        # A new epoch skips INDEXES_SKIPPED indexes, so a snapshot below that index is from the old cluster.
         if mark is None or mark.index < recovery.INDEXES_SKIPPED:
             stored_state = _comparable_state(self.storage.restored)
             require(stored_state == old_state, "an epoch is begun or not", found=stored_state, before=old_state)
@@ -335,6 +361,7 @@ class StoredDisk(SimulatedDisk):
         self._record_start()
 
     def _record_start(self) -> None:
+        """Increment the start count as a starting node does. Raises OlderDirectory if a backup was restored."""
         restored = self.storage.restored
         snapshot_index = restored.snapshot.index if restored.snapshot is not None else 0
         last_index = restored.entries[-1].index if restored.entries else snapshot_index
@@ -349,7 +376,7 @@ class StoredDisk(SimulatedDisk):
         progress = attrs.evolve(
             self.progress_at_start, term=self.hard_state.term, commit=min(self.hard_state.commit, self.last_index)
         )
-        self.durable_progress = self.progress_at_start
+        self.durable_progress = self.progress_at_start  # the new file replaces the synced one, and may then be lost
         record_progress(PATH.parent, progress, self.files)
         if self.rng.random() < PROGRESS_SYNCED_SHARE:
             self.files.open(progress_path(PATH.parent)).sync()
@@ -357,7 +384,7 @@ class StoredDisk(SimulatedDisk):
             self.durable_progress = progress
 
     def take_backup(self) -> None:
-        self.backup = (
+        self.backup = Backup(
             attrs.evolve(self.durable_progress, term=self.hard_state.term),
             self.last_index,
             self.files.copy(),
@@ -366,22 +393,25 @@ class StoredDisk(SimulatedDisk):
     def restore_backup(self) -> bool:
         """Restore a stopped node's backup, but only if the node will detect the restore. Return whether it was done.
 
-        A backup is detectable if it predates the node's last start or the last synced progress file.
+        A node detects a restore if the backup is behind the marker files, which lie outside the restored directory.
+        Only markers that are sure to survive a power cut count: those of the last start and a synced progress file.
         """
         if self.backup is None:
             return False
-        backed_up, last_index, files = self.backup
-        if (
-            backed_up.starts == self.durable_progress.starts
-            and backed_up.term >= self.durable_progress.term
-            and last_index >= self.durable_progress.commit
-        ):
+        backup = self.backup
+        is_detectable = (
+            backup.progress.starts != self.durable_progress.starts
+            or backup.progress.term < self.durable_progress.term
+            or backup.last_index < self.durable_progress.commit
+        )
+        if not is_detectable:
             return False
-        self.files.restore_from(files, PATH.parent)
+        self.files.restore_from(backup.files, PATH.parent)
         self.is_older = True
         return True
 
     def restore(self) -> Restored:
+        """Return what the real storage found when it was last opened, or the model's state during a batch."""
         return self.storage.restored if not self.working else super().restore()
 
 

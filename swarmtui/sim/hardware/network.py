@@ -53,7 +53,7 @@ class SimulatedNetwork:
         self.rng = rng
         self.cuts: set[Path] = set()
         self.clogs: dict[Path, float] = {}
-        self.connections: defaultdict[Path, int] = defaultdict(int)
+        self.connections: defaultdict[Path, int] = defaultdict(int)  # the number of each path's current connection
         self._last_arrival: dict[Path, float] = {}
 
     def heal(self) -> None:
@@ -91,6 +91,7 @@ class SimulatedNetwork:
         return None
 
     def arrival_time(self, path: Path, now: float) -> float:
+        """Draw when a message sent now arrives: after a random delay, after any clog, and in order if that is set."""
         parameters = self.parameters
         arrival = now + parameters.delay_min_s + self.rng.expovariate(1.0) * parameters.delay_mean_s
         if self.clogs:

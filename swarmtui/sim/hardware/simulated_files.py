@@ -36,7 +36,10 @@ class Content:
         self.unsynced.clear()
 
     def fail_to_sync(self, draw: Callable[[], float]) -> None:
-        """Persist a random subset of the unsynced sectors. The others stay visible but never become durable."""
+        """Persist a random subset of the unsynced sectors. The others stay visible but never become durable.
+
+        `draw` returns a random number in [0, 1), and is called once for each sector.
+        """
         for offset, data in self.unsynced:
             for start, piece in _split_into_sectors(offset, data):
                 if draw() < 0.5:
@@ -123,7 +126,10 @@ class SimulatedFileSystem:
     """An in-memory implementation of `FileOps`.
 
     `on_step(operation, path, length)` is called before every operation, and may raise OSError or any exception that
-    stands for a power cut. After a failed sync the data stays visible, but `draw` decides how much of it is durable.
+    stands for a power cut. `steps` counts the operations.
+
+    After a failed sync the data stays visible, but only some sectors are durable. They are chosen with random numbers
+    from `draw_for_failed_sync`. By default, none is durable.
     """
 
     def __init__(self, capacity_bytes: int = CAPACITY_BYTES) -> None:

@@ -29,7 +29,7 @@ class ObservedNode(Protocol):
     core: RaftCore | None
     disk: SimulatedDisk
     machine: StateMachine
-    lost: bool
+    lost: bool  # the node's disk is lost or damaged, so it never starts again
 
 
 @attrs.frozen
@@ -56,7 +56,7 @@ class Observer:
     def __init__(self, nodes: Mapping[str, ObservedNode], base: int = 0) -> None:
         self.nodes = nodes
         self.base = base
-        self.leaders: dict[int, str] = {}
+        self.leaders: dict[int, str] = {}  # the ID of each term's leader
         self.chain: dict[tuple[int, int], tuple[int, bytes]] = {}  # (index, term) -> (previous term, data)
         self.committed: dict[int, Committed] = {}
         self.truncating: dict[str, int] = {}  # by node: the term of a truncation that is not yet on disk
@@ -83,6 +83,7 @@ class Observer:
         require(first_leader == node.id, "one leader in a term", term=term, one=first_leader, other=node.id)
         if core.term != term:
             return
+        # Check only the newest entry that was committed in an earlier term. Log matching covers those before it.
         for index in range(self.last_committed_index, self.base, -1):
             committed = self.committed[index]
             if committed.by_term < core.term:
@@ -270,6 +271,7 @@ class Observer:
             committed = self.committed.get(entry.index)
             may_be_dropped = committed is None or committed.term != entry.term or committed.by_term > term
             require(may_be_dropped, "committed entries stay on disk", node=node.id, entry=entry, by_term=term)
+        # Keep the recorded term while another truncation is still waiting for the disk.
         if not any(
             isinstance(operation, Write) and operation.truncate_after is not None for operation in node.disk.waiting
         ):

@@ -17,7 +17,7 @@ from swarmtui.objects.transactions import encode_transactions
 from swarmtui.raft.entries import Entry, EntryKind
 from swarmtui.store import Store
 
-HEAD_BYTES = 12
+HEAD_BYTES = 12  # a snapshot begins with the index in 8 bytes and the digest in 4
 PADDING = bytes(range(256)) * 8
 KEYS = ("color", "shape", "size")
 
@@ -53,6 +53,7 @@ class StateMachine:
         return self.index.to_bytes(8, "big") + self.digest.to_bytes(4, "big")
 
     def payload(self, rng: random.Random, bytes_max: int) -> bytes:
+        """Return random data for a proposed entry."""
         return rng.randbytes(rng.randint(1, bytes_max))
 
 

@@ -48,11 +48,12 @@ from swarmtui.store import Store
 class NodeHooks:
     """Callbacks from the nodes to the layers built on top of them."""
 
-    transmit: Callable[[SimulatedNode, AnyMessage], None]
-    crash: Callable[[SimulatedNode], None] = lambda node: node.crash(CrashKind.POWER)  # called between two effects
+    transmit: Callable[[SimulatedNode, AnyMessage], None]  # sends a Raft message
+    # Carries out a crash that was planned between two effects.
+    crash: Callable[[SimulatedNode], None] = lambda node: node.crash(CrashKind.POWER)
     # Called after an entry is applied for the first time on any node.
     first_applied: Callable[[Store], None] = lambda store: None
-    after_step: list[Callable[[SimulatedNode], None]] = attrs.Factory(list)
+    after_step: list[Callable[[SimulatedNode], None]] = attrs.Factory(list)  # called after a node has run its effects
 
 
 class SimulatedNode:
@@ -70,7 +71,8 @@ class SimulatedNode:
         segment_bytes = sim.parameters.segment_bytes
         self.disk: SimulatedDisk
         if segment_bytes:
-            self.disk = StoredDisk(configuration, genesis, disk_rng, id, segment_bytes, sim.parameters.copies_rate > 0)
+            has_backups = sim.parameters.copies_rate > 0
+            self.disk = StoredDisk(configuration, genesis, disk_rng, id, segment_bytes, counts_starts=has_backups)
         else:
             self.disk = SimulatedDisk(configuration, genesis, disk_rng)
         self.core: RaftCore | None = None
@@ -81,12 +83,12 @@ class SimulatedNode:
         self.has_undetected_damage = False  # the disk has damage that is not yet detected
         self.lost = False  # the disk is unusable, so the node never starts again
         self.effects_left = 0  # effects to carry out before a planned crash; 0 if none is planned
-        self.to_apply: deque[Entry] = deque()
-        self.held_back: list[Callable[[], None]] = []
-        self.tick_at: float | None = None
+        self.to_apply: deque[Entry] = deque()  # committed entries that are applied late
+        self.held_back: list[Callable[[], None]] = []  # what has arrived during a pause, to be run on resuming
+        self.tick_at: float | None = None  # the simulation time of the next tick; timers for other times are stale
         self.clock = SimulatedClock(lambda: sim.now)
-        self.commit_seen = 0
-        self.snapshot_due_after = 0
+        self.commit_seen = 0  # the highest commit index that the observer has checked on this node
+        self.snapshot_due_after = 0  # the next snapshot is taken once this index is applied
         self.is_saving_snapshot = False
         self.requests = Requests(sim, self)
 
@@ -209,6 +211,7 @@ class SimulatedNode:
             action()
 
     def run_effects_soon(self) -> None:
+        """Run the effects now or, with the chance `Parameters.batching`, a moment later along with further ones."""
         sim = self.sim
         batching = sim.parameters.batching
         if batching and sim.rng.random() < batching:
@@ -221,6 +224,7 @@ class SimulatedNode:
             self.run_effects()
 
     def run_effects(self) -> None:
+        """Drain the core and carry out its effects, until applying entries produces no more. This is one step."""
         core = self.core
         assert core is not None
         sim = self.sim
@@ -309,6 +313,7 @@ class SimulatedNode:
         self.feed(Applied(index))
 
     def _apply(self, entries: Sequence[Entry]) -> int:
+        """Apply the entries to the state machine, and return the index of the last one."""
         observer = self.sim.observer
         for entry in entries:
             results = self.machine.apply(entry)

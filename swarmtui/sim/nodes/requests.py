@@ -62,7 +62,7 @@ class Requests:
         self._timeouts: dict[PendingCall, tuple[float, float]] = {}  # the deadline and timeout of each write
         self.reads = Reads(self.node.feed)
         self.leader_requests = LeaderRequests(self.node.feed)
-        self.terms_led: set[int] = set()
+        self.terms_led: set[int] = set()  # the terms in which this node has been the leader since it started
         self.read_index = 0  # index of the last confirmed read
 
     def _wall_time(self) -> float:
@@ -129,6 +129,7 @@ class Requests:
             self.leader_requests.change_members(self.node.core.term, changes, callback)
 
     def transfer_leadership(self, target: str) -> None:
+        """Ask this node to hand its leadership to `target`, or to a node of its choice if that is ""."""
         self.leader_requests.transfer(target, lambda refused: None)
 
     # ---- reads ----

@@ -33,10 +33,10 @@ class Simulation:
         self.rng = random.Random(f"cluster {seed}")
         self.network = SimulatedNetwork(self.parameters.network, random.Random(f"network {seed}"))
         self.disk_parameters: DiskParameters = self.parameters.disk
-        self.events = 0
-        self.counts: Counter[str] = Counter()
+        self.events = 0  # how many events have run
+        self.counts: Counter[str] = Counter()  # statistics for the run's summary, by label
         self._queue: list[tuple[float, int, Callable[..., None], tuple[Any, ...]]] = []
-        self._order = 0
+        self._order = 0  # numbers the events, so that those with the same time run in the order of scheduling
         self._recent: deque[tuple[float, str, str, Input | Effect | None]] = deque(maxlen=RECENT_LINES)
         self.observer = Observer(nodes)
 
@@ -74,7 +74,10 @@ class Simulation:
     # ---- the trace ----
 
     def note(self, node_id: str, label: str, event: Input | Effect | None) -> None:
-        """Add a line to the trace. `node_id` is "" if the line concerns no particular node."""
+        """Add a line to the trace. `node_id` is "" if the line concerns no particular node.
+
+        With an `event`, the label is "<" for an input and ">" for an effect. Without one, it is the whole text.
+        """
         self._recent.append((self.now, node_id, label, event))
         if self.trace is not None:
             self.trace(_format_trace_line(self.now, node_id, label, event))

@@ -16,6 +16,8 @@ from swarmtui.sim.parameters import Parameters
 
 
 class Testbed(Simulation):
+    """A simulation with its nodes. The initial nodes are all voters, and are not started yet."""
+
     def __init__(self, seed: int, parameters: Parameters, trace: Callable[[str], None] | None) -> None:
         self.nodes: dict[str, SimulatedNode] = {}
         super().__init__(seed, parameters, trace, self.nodes)
@@ -72,6 +74,7 @@ class Testbed(Simulation):
             target.run_when_unpaused(on_arrival)
 
     def _deliver(self, target: SimulatedNode, packet: Packet) -> None:
+        """Feed a message to its target, unless the target is down or the connection has broken since it was sent."""
         if target.core is None:
             return
         if packet.connection == self.network.connections[packet.path]:

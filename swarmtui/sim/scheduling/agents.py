@@ -37,12 +37,14 @@ POLL_INTERVAL_S = 0.1
 STEP_SHARE = 0.7  # chance that a poll advances a task by one state
 FAILURE_SHARE = 0.004  # chance that a running task fails at a poll
 EARLY_END_SHARE = 0.03  # chance that a task ends early at a poll, in runs with `Parameters.varied`
-TIMEOUT_BEATS = 3.0
+TIMEOUT_BEATS = 3.0  # an agent drops its session after this many heartbeat intervals of silence
 RESOURCES = Resources(4_000_000_000, 8 << 30)
 
 
 @attrs.define
 class SimulatedProcess:
+    """A task as its agent has it. `execution` is None until its program has started."""
+
     task: Task
     status: TaskStatus
     execution: Execution | None = None
@@ -55,8 +57,8 @@ class SimulatedSession:
 
     name: str
     leader: str
-    heard_at: float
-    beat_at: float
+    heard_at: float  # when the leader's last message arrived
+    beat_at: float  # when the next heartbeat is due
     is_open: bool = False
     is_broken: bool = False
     last_arrival: dict[tuple[str, str], float] = attrs.field(factory=dict)
@@ -77,14 +79,14 @@ class SimulatedAgent:
         self.id = node.id
         self.node = node
         self.rng = random.Random(f"agent {self.cluster.seed} {node.id}")
-        self.incarnation = 0
+        self.incarnation = 0  # the node's incarnation at the last poll; if it differs, the node has restarted
         self.last_assignment = (0, 0)
         self.processes: dict[str, SimulatedProcess] = {}
         self.session: SimulatedSession | None = None
-        self.sessions = 0
-        self.serial = 0
-        self.unreported: dict[str, None] = {}
-        self.unacknowledged: dict[int, list[str]] = {}
+        self.sessions = 0  # how many sessions the agent has opened
+        self.serial = 0  # the number of the last status report
+        self.unreported: dict[str, None] = {}  # the IDs of the tasks whose status must be reported, as an ordered set
+        self.unacknowledged: dict[int, list[str]] = {}  # the task IDs of each unconfirmed report, by serial
         self.beat_s = 1.0
 
     def begin(self) -> None:
@@ -93,7 +95,7 @@ class SimulatedAgent:
     def move_to(self, node: SimulatedNode) -> None:
         """Attach the agent to the new Raft member that replaces its node, which counts as a restart."""
         self.node = node
-        self.incarnation = -1
+        self.incarnation = -1  # differs from every incarnation, so the next poll sees a restart
 
     def running_tasks(self) -> list[Task]:
         if self.node.core is None:
@@ -220,7 +222,10 @@ class SimulatedAgent:
         self.unreported[process.task.id] = None
 
     def _draw_optional_next_state(self, process: SimulatedProcess) -> TaskState | None:
-        """Draw a state that only runs with `Parameters.varied` use, such as an early failure, or return None."""
+        """Draw a next state that occurs only in runs with `Parameters.varied`, or return None.
+
+        Those states are an early end, the completion of a job's task, and ACCEPTED and PREPARING.
+        """
         if not self.cluster.parameters.varied:
             return None
         state = process.status.state
@@ -232,6 +237,7 @@ class SimulatedAgent:
         return {TaskState.ASSIGNED: TaskState.ACCEPTED, TaskState.ACCEPTED: TaskState.PREPARING}.get(state)
 
     def _advance_task(self, process: SimulatedProcess) -> None:
+        """Move the task on by at most one state, according to its desired state and to what its program does."""
         state = process.status.state
         desired = process.task.desired_state
         program = task_program(process.task.spec)
@@ -259,6 +265,7 @@ class SimulatedAgent:
             self._update_running_task(process)
 
     def _update_running_task(self, process: SimulatedProcess) -> None:
+        """Fail a running task at random, or report that it has passed its trial or its monitor period."""
         status = process.status
         running_s = self.cluster.now - process.state_since
         may_fail = self.scheduling.in_fault_phase and not self.cluster.parameters.updates

@@ -35,8 +35,8 @@ class Jobs:
         self.counts = scheduling.cluster.counts
         self.clock_errors: dict[str, float] = {}
         self._statuses: dict[str, JobStatus] = {}
-        self._done: set[tuple[str, int, int | str]] = set()  # (service, run, slot or node)
-        self._ran_since_healing: set[str] = set()
+        self._done: set[tuple[str, int, int | str]] = set()  # the completed slots, as (service, run, slot or node)
+        self._ran_since_healing: set[str] = set()  # the jobs that their schedule has started after the fault phase
 
     def random_change(self, job: Service) -> Service:
         """Return the job rerun, scaled, rolled back, stopped or started. Sometimes also change the leader's clock."""
@@ -57,7 +57,11 @@ class Jobs:
         return with_spec(job, with_forced_update(job.spec))
 
     def prepare_for_recovery(self, job: Service) -> Service:
-        """Return the job as the recovery phase needs it: start it, and remove its schedule once it has run again."""
+        """Return the job as the recovery phase needs it.
+
+        A stopped job is started. A job with a schedule would never be finished, so its schedule is removed, but only
+        after the schedule has started one run in the healed cluster.
+        """
         if job.stopped:
             return apply_start(job)
         if job.id in self._ran_since_healing and isinstance(job.mode, JobMode):
@@ -78,7 +82,7 @@ class Jobs:
             status.iteration - previous.iteration in (0, 1), "runs are counted one by one", before=previous, now=status
         )
         self.counts["runs over"] += int(previous.is_running and not status.is_running)
-        if status.iteration > previous.iteration and not status.ordered_by:
+        if status.iteration > previous.iteration and not status.ordered_by:  # the schedule has started a run
             is_once = 0 < previous.next_at <= status.started_at < status.next_at
             require(is_once, "a time gives one run, and not before it has come", before=previous, now=status)
             require(not previous.is_running, "a schedule never cuts a run short", before=previous, now=status)

@@ -67,6 +67,7 @@ class LeaderManager:
 
     @property
     def is_active(self) -> bool:
+        """Whether the node still leads the term for which this manager was created, and scheduling has not ended."""
         core = self.node.core
         return (
             self.scheduling.is_active
@@ -111,7 +112,10 @@ class LeaderManager:
             self._step_at(self.cluster.now + max(1e-3, self.node.clock.seconds_until(min(deadlines))))
 
     def _on_outcome(self, batch: Batch, outcome: Outcome) -> None:
-        """Pass a batch's outcome to the manager. An unknown outcome is dropped: it means that leadership was lost."""
+        """Pass a batch's outcome to the manager.
+
+        An unknown outcome means that the node has lost its leadership and so its manager, and is not passed on.
+        """
         if outcome.result is not None:
             self._report_result(batch, outcome.result)
         elif outcome.fate is Fate.REFUSED:

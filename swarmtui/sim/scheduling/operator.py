@@ -42,6 +42,8 @@ MODES: tuple[ServiceMode, ...] = (ReplicatedMode(3), GlobalMode()) * 2 + JOB_MOD
 
 
 class Operator:
+    """The operator of a run. In runs with `Parameters.updates`, the commands come from `updates` instead."""
+
     def __init__(
         self, scheduling: SchedulingState, agents: Mapping[str, SimulatedAgent], jobs: Jobs, node_faults: NodeFaults
     ) -> None:
@@ -151,6 +153,7 @@ class Operator:
             availability = self.rng.choice([Availability.ACTIVE, Availability.ACTIVE, Availability.PAUSE])
             spec = attrs.evolve(node.spec, availability=availability, labels={"zone": self.rng.choice("ab")})
             return Update(attrs.evolve(node, spec=spec), spec_version=node.spec_version)
+        # Only the services that this method has created are removed. They are named after their IDs.
         added_services = [service for service in store.all(Service) if service.name == service.id]
         if added_services and (chance < 0.6 or store.count(Service) >= SERVICES_MAX):
             return Remove(Service.TABLE, self.rng.choice(added_services).id)

@@ -32,7 +32,7 @@ def task_program(spec: TaskSpec) -> SimulatedProgram:
 
 @attrs.define
 class Execution:
-    """One run of a program. Times are in simulated seconds."""
+    """One run of a program. Times are in simulated seconds, and `healthy_s` is how long it has been healthy."""
 
     task: Task
     started_at: float

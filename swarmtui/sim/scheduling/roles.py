@@ -44,8 +44,8 @@ class SimulatedRoles:
         self.cluster = scheduling.cluster
         self.rate = self.cluster.parameters.roles_rate
         self.rng = random.Random(f"roles {self.cluster.seed}")
-        self._corrected: set[tuple[str, int]] = set()
-        self._recorded_roles: dict[str, tuple[NodeRole, int]] = {}
+        self._corrected: set[tuple[str, int]] = set()  # the (node ID, second) of each correction that was requested
+        self._recorded_roles: dict[str, tuple[NodeRole, int]] = {}  # each node's role and its count of promotions
 
     def begin(self) -> None:
         if self.rate:
@@ -102,6 +102,7 @@ class SimulatedRoles:
                 self.cluster.after(late_s, self._apply_role, record, initial_members)
 
     def _apply_role(self, record: Node, initial_members: Configuration) -> None:
+        """Act as the host: stop a demoted node's Raft member, or give a promoted node a new one."""
         agent = self.agents[record.id]
         if (record.role, record.promotions) != self._recorded_roles[record.id]:
             return  # the role has changed again

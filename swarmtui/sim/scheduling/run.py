@@ -6,8 +6,8 @@ A leader runs the manager (`leader_manager`) once it has applied the first entry
 - No task is placed on a node that is known to be down.
 - No update is reported as completed while an old task is meant to run.
 
-After recovery, every service must run its desired number of current tasks on live nodes, one per slot. An update run is
-checked by `update_verdicts` instead.
+After recovery, every service must run its desired number of current tasks on live nodes, one per slot. A run with
+`Parameters.updates` is checked by `update_verdicts` instead.
 """
 
 from __future__ import annotations
@@ -53,7 +53,7 @@ class Scheduling:
         self.roles = SimulatedRoles(self.state, self.agents, node_faults)
         self.jobs = Jobs(self.state)
         self.operator = Operator(self.state, self.agents, self.jobs, node_faults)
-        self._completed_at: dict[str, float] = {}
+        self._completed_at: dict[str, float] = {}  # when each service's last update completed, by service ID
         self.verdicts = UpdateVerdicts(self.state) if cluster.parameters.updates else None
         self.transitions = Transitions()
         self._placed: set[str] = set()  # tasks whose assignment was already checked
@@ -142,7 +142,9 @@ class Scheduling:
                     old=outdated_ids,
                 )
         for slot, count in slots.items():
-            count_max = 2 if self.verdicts or slot[0] in self.operator.overlapping else 1
+            service_id = slot[0]
+            may_start_first = self.verdicts or service_id in self.operator.overlapping
+            count_max = 2 if may_start_first else 1
             require(count <= count_max, "one task that is meant to run in a slot", slot=slot, count=count)
 
     def _is_newly_completed(self, service_id: str, status: UpdateStatus) -> bool:
@@ -166,7 +168,7 @@ class Scheduling:
         self.state.is_active = False
 
     def _why_not_converged(self) -> str:
-        """Return why the services have not converged yet, or ""."""
+        """Return what is still awaited, such as "a leader", or "" if the services have converged."""
         leader = self.cluster.leader
         if leader is None or leader.core is None or not isinstance(leader.machine, StoreMachine):
             return "a leader"
@@ -205,8 +207,8 @@ class Scheduling:
 def _outdated_tasks(store: Store, service: Service, since: int) -> list[str]:
     """Return the IDs of the service's outdated tasks that are meant to run.
 
-    A global service does not update tasks on paused nodes. Such nodes are skipped, as are nodes changed after index
-    `since`, which may have been paused.
+    A global service, whose tasks have no slot number, does not update its tasks on paused nodes, so those tasks are not
+    returned. A node whose spec has changed after index `since` may have been paused then, and is treated as paused.
     """
     paused_ids = {
         node.id for node in store.all(Node) if node.spec.availability is Availability.PAUSE or node.spec_version > since

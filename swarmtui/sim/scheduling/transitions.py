@@ -44,10 +44,11 @@ class Transitions:
 
     def __init__(self) -> None:
         self.seen: Counter[tuple[str, State]] = Counter()
+        # The loop that proposed each write, by task ID and new status. The status is None for a deletion.
         self._authors: dict[tuple[str, TaskStatus | None], str] = {}
-        self._tasks: dict[str, Task] = {}
-        self._deleted: set[str] = set()
-        self._services: set[str] = set()
+        self._tasks: dict[str, Task] = {}  # the tasks after the previous entry
+        self._deleted: set[str] = set()  # the IDs of all deleted tasks
+        self._services: set[str] = set()  # the IDs of the services after the previous entry
 
     def on_proposed(self, loop: str, transaction: Transaction) -> None:
         for operation in transaction.operations:

@@ -35,7 +35,7 @@ from swarmtui.store import Store
 
 MONITOR_S = 1.5
 REPLICAS_MAX = 3
-DOWN_TAKES_S = 0.2
+DOWN_TAKES_S = 0.2  # time between stopping the tasks and stopping the nodes in a shutdown
 FORCED_LABEL = "forced"  # a label with the `force_update` counter, which tells a forced update from a restart
 MODES: tuple[ServiceMode, ...] = (GlobalMode(), ReplicatedMode(1), ReplicatedMode(REPLICAS_MAX))
 POLICIES = (
@@ -66,6 +66,10 @@ class UpdateOperator:
         ]
 
     def random_operations(self, store: Store) -> tuple[Operation, ...]:
+        """Return the operations of a random command, or none to let the cluster work.
+
+        If a shutdown is committed, this call carries it out, and the next one cancels it.
+        """
         settings = get_cluster(store)
         chance = self.rng.random()
         if settings.shutting_down and settings.version not in self._downs:
@@ -85,6 +89,7 @@ class UpdateOperator:
             return ()
         if service.wants_none and chance < 0.75:
             return (Update(self._start_or_rescale(service), version=service.version),)
+        # Usually let an update proceed undisturbed, so that many updates reach their end.
         if (is_under_way or updates.awaits_update(service)) and chance < 0.8:
             return ()
         command = self._random_service_change if self.rng.random() < 0.55 else self._random_lifecycle_command

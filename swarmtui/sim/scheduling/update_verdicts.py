@@ -28,8 +28,8 @@ from swarmtui.store import Store
 class DeployedVersion:
     """A version that was deployed at log `index`.
 
-    The slots in `untouched` already had that version, as happens in a rollback. `has_completed` stays true if the
-    service is restarted without a change.
+    The slots in `untouched` already had that version, as happens in a rollback. `has_completed` says whether the
+    version has been rolled out completely. It stays true if the service is restarted without a change.
     """
 
     spec: TaskSpec
@@ -39,6 +39,8 @@ class DeployedVersion:
 
 
 class UpdateVerdicts:
+    """Follows each service's deployed version and update state, and checks every change of that state."""
+
     def __init__(self, scheduling: SchedulingState) -> None:
         self.scheduling = scheduling
         self._deployments: dict[str, DeployedVersion] = {}
@@ -67,6 +69,7 @@ class UpdateVerdicts:
     def _check_update(
         self, store: Store, service: Service, status: UpdateStatus, deployment: DeployedVersion
     ) -> DeployedVersion:
+        """Check the update's new state, and return the deployment, marked as completed if the update is."""
         if status.completed_at:
             self._check_completed(store, service, deployment)
             return attrs.evolve(deployment, has_completed=True)
@@ -75,7 +78,7 @@ class UpdateVerdicts:
             was_settled = deployment.has_completed and _has_deployed_spec(service, deployment)
             is_resumed = self._states.get(service.id) is UpdateState.PAUSED
             require(is_forced or is_resumed or not was_settled, "a restart is no update", status=status)
-        elif not _is_manual_rollback(status):
+        elif not _is_manual_rollback(status):  # the update has failed: it is paused, or is rolled back automatically
             may_be_lost = deployment.spec.restart_policy.condition is RestartCondition.NONE
             is_bad = task_program(deployment.spec) is not SimulatedProgram.GOOD
             require(is_bad or may_be_lost, "an interruption fails no good update", status=status)
@@ -100,7 +103,7 @@ class UpdateVerdicts:
         )
 
     def why_not_converged(self, store: Store) -> str:
-        """Return why the services have not converged after recovery, or ""."""
+        """Return what is still awaited after recovery, such as "s1: a verdict", or "" if nothing is."""
         for service in store.all(Service):
             status = service.update_status
             if service.wants_none:
@@ -114,6 +117,7 @@ class UpdateVerdicts:
 
 
 def _has_deployed_spec(service: Service, deployment: DeployedVersion) -> bool:
+    """Whether the service still has the deployment's container spec, which a mere restart does not change."""
     return service.spec.task_template.container_spec == deployment.spec.container_spec
 
 
