@@ -17,7 +17,7 @@ GOALS = {
 
 @attrs.frozen
 class Challenge:
-    """A challenge. `par` is the number of moves in a known solution."""
+    """A challenge to cause `harm` while `rule` is off. `par` is the number of moves in a known solution."""
 
     rule: str
     harm: Harm

@@ -24,9 +24,10 @@ class RequestOutcome(enum.StrEnum):
 class LabRequest:
     """A client's write or read, and its outcome.
 
-    For a write, `index` and `term` identify its log entry. A read is stale if it returns a write from before index
-    `floor`. `harm` is set by the judge if the outcome violates a guarantee. `began` and `ended` give the order of
-    all requests and responses.
+    For a write, `index` and `term` identify its log entry. For a read, `floor` is the index of the last write that was
+    acknowledged before it began, so it is stale if it returns an earlier write. If the outcome violates a guarantee,
+    the judge sets `harm` to the words that the screen adds to it. `began` and `ended` are readings of a counter that
+    orders all requests and responses.
     """
 
     node: str
@@ -50,6 +51,7 @@ class LabRequest:
 
     @property
     def operation(self) -> Operation:
+        """The request in the form that the linearizability checker takes."""
         return Operation(
             client=self.node,
             key="x",
@@ -93,6 +95,7 @@ class LabClient:
         return check_key_history(history).verdict is LinearizabilityVerdict.VIOLATED
 
     def next_value(self) -> str:
+        """Return the value for a write whose move names none: 1 for the first write, 2 for the second, and so on."""
         return str(1 + self._writes)
 
     def record_log_entry(self, ticket: int, index: int, term: int) -> None:

@@ -27,7 +27,11 @@ from swarmtui.raft.messages import AnyMessage
 
 
 class LabCluster:
-    """The nodes and network. `in_flight` has the messages by number. `separated` has the nodes that are split off."""
+    """The nodes and the network.
+
+    `without` names the safety rule that is off, or is "". `in_flight` has the messages by number. `separated` has the
+    nodes on one side of the partition, and is empty if there is none. `events` has the events of the current move.
+    """
 
     def __init__(self, size: int, without: str = "") -> None:
         ids = [f"n{number}" for number in range(1, size + 1)]
@@ -39,7 +43,7 @@ class LabCluster:
         self.in_flight: dict[int, AnyMessage] = {}
         self.separated: set[str] = set()
         self.events: list[LabEvent] = []
-        self._sent = 0
+        self._sent = 0  # how many messages have been put in flight
         for node in self.nodes.values():
             self.run_node_until_idle(node)
 
@@ -81,6 +85,7 @@ class LabCluster:
         return receipt.explain(effects, node.disk.last_index)
 
     def crash(self, node: LabNode, text: str) -> None:
+        """Crash the node, which leaves its pending requests with an unknown outcome. `text` describes the event."""
         node.crash()
         for request in self.client.pending_requests(node.id):
             request.outcome = RequestOutcome.UNKNOWN

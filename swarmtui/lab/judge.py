@@ -28,6 +28,8 @@ class Harm(enum.StrEnum):
 
 @attrs.frozen
 class Violation:
+    """A violation as it is shown. `term` is set only for two leaders, and is the term that they share."""
+
     harm: Harm
     detail: str
     term: object = None
@@ -48,12 +50,17 @@ class Judge:
 
     @contextmanager
     def recording_violations(self, node: LabNode, read: LabRequest | None = None) -> Iterator[Observer]:
-        """Record a violation that the block raises. The run continues, so that its consequences can be seen."""
+        """Record a violation that the block raises. The run continues, so that its consequences can be seen.
+
+        `read` is the request whose answer the block checks, if it checks one.
+        """
         try:
             yield self.observer
         except InvariantViolation as error:
+            # The observer compares log indexes, which the client cannot see. Ignore a first stale read that the client
+            # could not notice: the newer write had the same value, or could have taken effect before the one read.
             if read is not None and Harm.STALE_READ not in self.violations and not self._client.saw_impossible_values():
-                return  # the newer write had the same value, or could have taken effect before the one that was read
+                return
             self.record(error, node)
             if read is not None:
                 read.harm = "stale"

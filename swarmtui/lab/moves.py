@@ -25,6 +25,7 @@ class InvalidMove(Exception):
 
 
 def perform(cluster: LabCluster, move: str) -> str:
+    """Perform a move such as `timeout n1`, and return a sentence about what happened. Raises InvalidMove."""
     name, *words = move.split()
     if name not in MOVES:
         advice = did_you_mean(name, MOVES) or f"use one of {', '.join(MOVES)}"
@@ -41,7 +42,11 @@ def perform(cluster: LabCluster, move: str) -> str:
 
 
 def default_next_move(cluster: LabCluster) -> str:
-    """Return the move that would happen next without interference, or "" if it would change nothing."""
+    """Return the move that would happen next without interference, or "" if it would change nothing.
+
+    Messages in flight are delivered first. Then a leader sends heartbeats if a read or a follower needs them. If a
+    majority has no leader, the node with the most up-to-date log starts an election.
+    """
     if cluster.in_flight:
         return f"deliver {message_name(cluster, next(iter(cluster.in_flight)))}"
     working_nodes = [node for node in cluster.nodes.values() if node.core and not node.is_stalled]
@@ -59,6 +64,7 @@ def default_next_move(cluster: LabCluster) -> str:
 
 
 def _lags_behind(peer: LabNode, leader: LabNode) -> bool:
+    """Whether the peer needs a heartbeat to learn of the leader, of its commit index, or of its last entry."""
     log = leader.running_core.log
     core = peer.running_core
     is_behind = core.role.leader != leader.id or core.log.commit < log.commit

@@ -67,6 +67,7 @@ def name_and_fields(message: AnyMessage) -> tuple[str, str]:
 
 
 def summary(message: AnyMessage) -> str:
+    """Describe a message in a few words, for a narrow pane."""
     match message:
         case VoteReply():
             return "vote granted" if message.granted else "vote refused"
@@ -103,10 +104,11 @@ class Receipt:
         self.role = core.role.kind
         self.commit = core.log.commit
         peer = core.progress.get(message.source)
-        self.next = peer.next if peer else 0
-        self.match = peer.match if peer else 0
+        self.next = peer.next if peer else 0  # a leader's nextIndex for the sender
+        self.match = peer.match if peer else 0  # a leader's matchIndex for the sender
 
     def explain(self, effects: Sequence[Effect], last_on_disk: int) -> str:
+        """Return a sentence about what the node did. `last_on_disk` is the index of its last durable entry."""
         return f"{self.core.node_id} {'; it '.join(self._explanation_clauses(effects, last_on_disk))}."
 
     def _explanation_clauses(self, effects: Sequence[Effect], last_on_disk: int) -> Iterator[str]:

@@ -30,7 +30,7 @@ class LabNode:
         self.lost = False  # required by `ObservedNode`; the lab never destroys a disk
         genesis = Entry(1, 1, EntryKind.CONFIGURATION, encode_configuration(members))
         self.disk = SimulatedDisk(members, genesis, random.Random(0))
-        self.is_stalled = False
+        self.is_stalled = False  # the disk completes no writes
         self.elected_by: tuple[str, ...] = ()  # the nodes that voted for this one in the last election that it won
         self.core: RaftCore | None = None
         self._core_class = core_class

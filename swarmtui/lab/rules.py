@@ -24,11 +24,13 @@ class LabCore(RaftCore):
 
 
 class ReusableBallot(Ballot):
+    """A ballot that allows any number of votes in a term."""
+
     def may_vote_for(self, candidate: str) -> bool:
         return True
 
     def change(self, term: int, vote: str, sequence: int) -> None:
-        self.vote = ""
+        self.vote = ""  # forget the earlier vote, so that the base class accepts another in the same term
         super().change(term, vote, sequence)
 
 
@@ -74,7 +76,11 @@ class ReadsWithoutQuorum(LabCore):
 
 @attrs.frozen
 class SafetyRule:
-    """A safety rule. `source` is its place in the extended Raft paper, and `scene` shows why it exists."""
+    """A safety rule.
+
+    `source` is its place in the extended Raft paper, and `scene` shows why it exists. `core_without` is the core that
+    ignores the rule.
+    """
 
     summary: str
     source: str

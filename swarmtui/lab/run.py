@@ -1,4 +1,8 @@
-"""A list of moves and a position in it. The cluster is deterministic, so stepping back means playing fewer moves."""
+"""A list of moves and a position in it. The cluster is deterministic, so stepping back means playing fewer moves.
+
+A position is the number of moves played. A page is a caption of a scene together with the moves up to the next caption.
+Two moves are handled here: `mark` saves the cluster's state, and `rewind` returns to the state that was saved last.
+"""
 
 from __future__ import annotations
 
@@ -63,6 +67,7 @@ class LabRun:
         return self.violating_move(goal) if goal else None
 
     def violating_move(self, violation: Violation) -> int:
+        """Return the number of the move that caused the violation, counting from 1."""
         return next(number for number, played in enumerate(self.played, 1) if violation in played.violations)
 
     def text(self) -> str:
@@ -120,6 +125,7 @@ class LabRun:
         return None
 
     def _play(self, move: str, target_position: int) -> None:
+        """Play one move and record its result. `target_position`, where playing will stop, spaces the checkpoints."""
         if self.position >= MOVES_MAX:
             raise InvalidMove(f"a run is limited to {MOVES_MAX} moves")
         if move == "mark":

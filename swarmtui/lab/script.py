@@ -36,6 +36,8 @@ class InvalidScript(WrongUsage):
 
 @attrs.frozen
 class ScriptStep:
+    """A move, the comment above it, and its line number in the file, which is 0 for a move made on the screen."""
+
     move: str
     caption: str = ""
     line: int = attrs.field(default=0, eq=False)
@@ -54,6 +56,7 @@ class Script:
     steps: tuple[ScriptStep, ...] = ()
 
     def with_setting(self, key: str, value: str) -> Script:
+        """Return the script with a setting changed. A challenge also switches its rule off. Raises InvalidScript."""
         if value not in SETTINGS[key]:
             noun = {"nodes": "number of nodes", "without": "rule"}.get(key, key)
             raise InvalidScript(f"invalid {noun} {value!r}; use one of {', '.join(SETTINGS[key])}")

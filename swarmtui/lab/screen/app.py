@@ -156,7 +156,11 @@ class LabApp(ShareableApp):
 
     @contextmanager
     def redraw_after_change(self, *, pause: bool = False, is_stepping: bool = True) -> Iterator[LabRun]:
-        """Redraw after the block. A new violation or an invalid move pauses the run."""
+        """Redraw after the block, and show an InvalidMove that it raises as a notice.
+
+        Automatic play stops if `pause` is set, if the violations change, or if a move is invalid. `is_stepping` is the
+        new value of `LabView.is_stepping`.
+        """
         lab = self.lab
         lab.notice = ""
         lab.other_run = None
@@ -179,6 +183,7 @@ class LabApp(ShareableApp):
             self.lab.cursor += rows
 
     def action_click_message(self, number: int) -> None:
+        """Deliver the clicked message if it is already selected, and otherwise select it."""
         if number == self.lab.selected_message and not self.lab.is_paging:
             self.action_apply_to_message("deliver")
         else:
@@ -215,6 +220,7 @@ class LabApp(ShareableApp):
         self.action_apply_to_node("sync" if self.lab.run.cluster.nodes[self.lab.node].is_stalled else "stall")
 
     def action_partition(self) -> None:
+        """Move the selected node to the other side of the partition. Heal it if that leaves one side empty."""
         cluster = self.lab.run.cluster
         side = sorted(cluster.separated ^ {self.lab.node})
         if 0 < len(side) < len(cluster.nodes):
@@ -271,11 +277,13 @@ class LabApp(ShareableApp):
             self.push_screen(Menu("Switch a rule off", choices), self._switch_rule_off)
 
     def _switch_rule_off(self, rule: str | None) -> None:
+        """Replay the run without `rule`, or with all rules for "". None means that the menu was dismissed."""
         if rule is not None:
             with self.redraw_after_change(pause=True, is_stepping=self.lab.is_stepping) as run:
                 self.lab.other_run = run.replay_without_rule(rule)
 
     def action_hint(self) -> None:
+        """Show the challenge's next hint, or its goal again after the last hint."""
         with self.redraw_after_change(is_stepping=self.lab.is_stepping) as run:
             if run.challenge:
                 self.lab.hint = (self.lab.hint + 1) % (len(run.challenge.hints) + 1)
@@ -309,7 +317,10 @@ class LabApp(ShareableApp):
             self.show_notice(f"Saved. Open it with: swarmtui lab {path}")
 
     def _confirm_discard(self, key: str) -> bool:
-        """Return whether the run may be discarded. For an unsaved solution, the first call warns and returns False."""
+        """Return whether the run may be discarded.
+
+        If it solves a challenge and is not saved, the first call returns False and asks to press `key` again.
+        """
         run = self.lab.run
         warning = f"Your answer is not saved. Press s to save it, or {key} again to discard it."
         saved_texts = (run.script.text(), *self.saved.values())

@@ -68,6 +68,7 @@ def _node_card(view: LabView, node: LabNode, change: ValueChange) -> Card:
 
 
 def _granting_voters(node: LabNode) -> tuple[str, ...]:
+    """Return the nodes that have voted for this candidate or that elected this leader, or () for any other node."""
     if node.core and isinstance(node.core.role, Candidate):
         return tuple(id for id, is_granted in node.core.role.votes.items() if is_granted)
     return node.elected_by if node.is_leader else ()
@@ -82,6 +83,7 @@ def _followed_node(node: LabNode, cluster: LabCluster) -> LabNode | None:
 
 
 def _status_spans(node: LabNode, change: ValueChange, *, has_value: bool) -> tuple[Span, ...]:
+    """Return a card's status: the value of x, if `has_value` asks for it, and a stalled disk or the latest change."""
     before, now = change
     words = []
     if has_value and now.value:

@@ -112,6 +112,7 @@ def _latest_result(view: LabView, width: int) -> list[Line]:
 
 
 def _compare_runs(run: LabRun, earlier_result: Played, width: int) -> list[Line]:
+    """Show the result of one move before the rule was switched (`other`) above its result now."""
     now, before = ("OFF", "ON") if run.script.without else ("ON", "OFF")
     return [
         *wrap_paragraph(earlier_result.sentence, width, "quiet", (f"Before, rule {before}:", "quiet")),

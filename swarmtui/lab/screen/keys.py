@@ -12,8 +12,8 @@ from swarmtui.lab.screen.view import LabView
 
 
 class LabKey(NamedTuple):
-    keys: str
-    shown: str
+    keys: str  # Textual's names of the keys, separated by commas
+    shown: str  # how the help page and the bottom row write the key
     action: str
     help: str
 
@@ -49,7 +49,7 @@ KEYS = (
     LabKey("q,ctrl+c", "q", "leave", "Quit"),
 )
 
-KEY_OF_SHOWN = {key.shown: key.keys.split(",")[0] for key in KEYS}
+KEY_OF_SHOWN = {key.shown: key.keys.split(",")[0] for key in KEYS}  # for a click on a key in the bottom row
 
 HELP = (*(f"{sign:7}{meaning}" for sign, _, meaning in SIGNS), "", *(f"{key.shown:7}{key.help}" for key in KEYS))
 HINTS_MAX = 6

@@ -18,6 +18,7 @@ from swarmtui.lab.screen.view import Block
 LABEL_WIDTH = len("index")
 TEXT_ROWS_MIN = 3  # boxes are spaced apart only if this many rows remain for the text below them
 SHORT_LEGEND = ((" [term] committed  (term) not yet ", "quiet"),)
+# The attribute of `ShownNode` for each column heading.
 VARIABLES = {
     "currentTerm": "term",
     "votedFor": "vote",
@@ -76,6 +77,7 @@ def _entry_state(state: ShownNode, index: int) -> tuple[EntryState, int]:
 
 
 def _log_note(node: LabNode, change: ValueChange) -> Span:
+    """Return the note beside a node's log: that its last entry is not on disk, else its role, else its matchIndex."""
     before, now = change
     if not node.disk.has_entry(len(now.terms), now.terms[-1]):
         return "not on disk", "warn"
@@ -123,11 +125,14 @@ def draw_variables(changes: Changes, leader: LabNode | None, width: int) -> Bloc
             value = getattr(now, name)
             is_lost = now.condition is NodeCondition.DOWN and name == "commit"
             if value in (None, "") or is_lost:
-                text, ink = " –", "quiet"
+                text = " –"
+                ink = "quiet"
             elif value != getattr(before, name):
-                text, ink = f"{CHANGE_MARK}{value}", CHANGED
+                text = f"{CHANGE_MARK}{value}"
+                ink = CHANGED
             else:
-                text, ink = f" {value}", PLAIN
+                text = f" {value}"
+                ink = PLAIN
             pen.write(text.ljust(len(heading) + 2), ink)
         block.add(pen.line(), f"select_node('{id}')")
     detail = [(f" nextIndex and matchIndex as {leader.id} has them ", "quiet")] if leader else []

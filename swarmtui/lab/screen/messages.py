@@ -21,7 +21,7 @@ EVENT_STYLES = {
     LabEventKind.ANSWER: ("●", "strong"),
 }
 OUTCOME_INKS = {RequestOutcome.PENDING: "warn", RequestOutcome.ACKNOWLEDGED: "good", RequestOutcome.ANSWERED: "strong"}
-FIELDS_FROM_WIDTH = 70
+FIELDS_FROM_WIDTH = 70  # a narrower diagram shows a summary of each message instead of its fields
 DIAGRAM_FIELDS = 3  # fields shown per message
 FIELD_ROWS_MAX = 3  # rows for the selected message's fields
 
@@ -35,7 +35,7 @@ def draw_messages(view: LabView, width: int, height: int) -> Block:
     fields = [] if selected is None else _field_lines(in_flight[selected], inner_width, height // 3)
     rows_max = height - FRAME_CELLS - 1 - len(fields)
     numbers = list(in_flight)
-    count = max(1, rows_max - 1 - rows_max // 3)
+    count = max(1, rows_max - 1 - rows_max // 3)  # leave about a third of the rows to past events
     first = 0
     if selected is not None:  # scroll so that the selected message is in the middle
         first = max(0, min(numbers.index(selected) - count // 2, len(numbers) - count))

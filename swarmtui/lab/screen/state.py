@@ -32,11 +32,13 @@ class ShownNode:
 
 
 class ValueChange(NamedTuple):
+    """A node at `LabView.highlight_start` and at the current position."""
+
     before: ShownNode
     now: ShownNode
 
 
-Changes = Mapping[str, ValueChange]
+Changes = Mapping[str, ValueChange]  # by node ID; it includes the nodes that have not changed
 
 
 def node_changes(view: LabView) -> Changes:
