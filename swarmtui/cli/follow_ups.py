@@ -35,7 +35,10 @@ RunCommand = Callable[[Command, Context, Arguments], int]
 
 
 def run_follow_up(command: Command, context: Context, arguments: Arguments, terminal: Terminal, run: RunCommand) -> int:
-    """Open the console, lesson, lab or recording that the command requested, and return the exit code."""
+    """Open the console, lesson, lab or recording that the command requested, and return the exit code.
+
+    `run` runs a command in a new event loop. The console needs it for the rest of an `up` that has not finished.
+    """
     request = context.follow_up
     try:
         with _share_if_asked(context, arguments) as share:

@@ -62,7 +62,11 @@ def run_in_warm_process(argv: list[str]) -> int | None:
 
 
 def _warm_sockets() -> list[str]:
-    """Return the sockets of all compatible warm processes, this cluster's first: it has the certificate loaded."""
+    """Return the sockets of all warm processes that use the same interpreter as this process.
+
+    If a cluster runs in the working directory, its warm process comes first, because it has already loaded the
+    certificate that the command will need.
+    """
     interpreter_tag = f"-{interpreter_hash()}-"
     paths = [path for path in socket_paths() if interpreter_tag in path]
     if len(paths) > 1 and os.path.isfile(HOST_INFO):
@@ -81,7 +85,11 @@ def _is_being_debugged() -> bool:
 
 
 def _request_fork(path: str, argv: list[str], deadline: float) -> tuple[socket, int] | None:
-    """Ask a warm process for a fork. Return the connection and the fork's pid. Raises EOFError if it declines."""
+    """Ask the warm process at `path` for a fork, and return the connection and the fork's pid.
+
+    Return None if that process cannot be used: it does not answer in time, belongs to another user, or has loaded other
+    code than is installed now. Raises EOFError if it declines the command.
+    """
     connection = socket(AF_UNIX, SOCK_STREAM)
     try:
         connection.settimeout(max(0.001, deadline - time.monotonic()))
@@ -107,7 +115,8 @@ def _request_fork(path: str, argv: list[str], deadline: float) -> tuple[socket, 
 
 
 def _send_request(connection: socket, argv: list[str]) -> None:
-    mask = os.umask(0o077)
+    """Send the command line and this process's settings, as texts that are separated by NUL, after their total size."""
+    mask = os.umask(0o077)  # the umask can only be read by setting it
     os.umask(mask)
     reads_terminal = "yes" if "-" in argv and os.isatty(0) else ""
     texts = [str(mask), sys.stdout.encoding, sys.stdout.errors or "strict", reads_terminal, str(len(argv)), *argv]

@@ -20,11 +20,15 @@ if TYPE_CHECKING:
 
 
 def run_lab(context: Context, request: ListLab | OpenLab, share: Share | None) -> int:
-    """Run a `lab` command and return the exit code. Raises CommandFailed."""
+    """Run a `lab` command and return the exit code. Raises CommandFailed.
+
+    `share` shows the screen to remote viewers, and is None without `--share`.
+    """
     if isinstance(request, ListLab):
         context.out.show(_scene_listing(request))
         return DONE
     script = Script() if request.scene is None else find_script(request.scene, context.place.start)
+    # The options --without RULE and --nodes N override the script's own settings.
     for key, value in (("without", request.disabled_rule), ("nodes", request.node_count)):
         if value is not None:
             script = script.with_setting(key, value)
@@ -38,7 +42,9 @@ def run_lab(context: Context, request: ListLab | OpenLab, share: Share | None) -
     from swarmtui.console.terminal.running import run_on_terminal
     from swarmtui.lab.screen.app import LabApp
 
-    if run.page_start_positions:  # only scenes have pages; a saved run stays at its saved position
+    # The script has been played to its end, to find invalid moves. A scene, which has captioned pages, is read from its
+    # beginning. A saved run has none, and opens after its last move.
+    if run.page_start_positions:
         run.go_to(0)
     app = LabApp(run)
     app.share = share
@@ -49,6 +55,7 @@ def run_lab(context: Context, request: ListLab | OpenLab, share: Share | None) -
 
 
 def _scene_listing(request: ListLab) -> Listing:
+    """List the challenges if they are asked for, and otherwise the scenes, of which each rule has one."""
     if request.challenges:
         rows = [
             Row({"name": name, "rule": challenge.rule, "goal": challenge.goal, "par": challenge.par})
@@ -60,6 +67,7 @@ def _scene_listing(request: ListLab) -> Listing:
 
 
 def _violations_document(run: LabRun) -> Document:
+    """Return the report of `lab check`: the violations and, for a challenge, the grade."""
     script = run.script
     violations = [
         {"name": violation.name, "move": run.violating_move(violation), "detail": violation.detail}

@@ -32,6 +32,7 @@ if TYPE_CHECKING:
 
 
 def open_lesson(context: Context, request: OpenLesson, share: Share | None) -> int:
+    """Validate, check or show the lesson, as the request asks, and return the exit code."""
     if request.is_tour:
         lesson = load_tour(check_command)
     else:
@@ -46,7 +47,7 @@ def open_lesson(context: Context, request: OpenLesson, share: Share | None) -> i
     elif not context.place.can_show_console:
         raise CommandFailed(f"a lesson needs a terminal; without one: swarmtui lesson run --check {request.lesson}")
     code = None
-    while code is None:  # the user asked for a restart
+    while code is None:  # it is None again if the user asks for a restart
         player = Player(run_command)
         context.out.show(Line(f"{lesson.title}: starting a cluster of {counted(len(lesson.cluster.nodes), 'node')}"))
         with _interrupt_on_signals(), lesson_cluster(context, lesson, player) as directory:
@@ -114,6 +115,7 @@ def _interrupt_on_signals() -> Iterator[None]:
 
 
 async def _check_lesson(context: Context, directory: Path, lesson: Lesson, player: Player) -> None:
+    """Play every page without a screen, and print its text. Raises CommandFailed at the first step that fails."""
     course = Course(lesson, player.variables)
     async with connect_to(directory) as cluster, trio.open_nursery() as nursery:
         await nursery.start(player.run_client, cluster)

@@ -70,6 +70,6 @@ def _print_help(text: str) -> int:
 def _run(parsed: Parsed, when_done: Callable[[], None] | None) -> int:
     from swarmtui.cli.run_command import run_in_shell
 
-    gc.freeze()
+    gc.freeze()  # `start` disabled collection for the imports; never scan the objects that they created
     gc.enable()  # a command such as `events --follow` may run for days
     return run_in_shell(parsed, when_done)

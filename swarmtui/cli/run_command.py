@@ -61,7 +61,7 @@ def run(
     """Run a parsed command and return its exit code.
 
     `when_done` is called when a command has succeeded on its cluster and written all its output, before the connections
-    are closed.
+    are closed. A fork of the warm process uses it to exit at once, which is faster than closing them.
     """
     place = Place(
         selector=os.environ.get(CLUSTER_VARIABLE) or None,
@@ -168,6 +168,7 @@ async def execute(
         if accept_teardown(context, command, arguments, str(error)):
             return
         raise
+    # A command that may change something must not act on a cluster that was created for another project.
     if command.risk is not Risk.READ or scope is Scope.OWN_CLUSTER:
         from swarmtui.commands.selection.identity import command_intent, refuse_other_project
 

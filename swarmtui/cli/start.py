@@ -55,7 +55,11 @@ def _run_command_line() -> int:
 
 
 def may_start_host(argv: list[str]) -> bool:
-    """Guess whether the command will start a host. A wrong guess only costs time."""
+    """Guess whether the command will start a host process. A wrong guess only costs time.
+
+    Only `up` does, and only if its cluster is not running. Global options may select a cluster in another directory, so
+    with those, a running cluster in this directory proves nothing.
+    """
     from swarmtui.interpreter.global_options import split_global_options
 
     try:

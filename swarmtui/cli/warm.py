@@ -30,11 +30,12 @@ from swarmtui.wire.certificates import NotCertified, preload_credentials
 
 
 def preload_for_forks(directory: Path) -> None:
+    """Import and set up what commands need, so that each fork inherits it. `directory` is the cluster's."""
     for _ in REGISTRY.values():
         pass  # the registry imports each command's module on first access
     converter.get_structure_hook(Manifest)
     codec.prepare()  # The imports above registered more classes.
-    parse(["status"])
+    parse(["status"])  # only for what parsing imports and caches on its first use
     layout = Layout(directory)
     with contextlib.suppress(OSError, NotCertified):  # each command will report the error itself
         preload_credentials(layout.certificate("admin"), layout.authority_certificate)
@@ -61,7 +62,7 @@ class Server:
     def serve(self, first_client: socket.socket | None, idle_s: float | None) -> None:
         """Serve commands until the parent exits or none arrives for `idle_s`. Then wait for the running commands."""
         signal.set_wakeup_fd(self._signal_writer, warn_on_full_buffer=False)
-        signal.signal(signal.SIGCHLD, lambda number, frame: None)
+        signal.signal(signal.SIGCHLD, lambda number, frame: None)  # only a handled signal is written to the wakeup pipe
         if first_client is not None:
             self._dispatch(first_client)
         while True:
@@ -98,6 +99,7 @@ class Server:
         return ready
 
     def _dispatch(self, connection: socket.socket) -> None:
+        """Pass a client's connection to the spare fork or to a new one. On failure, close it, which declines it."""
         if not is_peer_same_user(connection):
             connection.close()
             return

@@ -34,7 +34,7 @@ from swarmtui.parsing.user_files import DESCRIPTOR_PATH
 from swarmtui.platforms.linux_calls import get_process_limit, peer_credentials
 
 REQUEST_TIMEOUT_S = 1.0
-PYTHON_IGNORES = {signal.SIGPIPE, signal.SIGXFSZ}
+PYTHON_IGNORES = {signal.SIGPIPE, signal.SIGXFSZ}  # the signals that a fresh interpreter ignores
 LIMITS = [getattr(resource, name) for name in dir(resource) if name.startswith("RLIMIT_")]
 # A command could hit these limits, so the fork declines the command if it cannot copy them from the caller.
 RELEVANT_LIMITS = {resource.RLIMIT_AS, resource.RLIMIT_CPU, resource.RLIMIT_DATA, resource.RLIMIT_FSIZE}
@@ -45,7 +45,11 @@ class Declined(Exception):
 
 
 def run_command_and_exit(channel: socket.socket, code_id: str, *, is_spare: bool) -> NoReturn:
-    """Receive a caller's connection on `channel`, run its command and exit."""
+    """Receive a caller's connection on `channel`, run its command and exit.
+
+    `code_id` identifies the loaded code, for the caller to compare with the installed code. `is_spare` means that no
+    caller is waiting yet, so there is time to prepare.
+    """
     try:
         _reset_signals()
         close_files(channel.fileno())
@@ -125,7 +129,10 @@ def _run(connection: socket.socket, code_id: str) -> int:
 
 
 def _prepare_command(argv: list[str], when_done: Callable[[], None], *, reads_terminal: bool) -> Callable[[], int]:
-    """Return a function that runs this command line. Raises Declined."""
+    """Return a function that runs this command line. Raises Declined.
+
+    `reads_terminal` says that an argument is `-` and that the caller's standard input is a terminal.
+    """
     if is_completion_request(argv):
         return lambda: print_completions(argv[1:])
     try:
@@ -155,6 +162,7 @@ def _receive_request(connection: socket.socket) -> list[str]:
 
 
 def _adopt_stdio_and_cwd(descriptors: list[int], *, keep_open: int) -> None:
+    """Take over the caller's three standard streams and its directory, which are the four `descriptors`."""
     if len(descriptors) < 4:
         raise OSError(errno.EMFILE, os.strerror(errno.EMFILE))
     for standard_descriptor, descriptor in enumerate(descriptors[:3]):
@@ -169,7 +177,7 @@ def _adopt_environment(environment: list[str]) -> None:
         name, _, value = line.partition("=")
         os.environ[name] = value
     time.tzset()
-    tempfile.tempdir = None
+    tempfile.tempdir = None  # it was cached from the old environment
     with contextlib.suppress(locale.Error):
         locale.setlocale(locale.LC_CTYPE, "")
 

@@ -64,6 +64,7 @@ def refuse_other_cluster(words: Sequence[str], directory: Path | None) -> Answer
 
 
 def _selects_no_other_cluster(parsed: Parsed, directory: Path | None) -> bool:
+    """Whether the options select no cluster at all, or select the one in `directory`."""
     place, _ = with_global_options(parsed, Place(None, working_directory(), os.environ))
     if not place.selector and not place.project.paths:
         return True
@@ -77,7 +78,10 @@ def _selects_no_other_cluster(parsed: Parsed, directory: Path | None) -> bool:
 async def run_captured(
     cluster: Cluster, words: Sequence[str], *, stays_connected: bool = True, request_log: RequestLog | None = None
 ) -> Answer:
-    """Run a command line on this cluster and capture its output. Failures are returned, never raised."""
+    """Run a command line on this cluster and capture its output. Failures are returned, never raised.
+
+    `stays_connected` tells the command that the caller keeps its connection afterwards, as the console does.
+    """
     if refusal := refuse_other_cluster(words, cluster.directory):
         return refusal
 
@@ -96,7 +100,8 @@ async def run_captured(
 async def run_captured_on_docker(swarm: DockerSwarm, words: Sequence[str], confirmed: str = "") -> Answer:
     """Run a command line on a Docker swarm and capture its output.
 
-    A command that needs confirmation only returns its question, unless that is the one already `confirmed`.
+    If the command asks for confirmation, it changes nothing, and the answer has its `question`. To go ahead, call this
+    function again with that question as `confirmed`. If the question is a different one by then, it is returned again.
     """
     from swarmtui.commands.docker_swarm.dispatch import run_on_docker
 
@@ -166,7 +171,7 @@ async def _capture(
 
 def _follows_until_interrupted(arguments: Arguments) -> bool:
     """Whether these arguments make `logs` or `events` run until interrupted, so that its output would never show."""
-    if "no_follow" in arguments.values:
+    if "no_follow" in arguments.values:  # a command with this option follows by default
         return not arguments.get_flag("no_follow") and arguments.by_name("until") is None
     return bool(arguments.if_declared("follow"))
 

@@ -63,6 +63,7 @@ def completions(words: Sequence[str], names: NameLookup) -> list[Completion]:
 
 
 def _complete_word(earlier_words: list[str], typed: str, names: NameLookup) -> Iterator[Completion]:
+    """Yield the candidates for the word after `earlier_words`, which this consumes. The caller filters by `typed`."""
     cluster = ""
     while earlier_words and earlier_words[0].startswith("-"):  # the global options
         flag, equals, value = earlier_words.pop(0).partition("=")
@@ -95,7 +96,7 @@ def _empty_name_lookup(cluster: str, kind: str, typed: str) -> Iterable[Completi
     return ()
 
 
-_PREFIXES = {name[:length] for name in INDEX for length in range(1, len(name) + 1)}
+_PREFIXES = {name[:length] for name in INDEX for length in range(1, len(name) + 1)}  # all commands and their groups
 
 
 def _complete_subcommand(prefix: tuple[str, ...]) -> Iterator[Completion]:
@@ -109,6 +110,7 @@ def _complete_subcommand(prefix: tuple[str, ...]) -> Iterator[Completion]:
 def _complete_argument(
     entry: IndexedCommand, earlier_words: Sequence[str], typed: str, names: NameLookup, cluster: str
 ) -> Iterator[Completion]:
+    """Yield the candidates for an option or an argument. `earlier_words` are those after the command's name."""
     options = [*(parameter for parameter in entry.parameters if parameter.flags), *common_options(entry)]
     positional_words: list[str] = []
     pending_option: IndexedParameter | None = None  # an option whose value comes next
@@ -159,6 +161,7 @@ def _complete_flag(options: Iterable[IndexedParameter], written: Sequence[str]) 
 
 
 def _positional_at(entry: IndexedCommand, position: int) -> IndexedParameter | None:
+    """Return the parameter that takes the positional argument at `position`, or None if there are too many."""
     positionals = [parameter for parameter in entry.parameters if not parameter.flags and not parameter.rest]
     if position < len(positionals):
         return positionals[position]

@@ -76,6 +76,7 @@ def _template_parts(template: str) -> tuple[str | Field, ...]:
         parts.append(_unescaped(template[position : tag.start()]))
         position = tag.end()
         field = _FIELD.fullmatch(tag[1])
+        # Group 1 is the word `json` and group 2 the path. The whole value, `.`, can only be printed as JSON.
         if field is None or (field[2] == "." and not field[1]):
             raise InvalidFormat(
                 f"--format: unsupported tag {tag[0]}; use {{{{.Field}}}}, {{{{json .Field}}}}, \\t and text"
@@ -136,7 +137,10 @@ def _available_fields(value: Any) -> str:
 
 
 def listing_lines(listing: Listing, form: Format, *, quiet: bool, width: int | None) -> list[str]:
-    """Render a listing as lines. A table is shrunk to fit `width`, if given."""
+    """Render a listing as lines. A table is shrunk to fit `width`, if given.
+
+    With `quiet`, each line has only the field that the listing names for `--quiet`.
+    """
     if quiet:
         return [str(row.values[listing.quiet]) for row in listing.rows]
     if form.style is Style.JSON:
@@ -166,6 +170,7 @@ def _template_table(listing: Listing, form: Format) -> list[str]:
 
 
 def _as_cells(row: Row) -> Mapping[str, Any]:
+    """Return the row's values, with the table's text in place of each value that has one."""
     return {**row.values, **row.cells}
 
 
@@ -179,7 +184,10 @@ def _shrinkable_columns(columns: Sequence[Column]) -> tuple[int, ...]:
 
 
 def table_lines(rows: Sequence[Sequence[str]], shrinkable: Sequence[int], width: int | None) -> list[str]:
-    """Align rows as Docker does: each column but the last is padded by three spaces and is at least ten wide."""
+    """Align rows as Docker does: each column but the last is padded by three spaces and is at least ten wide.
+
+    If the table is wider than `width`, the columns at the positions in `shrinkable` are truncated.
+    """
     column_count = max((len(row) for row in rows), default=0)
     widths = [_column_width(rows, column) for column in range(column_count)]
     if width is not None:

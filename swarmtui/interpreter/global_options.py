@@ -36,7 +36,7 @@ GLOBAL_OPTIONS = (
     IndexedParameter("version", "Show the version", ("-V", "--version"), is_flag=True),
 )
 BY_FLAG = {flag: option for option in (*GLOBAL_OPTIONS, *HIDDEN_GLOBAL_OPTIONS) for flag in option.flags}
-_SELECTING = {option.name for option in (*PROJECT_OPTIONS, *DOCKER_OPTIONS)}
+_SELECTING = {option.name for option in (*PROJECT_OPTIONS, *DOCKER_OPTIONS)}  # these choose the cluster to act on
 CHOICES = {"ansi": ("auto", "never"), "progress": ("auto", "plain")}
 
 

@@ -28,7 +28,7 @@ from swarmtui.version import __version__
 if TYPE_CHECKING:
     from swarmtui.commands.framework.command import Arguments, Command
 
-SYNONYMS = {"backup": "raft snapshot save FILE", "restore": "up --restore FILE", "init": "up"}
+SYNONYMS = {"backup": "raft snapshot save FILE", "restore": "up --restore FILE", "init": "up"}  # only suggested
 SUGGESTIONS_MAX = 2
 COMPOSE_PROGRAMS = ("compose", "docker-compose")
 DOCKER_COMMANDS = (
@@ -58,14 +58,14 @@ class Parsed(NamedTuple):
     """A parsed command line. If `help` is set, it is printed and nothing runs. `name` is empty without a command."""
 
     name: tuple[str, ...] = ()
-    values: Mapping[str, Any] = {}
-    cluster: str | None = None
+    values: Mapping[str, Any] = {}  # the command's options and arguments, by parameter name
+    cluster: str | None = None  # the value of --cluster
     format: Format = Format()
     help: str | None = None
     project: Mapping[str, Any] = {}  # the project options before the command
     is_plain: bool = False  # no colours and no cursor movement
     docker: str = ""  # the name of a Docker context
-    may_write: bool = False
+    may_write: bool = False  # --write allows changes to that context's swarm
 
     @property
     def command(self) -> Command | None:
@@ -114,6 +114,7 @@ def parse(words: Sequence[str]) -> Parsed:
 
 
 def _parse_command(options: Mapping[str, Any], words: list[str]) -> Parsed:
+    """Parse the words that follow the global `options`."""
     if "version" in options or words == ["-v"]:  # before a command, -v more likely means verbose
         return Parsed(help=f"{PROGRAM} {__version__}")
     if words and words[0].startswith("-"):
@@ -176,7 +177,11 @@ def _with_docker_advice(command: IndexedCommand, context: str | None) -> Indexed
 
 
 def _find_command(words: list[str]) -> tuple[IndexedCommand | None, list[str]]:
-    """Split the arguments into the command that they name and the rest. The command is None for a bare group."""
+    """Split the arguments into the command that they name and the rest. Raises UsageProblem.
+
+    The command is None if they name only a group, or nothing. If `--help` follows a group, it is removed from `words`
+    along with everything after it, which leaves the name of the group.
+    """
     prefix: tuple[str, ...] = ()
     while True:
         command = INDEX.get(prefix)
@@ -242,6 +247,10 @@ def _suggestion_text(word: str, choices: Sequence[str]) -> str:
 
 
 def _parse_arguments(command: IndexedCommand, words: list[str], cluster: str | None, form: str | None) -> Parsed:
+    """Parse the words after the command's name.
+
+    `cluster` and `form` are the values of `--cluster` and `--format` before the name. Later ones override them.
+    """
     rest_parameter = _choose_rest_parameter(command, words)
     program_words: tuple[str, ...] = ()
     if rest_parameter is not None and rest_parameter.bare:
@@ -284,10 +293,11 @@ def _parse_arguments(command: IndexedCommand, words: list[str], cluster: str | N
 
 
 def _choose_rest_parameter(command: IndexedCommand, words: list[str]) -> IndexedParameter | None:
-    """Return the parameter that takes the program and its arguments.
+    """Return the parameter that takes the program and its arguments, or None if the command runs no program.
 
-    `service create` has two: one for the words that follow the image, and one for those after `--`. A `--` within the
-    first, as in `node npm test -- -u`, belongs to the program.
+    A parameter is `bare` if the program needs no `--` before it. `service create` has both kinds: a bare one for the
+    words that follow the image, and another for the words after `--`. Once a bare program has begun, a `--` belongs to
+    that program, as in `node npm test -- -u`.
     """
     parameter_by_bare = {parameter.bare: parameter for parameter in command.parameters if parameter.rest}
     if len(parameter_by_bare) < 2:
@@ -337,8 +347,10 @@ def _split_off_program(command: IndexedCommand, words: list[str]) -> tuple[list[
     options = {name: parameter for parameter in parameters for name in parameter.flags}
     positionals_left = sum(not parameter.flags and not parameter.rest for parameter in command.parameters)
     position = 0
+    # A command without positional arguments: skip its options.
     while not positionals_left and position < len(words) and words[position].partition("=")[0] in options:
         position += 2 if _takes_next_word(words[position], options) else 1
+    # Any other command: stop right after its last positional argument.
     while position < len(words) and positionals_left:
         word = words[position]
         position += 2 if _takes_next_word(word, options) else 1
@@ -355,6 +367,7 @@ def _takes_next_word(word: str, options: Mapping[str, IndexedParameter]) -> bool
     is_short = word.startswith("-") and not word.startswith("--")
     flags = [f"-{letter}" for letter in word[1:]] if is_short else [word]
     takes_value = [flag in options and not options[flag].is_flag for flag in flags]
+    # In a group of short flags, one that takes a value uses the rest of the word, unless it is the last letter.
     return any(takes_value) and not any(takes_value[:-1])
 
 

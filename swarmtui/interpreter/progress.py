@@ -48,7 +48,7 @@ class PlainProgress:
     def __init__(self, stream: IO[str]) -> None:
         self._stream = stream
         self._summaries: dict[str, str] = {}  # by title, because several services may be awaited at once
-        self._states: dict[str, str] = {}
+        self._states: dict[str, str] = {}  # the last state printed for each line of a project, by name
 
     def show(self, progress: WaitProgress | ProjectProgress) -> None:
         if isinstance(progress, ProjectProgress):
@@ -89,7 +89,7 @@ class LiveProgress:
         self._spinner = _ASCII_SPINNER if ascii_only else _SPINNER
         self._signs = _ASCII_SIGNS if ascii_only else _SIGNS
         self._ellipsis = "..." if ascii_only else "…"
-        self._drawn: list[_Row] = []
+        self._drawn: list[_Row] = []  # the rows on the screen that the next drawing replaces
         self._project: ProjectProgress | None = None  # the latest project progress, until it is done
         self._began = 0.0
         self._took_s: dict[str, float] = {}  # duration of each finished line, by name

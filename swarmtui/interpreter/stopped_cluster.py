@@ -1,7 +1,8 @@
 """Runs `ps`, `logs`, `cp`, `stop`, `kill` and `rm` while the project's cluster is not running.
 
-`up --foreground` and `run` stop the cluster when they exit. As with Compose, the stopped containers and their output
-remain until `down`, but `run` leaves only the output.
+`up --foreground` and `run` stop the cluster when they exit, but some commands must still work afterwards, as they do
+with Compose. After `up`, the stopped containers and their output remain until `down`. After `run`, only the output
+remains.
 """
 
 from __future__ import annotations
@@ -45,7 +46,10 @@ async def run_without_cluster(context: Context, command: Command, arguments: Arg
 
 
 async def _can_answer(context: Context, command: Command, arguments: Arguments, run: LastRun) -> bool:
-    """Whether the last run's records can answer the command. After `run`, only the started services' logs remain."""
+    """Whether what was saved when the cluster stopped is enough to answer the command.
+
+    `swarmtui run` saves only the logs of the services that it started, so it is enough only for `logs` of those.
+    """
     if not run.only_logs:
         return True
     if command.words != "logs":
@@ -59,7 +63,10 @@ async def _can_answer(context: Context, command: Command, arguments: Arguments, 
 
 
 def accept_teardown(context: Context, command: Command, arguments: Arguments, reason: str) -> bool:
-    """Let `stop`, `kill` and `rm` succeed in a project that is down, as in Compose. Return False for other commands."""
+    """Let `stop`, `kill` and `rm` succeed in a project that is down, as in Compose, and show `reason` as a note.
+
+    Return False, having done nothing, for any other command, or if it names a service that the project does not have.
+    """
     if command.words not in _TEARDOWN or _is_fault(command, arguments):
         return False
     parameter_name = "names" if command.words == "rm" else "targets"
@@ -104,6 +111,7 @@ async def _run_cp(context: Context, arguments: Arguments, run: LastRun) -> None:
 
 
 async def _run_stop(context: Context, arguments: Arguments, run: LastRun) -> None:
+    """Check that the named services exist, and report that there is nothing to stop."""
     services = (await fetch(context, "service")).services
     for word in arguments.get_texts("targets"):
         find_service(word, services)

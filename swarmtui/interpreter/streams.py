@@ -86,6 +86,7 @@ def redirect_to_null(stream: IO[str]) -> None:
 
 
 def tolerate_encoding_errors() -> None:
+    """Make the output streams write `?` for a character that their encoding lacks, instead of raising."""
     for stream in (sys.stdout, sys.stderr):
         reconfigure = getattr(stream, "reconfigure", None)
         if reconfigure is not None:

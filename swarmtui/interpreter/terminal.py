@@ -51,14 +51,14 @@ class Terminal:
 
     out: IO[str]
     error: IO[str]
-    form: Format = Format()
-    quiet: bool = False
+    form: Format = Format()  # the value of --format
+    quiet: bool = False  # --quiet: print only one field of each row of a listing
     width: int | None = None
     error_is_terminal: bool = False
     redraws: bool = False  # standard error supports cursor movement
     colours: bool = False  # use colours in progress lines
     shades: bool = False  # use colours for the prefixes of task output
-    selection: Sequence[str] = ()  # the options that advised commands need to reach the same cluster
+    selection: Sequence[str] = ()  # options that select this cluster; they are added to commands that messages suggest
     _live: LiveProgress = attrs.field(init=False)
     _plain: PlainProgress = attrs.field(init=False)
 
@@ -143,6 +143,7 @@ class Terminal:
     def _write_value(
         self, value: Mapping[str, Any], text: str, prefix_length: int = 0, shade: int | None = None
     ) -> None:
+        """Write `value` if the format is JSON or a template, and otherwise `text`."""
         if self.form.style is Style.JSON:
             self._write(to_json(value, self.form.ascii_only))
         elif self.form.style is Style.TEMPLATE:
@@ -172,6 +173,11 @@ class Terminal:
             _write_raw(self.out, data)
 
     def _write(self, text: str, prefix_length: int = 0, shade: int | None = None) -> None:
+        """Write a line to standard output.
+
+        Its first `prefix_length` characters are our own log prefix, which gets the colour with the index `shade`. On a
+        terminal, the rest is sanitised separately, so that its control characters cannot overwrite the prefix.
+        """
         head = text[:prefix_length]
         rest = text[prefix_length:]
         if shade is not None and head:
