@@ -28,7 +28,11 @@ class SwarmConflict(SwarmError):
 
 @attrs.frozen
 class SwarmChange:
-    """A change to the object at `path`. `seen` is the object as it was read. None in `values` removes a field."""
+    """A change to the service or node at the API path `path`.
+
+    `seen` is the object's unredacted JSON as it was read. `values` has the new value of each field to change, or None
+    to remove the field. With `is_rollback`, the change is a return to the previous spec.
+    """
 
     path: str
     name: str
@@ -57,7 +61,8 @@ class SwarmChange:
 
 
 def _describe_change(change: FieldChange) -> str:
-    if change.field[-2:-1] != ("Env",) or change.field[-1] == ORDER:
+    is_variable = change.field[-2:-1] == ("Env",) and change.field[-1] != ORDER
+    if not is_variable:
         return change.text
     if change.old is None:
         return f"{change.name}: added"
@@ -93,6 +98,7 @@ async def apply_change(swarm: DockerSwarm, change: SwarmChange) -> list[str]:
 
 
 def _has_conflict(change: SwarmChange, current: Mapping[str, Any]) -> bool:
+    """Whether someone else has changed what this change would overwrite. `current` is the object as it is now."""
     if change.is_rollback:
         return any(current.get(key) != change.seen[key] for key in ("Spec", "PreviousSpec"))
     return any(_value_at(current["Spec"], field) != change.old_value(field) for field in change.values)

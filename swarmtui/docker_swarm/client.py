@@ -66,6 +66,7 @@ def filters(**values: Collection[str]) -> dict[str, str]:
 
 @asynccontextmanager
 async def connect(context: str, write: bool = False, allow_no_leader: bool = False) -> AsyncIterator[DockerSwarm]:
+    """Connect to the swarm of a Docker context. See `DockerSwarm` for `write`, and its `open` for `allow_no_leader`."""
     swarm = DockerSwarm(context, write)
     await swarm.open(allow_no_leader)
     try:
@@ -75,7 +76,11 @@ async def connect(context: str, write: bool = False, allow_no_leader: bool = Fal
 
 
 class DockerSwarm:
-    """The swarm behind a Docker context. The next request replaces a broken connection. Methods raise SwarmError."""
+    """The swarm behind a Docker context.
+
+    Unless `write` is true, every request that would change the swarm raises ReadOnly. The next request replaces a
+    broken connection. Methods raise SwarmError.
+    """
 
     def __init__(self, context: str, write: bool = False) -> None:
         self.context = context
@@ -83,9 +88,10 @@ class DockerSwarm:
         self.api_version = self.engine_version = self.node_id = ""
         self.cluster = Cluster(id="", name=context)
         self._dialer = Dialer(context)
-        self._verified_dials = 0
+        self._verified_dials = 0  # how many connections had been opened when `verify` last succeeded
         self._network_names: dict[str, str] = {}  # cached, because Docker cannot rename a network
-        # Streams have their own pool, so that they never take the first connection, which may have needed a password.
+        # Only the first connection may ask for a password, so further ones can fail. Streams therefore have their own
+        # pool, and never occupy that connection.
         self._requests = httpcore.AsyncConnectionPool(
             network_backend=self._dialer, max_connections=REQUEST_CONNECTIONS_MAX
         )
@@ -99,7 +105,10 @@ class DockerSwarm:
         return self.cluster.id
 
     async def open(self, allow_no_leader: bool = False) -> None:
-        """Make the first connection, which may prompt for a password. If this fails, there is nothing to close."""
+        """Make the first connection, which may prompt for a password. If this fails, there is nothing to close.
+
+        With `allow_no_leader`, it also succeeds if the swarm has no leader at present.
+        """
         try:
             await self.verify()
         except BaseException as error:
@@ -185,7 +194,10 @@ class DockerSwarm:
         return builder.set_nodes(await self._get_listing("/nodes"))
 
     async def read_services(self, builder: SnapshotBuilder, *, with_counts: bool = True) -> set[str]:
-        """Read the services into the builder, and return the IDs of those that changed."""
+        """Read the services into the builder, and return the IDs of those that changed.
+
+        With `with_counts`, Docker adds each service's task counts, so a service also counts as changed if they change.
+        """
         query = {"status": "true"} if with_counts else None
         listing = await self._get_listing("/services", query)
         return builder.set_services(listing, await self.network_names(network_ids(listing)))
@@ -292,6 +304,7 @@ class DockerSwarm:
         headers: Query = None,
         is_stream: bool = False,
     ) -> AsyncIterator[httpcore.Response]:
+        """Send a request, and yield its response if that is a success. `is_stream` lifts the time limit on reading."""
         if not _ROUTE.fullmatch(path):
             raise SwarmError(f"swarmtui does not request {path!r} from Docker")
         is_write = method != "GET"
@@ -346,6 +359,7 @@ class DockerSwarm:
             raise SwarmUnreachable(f"cannot reach {self.context}: {error}") from None
 
     def _response_error(self, path: str, status: int, response: bytearray, request: Any) -> SwarmError:
+        """Return the error for a failed response. Credentials that it quotes from `request`, the body, are hidden."""
         text = (
             JsonFields(parse_json_object(bytes(response))).text("message")
             or f"{self.context} returned HTTP status {status}"

@@ -7,6 +7,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from itertools import pairwise
 from typing import Any
 
+# The end of a name that suggests a credential, as in `DB_PASSWORD` or `--api-key`.
 _NAME = (
     r"(?:(?<!by)pass|passw(?:or)?d|passphrase|pwd|secret|token|credentials?|(?:[_.-]|api|access|secret|private)key"
     r"|key[_-]base|masterauth|authorization|oauth2-bearer|(?:auth|basic|digest)\.users|[_.-]pw)"
@@ -16,18 +17,20 @@ _CONTINUATION = r"\\\r?\n"
 _GAP = rf"(?:[ \t]|{_CONTINUATION}|\\ )++"  # YAML's folding turns a line continuation into a backslash and a space
 _WORD = rf"""(?:\\ |{_CONTINUATION}(?=\S)|(?!{_CONTINUATION})[^\s"'&;])+"""
 _VALUE = rf"(?P<value>{_QUOTED}|{_WORD})"
+# Like _VALUE, but an unquoted value may have several words.
 _WORDS = rf"""(?P<value>{_QUOTED}|{_WORD}(?: +\w[^\s"'&;=:]*(?![^\s"'&;]))*)"""
 _BLOCK_HEADER = r"[|>][-+\d]{0,2}[ \t]*\r?\n"  # in YAML, the value is on the following lines
 # The rest of one command. The `&` of a URL and the `;` of a header or a statement do not end it.
 _ARGUMENTS = r"""(?:[^;&|]|&(?=\w)|;(?=["']| ?\w+=))*?\s"""
-_CURL_FLAGS = r"-[#0-46aBfgGiIjJkLlMnNOpqRsSvVZ]*"  # those without a value, which may precede another in one word
-# These take `NAME:PASSWORD`. Each has patterns of its own, because one command may have several of them.
+_CURL_FLAGS = r"-[#0-46aBfgGiIjJkLlMnNOpqRsSvVZ]*"  # flags without a value, which may precede another as in `-sSu`
+# These options take `NAME:PASSWORD`. Each has patterns of its own, because one command may have several of them.
 _CURL_OPTIONS = [
     rf"\bcurl\b{_ARGUMENTS}(?:{_CURL_FLAGS}{short}|--{long}(?![\w-])=?)(?:{_GAP})?"
     for short, long in (("u", "user"), ("U", "proxy-user"), ("E", "(?:proxy-)?cert"))
 ]
 _IS_NAME = re.compile(rf"{_NAME}$", re.IGNORECASE)
 _IS_OPTION = re.compile(r"pass(?:w|=)|token|secret|key|credential|://[^/]*@", re.IGNORECASE)
+# The ways in which commands, URLs and headers carry a credential. In each pattern, the group `value` is the credential.
 _NOTATIONS = (
     re.compile(r"//[^\s/:@]*:(?P<value>[^\s/]+|(?!\d+/)[^\s@]+)@"),  # the password of a URL
     re.compile(r"https?://(?P<value>[^\s/:@]+)@"),  # a token in place of the user
@@ -77,7 +80,11 @@ def find_in_text(text: str) -> Iterator[re.Match[str]]:
 
 
 def find_in_error(text: str, known_credentials: Collection[str]) -> Iterator[re.Match[str]]:
-    """Like `find_in_text`, but what looks like a setting counts only if its value is a known credential."""
+    """Like `find_in_text`, but for an error message.
+
+    The patterns for configuration lines also match ordinary sentences, so their matches count only if the value is in
+    `known_credentials`.
+    """
     return (
         match for match in find_in_text(text) if match.re in _NOTATIONS or _shortest_value(match) in known_credentials
     )
@@ -88,6 +95,7 @@ def is_credential_pair(name: str, value: str) -> bool:
 
 
 def find_in_pairs(pairs: Mapping[str, Any]) -> Iterator[str]:
+    """Yield the credentials in variables or labels: the whole value if its name suggests one, else any within it."""
     for name, value in pairs.items():
         if is_credential_pair(name, str(value)):
             yield value
@@ -129,6 +137,7 @@ def _as_shell_word(word: str) -> str:
 
 
 def _credential_values(text: str) -> Iterator[str]:
+    """Yield each credential in the text, and also its `_shortest_value`, because its end may be unclear."""
     for match in find_in_text(text):
         yield _unquoted(match["value"])
         yield _shortest_value(match)

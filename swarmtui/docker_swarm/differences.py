@@ -104,7 +104,8 @@ def _service_changes(old: Service | None, new: Service) -> Iterator[str]:
         yield f"service {new.name} scaled from {replicas_of(old.mode)} to {replicas_of(new.mode)}"
     if old.spec_version != new.spec_version or attrs.evolve(old.spec, mode=new.mode) != new.spec:
         yield f"service {new.name} updated"
-    # Ignore the failure: it is derived from the tasks, which may be listed later, and is not a change of the service.
+    # Compare the statuses without their `failure`. We derive it from the tasks, which may be listed in a later poll, so
+    # it can appear although the service has not changed.
     old_status = old.update_status and attrs.evolve(old.update_status, failure=None)
     if new.update_status and attrs.evolve(new.update_status, failure=None) != old_status:
         yield f"service {new.name}: {new.update_status.message or new.update_status.state}"

@@ -23,7 +23,7 @@ class JsonFields:
     """One JSON object; `fields["Name"]` is an object inside it.
 
     An invalid value counts as missing, so that a newer engine cannot break the display. With `strict` it raises
-    ValueError.
+    ValueError instead, and `path`, the place of this object in the whole JSON, is used in the message.
     """
 
     def __init__(self, value: Any, strict: bool = False, path: str = "") -> None:
@@ -58,6 +58,7 @@ class JsonFields:
         return [JsonFields(item, self._strict, f"{self._path}{name}.") for item in self.get(name, list[Any]())]
 
     def choice(self, name: str, default: E) -> E:
+        """Return the field as a member of the enum that `default` belongs to, or `default` if it is missing."""
         word = self.text(name).lower()
         try:
             return type(default)(word or default)

@@ -32,7 +32,7 @@ CHECK_INTERVAL_S = 5.0
 OVERLAP_S = 10.0  # how much is read again after a reconnect, because the nodes' clocks differ
 SILENCE_LIMIT_S = 15.0
 STDOUT = 1
-DOCKER_ERRORS = 3
+DOCKER_ERRORS = 3  # the highest stream number; it carries Docker's own errors
 READABLE_DRIVERS = ("", "json-file", "local", "journald")  # for the others, Docker reads a local cache
 
 _HEADER = re.compile(
@@ -83,9 +83,9 @@ class LogParser:
     """Turns the bytes of a response into whole lines."""
 
     def __init__(self) -> None:
-        self._tty: bool | None = None
+        self._tty: bool | None = None  # whether the messages come without frames; None until the first byte
         self._buffer = b""
-        self._partial: dict[tuple[str, int], tuple[SwarmLogLine, bytes]] = {}
+        self._partial: dict[tuple[str, int], tuple[SwarmLogLine, bytes]] = {}  # unfinished lines, by task and stream
 
     def feed(self, data: bytes) -> Iterator[SwarmLogLine | LogGap]:
         if self._tty is None and data:  # a frame starts with its stream number, and a bare message with text
@@ -129,6 +129,7 @@ class LogParser:
             yield from self._parse_message(STDOUT, data[start:end])
 
     def _parse_message(self, stream: int, data: bytes) -> Iterator[SwarmLogLine | LogGap]:
+        """Yield the lines that this message completes. A message without a header is an error from Docker."""
         header = _HEADER.match(data)
         if header is None:
             error = data.removeprefix(_ERROR).decode(errors="replace")
@@ -201,10 +202,11 @@ class _Follower:
         self._report = report
         # The newest timestamp and the lines that have it, by task and stream.
         self._newest: dict[tuple[str, int], tuple[float, set[str]]] = {}
-        self._attempt = trio.CancelScope()
+        self._attempt = trio.CancelScope()  # the current connection; cancelling it makes `read` reconnect
         self._last_gap: LogGap | None = None
 
     async def read(self, tail: int | None, since: float) -> None:
+        """Report lines forever. After a reconnect, resume shortly before the newest line that was reported."""
         pause_s = RETRY_S
         while True:
             with trio.CancelScope() as self._attempt:
@@ -230,7 +232,11 @@ class _Follower:
             pause_s = min(2 * pause_s, RETRY_MAX_S)
 
     async def supervise(self) -> None:
-        """Poll for failures that leave a stream open but silent: a dead node, a new leader or a removed service."""
+        """Poll for failures that leave a stream open but silent.
+
+        Report a node that has gone down, reconnect after a change of leader, and return when the service or task has
+        been removed.
+        """
         previous_down_ids: set[str] = set()
         previous_leader_ids = None
         while True:

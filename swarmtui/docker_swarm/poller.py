@@ -38,7 +38,11 @@ class PollState(enum.StrEnum):
 
 @attrs.frozen
 class PollResult:
-    """The result of a poll. `snapshot` is the last complete one; differences are relative to the previous update."""
+    """The result of a poll. `number` counts the results, and `reason` explains a state other than LIVE.
+
+    `snapshot` is the last complete one. `changed`, `removed` and `events` say how it differs from that of the previous
+    result, as in `Differences`.
+    """
 
     number: int
     state: PollState
@@ -53,12 +57,12 @@ class PollResult:
 class PollTiming:
     interval_s: float = 1.0
     interval_min_s: float = 0.2  # the minimum interval, however many events arrive
-    retry_max_s: float = 8.0
+    retry_max_s: float = 8.0  # the longest pause between polls while the swarm is unreachable
     active_s: float = 10.0  # how long a service's tasks are polled after a change; longer than Docker's restart delay
-    all_tasks_min_s: float = 2.0
+    all_tasks_min_s: float = 2.0  # the shortest pause between two periodic listings of all tasks
     all_tasks_factor: float = 20.0  # the pause after listing all tasks, as a multiple of the time it took
     overdue_s: float = 0.5  # a request is overdue after this time plus twice as long as it took last time
-    probe_s: float = 1.0
+    probe_s: float = 1.0  # the time limit of the probes, the small requests that find out why a request is overdue
     slow_s: float = 5.0  # a request this slow marks the snapshot as stale, even if probes succeed
 
 
@@ -73,10 +77,10 @@ class SwarmPoller:
         self._report: Callable[[PollResult], object] = lambda _: None
         self._event_numbers = itertools.count(1)
         self._wake = trio.Event()
-        self._focus: frozenset[str] = frozenset()
-        self._active_until: dict[str, float] = {}
+        self._focus: frozenset[str] = frozenset()  # the IDs of the services that the user is looking at
+        self._active_until: dict[str, float] = {}  # until when to poll each recently changed service's tasks
         self._all_tasks_due = -math.inf
-        self._took_s: dict[str, float] = {"nodes": 0.0, "info": 0.0}
+        self._took_s: dict[str, float] = {"nodes": 0.0, "info": 0.0}  # the last duration of each kind of request
 
     def watch_services(self, service_ids: Iterable[str]) -> None:
         """Include the tasks of these services in every poll."""
@@ -130,7 +134,11 @@ class SwarmPoller:
         return builder.build(swarm.cluster)
 
     async def _timed_request(self, name: str, request: Awaitable[T], is_typical: bool = True) -> T:
-        """Await a request, and diagnose it if it is overdue. Without a leader, Docker takes 20 s to return an error."""
+        """Await a request, and diagnose it if it is overdue. Without a leader, Docker takes 20 s to return an error.
+
+        The limit depends on how long the last request of this `name` took. If `is_typical` is false, this request's
+        duration is not remembered for that purpose.
+        """
         started = trio.current_time()
         limit_s = self._timing.overdue_s + 2 * self._took_s.get(name, math.inf)
         result = await _await_with_overdue_action(request, limit_s, self._diagnose_slow_request)
@@ -170,7 +178,11 @@ class SwarmPoller:
         self._report(self._last)
 
     async def _follow_events(self) -> None:
-        """Poll early on each Docker event. Retries back off without limit, since a server may ban failed logins."""
+        """Poll early on each Docker event.
+
+        The event stream needs a connection of its own, and a server may ban a client after repeated failed logins. The
+        pause between failed attempts therefore doubles without limit.
+        """
         query = filters(type=["node", "service", "container"], event=["create", "update", "remove", "start", "die"])
         pause_s = self._timing.interval_s
         while True:

@@ -41,6 +41,7 @@ class SwarmQuorum:
 
     @property
     def is_held(self) -> bool:
+        """Whether a majority of the managers is reachable."""
         return self.reachable >= self.majority
 
     @property

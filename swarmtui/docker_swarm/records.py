@@ -151,7 +151,8 @@ def with_update_failure(service: Service, tasks: Sequence[Task]) -> Service:
     if status is None:
         return service
     culprit_tasks = [task for task in tasks if task.id in status.message]
-    if status.state is UpdateState.ROLLBACK_COMPLETED and service.previous_spec is None:  # a manual rollback keeps it
+    # A manual rollback leaves a previous spec, so a rollback without one was caused by a failed task of the update.
+    if status.state is UpdateState.ROLLBACK_COMPLETED and service.previous_spec is None:
         failed_tasks = (task for task in tasks if task.status.state in (TaskState.FAILED, TaskState.REJECTED))
         culprit_tasks = [
             task for task in failed_tasks if task.created_at >= status.started_at and not matches_spec(task, service)
@@ -172,7 +173,7 @@ def _has_passed_monitor(service: Service, tasks: Sequence[Task], now: float) -> 
     if not all(task.status.state is TaskState.RUNNING and matches_spec(task, service) for task in desired_tasks):
         return False
     changed_at = max([service.updated_at, *(task.status.timestamp for task in desired_tasks)])
-    # The swarm's clock may be ahead of this machine's.
+    # Take the absolute value, because the swarm's clock may be ahead of this machine's.
     return abs(now - changed_at) >= service.spec.rollback_config.monitor_ns / SECOND_NS
 
 
@@ -205,6 +206,7 @@ def read_task(task: JsonFields, service: Service) -> Task:
 
 
 def _spec_with_assigned_ports(service: JsonFields, name: str) -> ServiceSpec:
+    """Read the spec in the field `name`, and fill in the published ports that it left to Docker to choose."""
     spec = read_service_spec(service.raw_value(name))
     assigned = {(port.target_port, port.protocol): port for port in read_ports(service["Endpoint"])}
     ports = tuple(

@@ -25,16 +25,17 @@ from swarmtui.docker_swarm import credentials
 TAG_DIGITS = 8
 SEARCHED_LENGTH_MIN = 6  # a shorter credential could be part of any word, so texts are not searched for it
 TEMPLATES_CACHED_MAX = 2048
+# The names of the Engine API's fields that hold commands, driver options and messages.
 COMMANDS = ("Command", "Args", "Test")
 OPTIONS = ("Options", "DriverOpts")
 MESSAGES = ("Err", "Message")
-OWN_LABELS = ("com.docker.", "swarmtui.")
+OWN_LABELS = ("com.docker.", "swarmtui.")  # labels with these prefixes are not searched for credentials
 
 _KEY = secrets.token_bytes(32)
 _TOKEN = re.compile(r"SWM(?:TKN|KEY)-\d-[A-Za-z0-9+/-]+")
 _TAG = r"<hidden [0-9a-f]+>"
 _WORD = re.compile(rf"(?:{_TAG}|\S)+")
-_BEFORE_VALUE = re.compile(r"|-p|.*[=: ]", re.DOTALL)
+_BEFORE_VALUE = re.compile(r"|-p|.*[=: ]", re.DOTALL)  # what may precede a credential within one argument
 _QUOTED = re.compile(r'"((?:[^"\\]|\\.)+)"|<([^<>]+)>|(?<=field )(\w+)')
 
 
@@ -56,7 +57,8 @@ def redacted_error(error: str, specs: Any) -> str:
     variables = {str(entry) for name, item in _sensitive_fields(specs) if name == "Env" for entry in item}
     for entry in sorted(variables, key=len, reverse=True):
         error = _hide_variable(error, entry)
-    # An image's name is shown elsewhere, so hiding a part of it would tell what the credential is.
+    # A credential may happen to be part of an image's name. That name is displayed elsewhere, so hiding the part here
+    # would reveal the credential. Split the error at the image names, and leave those as they are.
     images = "|".join(re.escape(str(item)) for name, item in _sensitive_fields(specs) if name == "Image" and item)
     parts = re.split(rf"(\bimage:? (?:{images})(?!\S))", error) if images else [error]
     values = credentials_in(specs)
@@ -137,6 +139,7 @@ def _redacted_message(text: str, specs: bytes) -> str:
 
 
 def _redact_field(name: str, value: Any, owner: dict[str, Any], also_hide: Collection[str]) -> Any:
+    """Redact the field `name` of the JSON object `owner`. A status is searched for the credentials of its spec."""
     match value:
         case list() if name == "Env":
             return [_redact_variable(str(entry)) for entry in value]
@@ -186,7 +189,10 @@ def _redact_label(key: str, value: Any, also_hide: Collection[str]) -> Any:
 
 
 def _hide_credentials(text: str, also_hide: Collection[str], *, is_error: bool = False) -> str:
-    """Hide the credentials that match a known pattern, and any value in `also_hide` long enough to search for."""
+    """Hide the credentials that match a known pattern, and any value in `also_hide` long enough to search for.
+
+    `is_error` says that the text is an error message, for which `credentials.find_in_error` has stricter rules.
+    """
     values = [value for value in also_hide if len(value) >= SEARCHED_LENGTH_MIN]
     spellings = {}
     for value in values:
@@ -194,6 +200,7 @@ def _hide_credentials(text: str, also_hide: Collection[str], *, is_error: bool =
             if spelling in text:
                 spellings[spelling] = value
     if spellings:
+        # Also match the existing placeholders, so that nothing inside one is replaced.
         pattern = "|".join([_TAG, *map(re.escape, sorted(spellings, key=len, reverse=True))])
         text = re.sub(
             pattern, lambda match: _placeholder(spellings[match[0]]) if match[0] in spellings else match[0], text

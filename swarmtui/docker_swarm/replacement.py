@@ -45,7 +45,9 @@ def predict_replacement(spec: Mapping[str, Any], tasks: Sequence[CurrentTask]) -
 def may_keep_old_ports(spec: Mapping[str, Any], tasks: Sequence[CurrentTask]) -> bool:
     """Whether an update to `spec`, or its rollback, may keep a task although its ports change.
 
-    The nodes do not matter: the one that a task moves to may also meet the constraints that a rollback restores.
+    Docker keeps a task, with its old ports, if only the placement has changed and the task's node still fits. This
+    function ignores which node that is. Even if the update moves the task, its new node may also meet the old
+    constraints, and then a rollback keeps it.
     """
     return predict_replacement(spec, tasks) is not Replacement.JOB and any(
         _differs_only_in_placement(task.template, spec["TaskTemplate"])

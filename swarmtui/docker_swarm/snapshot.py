@@ -50,7 +50,7 @@ class SnapshotBuilder:
     """Holds the latest listing of each kind as records, and builds snapshots from them."""
 
     def __init__(self) -> None:
-        self._node_keys: set[int] = set()
+        self._node_keys: set[int] = set()  # here and below, an integer key is the `_content_hash` of an object's JSON
         self._nodes: tuple[Node, ...] = ()
         self._quorum = SwarmQuorum()
         self._services: dict[int, Service] = {}
@@ -110,6 +110,7 @@ class SnapshotBuilder:
         return changed_ids
 
     def known_services(self, service_ids: Collection[str]) -> set[str]:
+        """Return those of the IDs that were in the latest listing of services."""
         return self._tasks.keys() & service_ids
 
     def build(self, cluster: Cluster) -> Snapshot:
@@ -141,6 +142,8 @@ def network_ids(listing: Listing) -> set[str]:
 
 
 def _decode(raw: msgspec.Raw, network_names: Mapping[str, str] = {}) -> JsonFields:
+    """Decode and redact one object of a listing, with the names of networks in place of their IDs."""
+
     def with_network_name(match: re.Match[bytes]) -> bytes:
         id = match[1].decode()
         return b'"Target":' + msgspec.json.encode(network_names.get(id, id))

@@ -11,8 +11,8 @@ import attrs
 from swarmtui.docker_swarm.redaction import credentials_in, redacted, replaced_credentials
 from swarmtui.docker_swarm.spec_fields import Field, field_name, value_text
 
-ORDER = "(order)"
-NO_VALUE = "(no value)"
+ORDER = "(order)"  # the last key of a pseudo-field that stands for the order of a list's items
+NO_VALUE = "(no value)"  # stands for the value of a variable that is listed without `=`
 
 _ITEM_KEYS: dict[str, Callable[[Any], str]] = {
     "Env": lambda entry: entry.partition("=")[0],
@@ -51,6 +51,7 @@ def changed_fields(
         return []
     also_hide = {*also_hide, *credentials_in([old, new])}
     changes = _redacted_changes(old, new, also_hide)
+    # A value that a credential has replaced is the old credential, even if no pattern matches it, so hide it too.
     old_credentials = {value for change in changes for value in replaced_credentials(change.old, change.new)}
     return _redacted_changes(old, new, also_hide | old_credentials) if old_credentials else changes
 
@@ -61,6 +62,7 @@ def _redacted_changes(old: Mapping[str, Any], new: Mapping[str, Any], also_hide:
 
 
 def _compare(field: Field, values: tuple[Any, Any], redacted_values: tuple[Any, Any]) -> Iterator[FieldChange]:
+    """Yield the changes at or below `field`. Both pairs are (old, new): one is compared, and the other is shown."""
     if values[0] == values[1]:
         return
     old, new = (_children_by_key(field, value) for value in values)

@@ -28,6 +28,7 @@ def leaf_fields(value: Any, field: Field = ()) -> Iterator[tuple[Field, Any]]:
 
 
 def field_name(field: Field) -> str:
+    """Return a field's name for display, without the usual prefix: `Image`, or `Mounts[/data].Source`."""
     if field[:3] == (*IMPLIED, "Labels"):
         return ".".join(field[1:])  # keep the prefix, to tell container labels from service labels
     leading_keys = [key for key in field[:2] if key not in IMPLIED]

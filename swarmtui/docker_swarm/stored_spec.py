@@ -13,6 +13,8 @@ from typing import Any
 from swarmtui.docker_swarm.spec_fields import Field
 
 TEXT_TABLES = ("Labels", "Options", "DriverOpts", "Sysctls")  # their keys are user-defined
+# Each pair here and below is (the name of an object, one of its fields). Docker drops a field whose value is zero,
+# except for these.
 ZERO_IS_A_VALUE = {
     ("ContainerSpec", "Init"),
     ("ContainerSpec", "StopGracePeriod"),
@@ -36,9 +38,11 @@ DEFAULTS: dict[str, dict[str, Any]] = {
     "Replicated": {"Replicas": 1},
     "ReplicatedJob": {"MaxConcurrent": 1},
 }
+# A field with this value means the same as one that is absent, so it is dropped.
 IMPLIED_VALUES = {("TaskTemplate", "Runtime"): "container", ("ContainerSpec", "Isolation"): "default"}
 LOWER_CASE = ("Mode", "Protocol", "PublishMode", "Type", "Propagation", "Condition", "Isolation")
-# A secret or config in use cannot be replaced, so its name identifies it. Docker never stores `Consistency`.
+# A secret or config cannot be replaced while it is in use, so comparing its name is enough, and its ID is dropped.
+# Docker never stores `Consistency`.
 OMITTED_FIELDS = ("SecretID", "ConfigID", "Consistency")
 FIRST_API_VERSIONS = {
     ("BindOptions", "CreateMountpoint"): (1, 42),
@@ -88,6 +92,7 @@ class StoredForm:
             value = self._normalize_value(key, posted_value)
             if value is None or key in OMITTED_FIELDS or (name, key) in self._unknown:
                 continue
+            # An object is kept even if it is empty, unless it is a table of texts or the options of a bind mount.
             is_object = isinstance(value, dict) and key not in (*TEXT_TABLES, "BindOptions")
             is_set = value or is_object or (name, key) in ZERO_IS_A_VALUE
             if is_set and value != IMPLIED_VALUES.get((name, key)):

@@ -55,7 +55,7 @@ class Dialer(httpcore.AsyncNetworkBackend):
 
     def __init__(self, context: str) -> None:
         self._context = context
-        self.dials = 0
+        self.dials = 0  # how many connections have been opened
 
     async def connect_tcp(self, *_: Any, **__: Any) -> httpcore.AsyncNetworkStream:
         await trio.lowlevel.checkpoint()
@@ -107,6 +107,7 @@ class _Connection(httpcore.AsyncNetworkStream):
         raise httpcore.WriteTimeout
 
     def _raise_docker_error(self) -> None:
+        """Raise the error that the docker command has written to its standard error. Return if there is none."""
         if self._stderr.closed:
             return
         text = os.pread(self._stderr.fileno(), ERROR_BYTES_MAX, 0).decode(errors="replace")

@@ -169,6 +169,7 @@ def _negative_refusals(path: str, owner: JsonFields, *names: str) -> Iterator[st
 
 
 def _is_set_below(amount: int, minimum: int) -> bool:
+    """Whether the amount is below the minimum. 0 means that it is not set, which is allowed."""
     return amount != 0 and amount < minimum
 
 
