@@ -17,7 +17,7 @@ from swarmtui.objects.manifest import Manifest
 
 STOP_LIMIT_S = 45.0  # how long to wait for stopping tasks; Docker's SDK for Python gives up after 60 s
 POLL_INTERVAL_S = 0.2
-UNATTACHED_PREFIX = "ep-"  # of an endpoint that the engine lists while its container joins or leaves
+UNATTACHED_PREFIX = "ep-"  # the engine lists an endpoint with this prefix while its container joins or leaves
 
 
 async def remove_bridge(context: Context, network: Network) -> None:
@@ -30,7 +30,10 @@ async def remove_bridge(context: Context, network: Network) -> None:
 
 
 async def _try_to_remove(network: Network, manifest: Manifest, engine: Engine) -> str:
-    """Return what to wait for, or "" if the bridge is gone. Raises ApiError if a container from outside uses it."""
+    """Try to remove the bridge. Return "" if it is gone, or else the obstacle, worded to follow the network's name.
+
+    Raises ApiError if a container that is not the cluster's uses the bridge, because waiting would not help.
+    """
     bridge = await find_by_name(engine, network.spec, manifest, network.stack)
     if bridge is None or (bridge.get("Labels") or {}).get(CLUSTER) != manifest.id:
         return ""

@@ -1,7 +1,8 @@
 """Passes the requests for containers, images and volumes on to the container engine.
 
 The engine is the one that plain `docker` would use in the caller's environment, never one that the cluster has
-recorded. The caller therefore gets no access that they did not have, and an endpoint's refusals come back unchanged.
+recorded. The caller therefore gets no access that they did not have, and if that engine refuses a request, its refusal
+comes back unchanged.
 """
 
 from __future__ import annotations
@@ -51,7 +52,11 @@ async def forward(context: Context, request: HttpRequest) -> Forward:
 
 
 async def container_logs(context: Context, request: HttpRequest) -> Forward | StreamedResponse:
-    """Answer for a task whose output only its node has stored, and pass other requests on."""
+    """Answer `docker logs`.
+
+    If a task's container has the log driver `none`, the engine has no output for it, so send what its node has stored.
+    For any other container, pass the request on.
+    """
     container = JsonFields(await ask_engine(context, lambda engine: engine.inspect(quote(request.name))) or {})
     labels = container["Config"].mapping("Labels")
     driver = container["HostConfig"]["LogConfig"].text("Type")
@@ -63,7 +68,10 @@ async def container_logs(context: Context, request: HttpRequest) -> Forward | St
 
 
 async def refuse_volume_prune(context: Context, request: HttpRequest) -> Forward:
-    """Refuse, because an older engine deletes named volumes where the docker command announces only anonymous ones."""
+    """Refuse `docker volume prune`.
+
+    The docker command says that it deletes only anonymous volumes, but an older engine deletes named ones too.
+    """
     raise ApiError(
         "volume prune is not supported by swarmtui, because it would delete other projects' volumes too; "
         "name the volumes to delete with: docker volume rm NAME",
@@ -91,7 +99,7 @@ async def create_container(context: Context, request: HttpRequest) -> Forward:
     if isinstance(mode, str):
         requested_names.append(mode)
     names = await _engine_names(context, request, requested_names)
-    if not names and body == request.json():
+    if not names and body == request.json():  # no network or volume needs another name
         return await forward(context, request)
     if isinstance(mode, str):
         body["HostConfig"]["NetworkMode"] = names.get(mode, mode)
@@ -146,6 +154,7 @@ async def _engine_names(context: Context, request: HttpRequest, names: Iterable[
 
 
 async def _create_in_engine(context: Context, request: HttpRequest, network: Network) -> str:
+    """Make sure that the network exists in the engine, and return its name there. Raises ApiError."""
     if not network.is_attachable:
         raise ApiError(f"network {network.name} not manually attachable", HTTPStatus.FORBIDDEN)
     manifest = context.cluster.manifest
@@ -162,9 +171,11 @@ async def _create_in_engine(context: Context, request: HttpRequest, network: Net
 
 
 async def _forward_as(context: Context, request: HttpRequest, target: str, body: bytes) -> Forward:
+    """Connect to the engine, and return the response that sends it the request with this target and body."""
     address = _find_engine(context, request)
     try:
-        # The docker command has agreed on a version with swarmtui, and an engine refuses one above its own.
+        # The docker command has negotiated its API version with swarmtui, not with the engine. The engine would refuse
+        # a version above its own, so lower the version in the path if necessary.
         async with connect_to_engine(address) as engine:
             with suppress(EngineRefused):
                 engine_minor = await engine.newest_version()

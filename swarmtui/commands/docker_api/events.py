@@ -82,11 +82,12 @@ class ChangeTracker:
     """Converts watch responses into changes. After switching to another manager, a watch resends all objects."""
 
     def __init__(self) -> None:
-        self._reported: dict[str, Watched] = {}
-        self._current: dict[str, Watched] = {}
-        self._index = 0
+        self._reported: dict[str, Watched] = {}  # the objects as of the last events that were returned, by ID
+        self._current: dict[str, Watched] = {}  # the objects according to the responses so far, by ID
+        self._index = 0  # the log index of `_reported`
 
     def changes(self, update: RecordsChanged, now: float) -> list[ObjectEvent]:
+        """Take in a response, and return the events since the last complete update. A removal gets the time `now`."""
         if update.reset:
             self._current = {}
         self._current |= {record.id: record for record in update.records if isinstance(record, Watched)}
@@ -124,6 +125,7 @@ def _diff_record(old_record: Watched | None, record: Watched) -> Iterator[Object
 
 
 def _event_attributes(record: Watched) -> Mapping[str, object]:
+    """Return the values whose changes an update event reports, as in `replicas.old` and `replicas.new`."""
     if isinstance(record, Node):
         return {"availability": record.spec.availability, "desiredrole": record.spec.role, "state": record.status.state}
     if isinstance(record, Service):

@@ -93,7 +93,7 @@ _SERVICE: Json = {
     },
 }
 NODE: Json = {"Name": str, "Labels": dict, "Role": str, "Availability": str}
-VALUE: Json = {"Name": str, "Labels": dict, "Data": str}
+VALUE: Json = {"Name": str, "Labels": dict, "Data": str}  # a secret or a config
 NETWORK: Json = {
     "Name": str,
     "Labels": dict,
@@ -125,6 +125,7 @@ def split_known_fields(value: Json, shape: Json) -> tuple[Json, list[str]]:
 
 
 def _filter_fields(value: Any, shape: Any, path: str, unknown_paths: list[str]) -> Any:
+    """Return `value` with only the fields that `shape` has. Append the paths of the others to `unknown_paths`."""
     _check_type(value, shape, path)
     if shape is dict:
         return {key: _filter_fields(item, str, f"{path}.{key}", unknown_paths) for key, item in value.items()}
@@ -140,7 +141,7 @@ def _filter_fields(value: Any, shape: Any, path: str, unknown_paths: list[str]) 
         if name not in shape:
             if _is_non_empty(item):
                 unknown_paths.append(item_path)
-        elif item is not False and item not in (None, "", []):
+        elif item is not False and item not in (None, "", []):  # 0 equals False, but is kept
             known_fields[name] = _filter_fields(item, shape[name], item_path, unknown_paths)
     return known_fields
 

@@ -40,7 +40,7 @@ def _log_response(lines: _LogBuffer, kind: TargetKind, id: str) -> StreamedRespo
     arguments = _log_arguments(lines.request)
 
     async def write(send: Send) -> None:
-        await send(b"")
+        await send(b"")  # sends the headers, which the client waits for
         async with trio.open_nursery() as nursery:
             nursery.start_soon(lines.send_all, send)
             try:
@@ -69,7 +69,11 @@ def _log_arguments(request: HttpRequest) -> Arguments:
 
 @attrs.define
 class _LogBuffer:
-    """Buffers the output of `logs`. `show` cannot block, so it cancels `reading` if the client falls too far behind."""
+    """The `Output` of the `logs` command, which buffers its lines until `send_all` sends them.
+
+    `show` cannot wait for a slow client. If too much is unsent, it cancels `reading`, the scope in which `logs` runs.
+    `is_terminal` says that the task has a TTY, for which Docker sends the output without frames.
+    """
 
     context: Context
     request: HttpRequest
@@ -91,6 +95,7 @@ class _LogBuffer:
                 self._add_line(self._unfinished.pop(key))
 
     def finish(self, problem: str = "") -> None:
+        """Queue the unfinished lines, and end the stream. `problem` says why the logs are incomplete, if they are."""
         for line in self._unfinished.values():
             self._add_line(line)
         if self.reading.cancelled_caught:
@@ -109,6 +114,7 @@ class _LogBuffer:
             await send(data)
 
     def _add_line(self, line: Document) -> None:
+        # Docker's timestamps have nine decimal places and ours have six, so insert three zeros before the Z.
         prefix = f"{format_api_time(line.value['time'])[:-1]}000Z " if self.request.get_flag("timestamps") else ""
         if self.request.get_flag("details"):
             node = self.context.cluster.manifest.node(line.value["node"])

@@ -37,7 +37,10 @@ def network_json(network: Network) -> Json:
 def members_json(
     network: Network, in_engine: Json, tables: TableSnapshot, manifest: Manifest, *, verbose: bool
 ) -> Json:
-    """Return the fields that only `network inspect` has. `in_engine` is {} if the engine has no such network."""
+    """Return the fields that only `network inspect` has.
+
+    `in_engine` is the engine's JSON of the network, or {} if it has none. `verbose` adds the services and their tasks.
+    """
     if network is INGRESS:
         services = [
             service for service in tables.services if not all(map(is_bound_directly, service.spec.endpoint_spec.ports))

@@ -49,14 +49,17 @@ FILTERS: Mapping[str, Match[Network]] = {
 
 
 async def all_networks(context: Context, services: Sequence[Service]) -> list[Network]:
-    """Return the networks that a service can join. The cluster's own hide the engine's of the same name."""
+    """Return the networks that a service can join. Of two networks with the same name, the cluster's is used."""
     networks = list(await ask_engine(context, _engine_networks) or ())
     networks += await cluster_networks(context, services)
     return list({network.name: network for network in networks}.values())
 
 
 async def _engine_networks(engine: Engine) -> list[Network]:
-    """Return the engine's own networks without their labels, so that `stack rm` never takes one for a stack's."""
+    """Return the networks that were created in the engine itself, and not by any cluster.
+
+    Their labels are dropped. `docker stack rm` finds a stack's networks by label, and must never remove one of these.
+    """
     networks = []
     for fields in await engine.list_networks({}):
         is_of_a_cluster = CLUSTER in (fields.get("Labels") or {})
@@ -67,6 +70,7 @@ async def _engine_networks(engine: Engine) -> list[Network]:
 
 
 async def _listed_networks(context: Context, services: Sequence[Service]) -> list[Network]:
+    """Return the networks that `docker network ls` shows: those that a service can join, and `ingress`."""
     networks = await all_networks(context, services)
     return networks if any(network.name == INGRESS.name for network in networks) else [*networks, INGRESS]
 
@@ -117,7 +121,8 @@ async def create(context: Context, request: HttpRequest) -> Response:
     except Conflict:
         raise ApiError(f"network with name {name} already exists", HTTPStatus.CONFLICT) from None
     warning = f"swarmtui ignores {', '.join(ignored)}" if ignored else ""
-    if "encrypted" in JsonFields(request.json())["Options"]:  # the docker command drops the warning of this response
+    # The docker command does not print the warning of this response, so show this one as a note.
+    if "encrypted" in JsonFields(request.json())["Options"]:
         context.out.show(Note(f"network {name} is not encrypted: its traffic never leaves this machine"))
     return Response({"Id": network.id, "Warning": warning}, HTTPStatus.CREATED)
 

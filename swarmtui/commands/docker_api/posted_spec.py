@@ -49,7 +49,10 @@ def requested_runtime(body: Json, default: Runtime) -> Runtime:
 def read_spec(
     body: Json, runtime: Runtime, networks: Sequence[Network], manifest: Manifest, old_args: tuple[str, ...] = ()
 ) -> tuple[ServiceSpec, list[str]]:
-    """Convert the posted spec, and return it with the paths of the ignored fields. Raises ApiError."""
+    """Convert the posted spec, and return it with the paths of the ignored fields. Raises ApiError.
+
+    For an update, `old_args` are the arguments in the service's current spec.
+    """
     is_container = runtime is Runtime.CONTAINER
     fields, ignored = split_known_fields(_with_task_networks(body), service_shape(is_container))
     if refused_paths := [path for path in ignored if path.rpartition(".")[2].lower() in RESTRICTING_FIELDS]:
@@ -66,10 +69,14 @@ def read_spec(
         raise ApiError("ContainerSpec: image reference must be provided")
     if is_container:
         program = _with_networks(_complete_container_spec(program, fields["TaskTemplate"]), networks, manifest)
-    else:  # Join Command and Args for a process. Drop the old Args that an SDK posts along with a new Command.
-        args = () if program.command and program.args == tuple(map(with_plain_braces, old_args)) else program.args
+    else:
+        # A process has a single command line, which is stored and served as Args. An SDK that sets a new Command posts
+        # those Args back unchanged. They are the old command line, so they must not be appended to the new one.
+        repeats_old_args = program.command and program.args == tuple(map(with_plain_braces, old_args))
+        args = () if repeats_old_args else program.args
         program = attrs.evolve(program, command=(), args=program.command + args)
-    # Docker expands nothing in a command, but a process may need its port there.
+    # swarmtui expands templates in a command, and Docker does not. So a container's command is escaped entirely. A
+    # process keeps the templates that swarmtui knows, because it may need its port on its command line.
     program = with_command_texts(program, as_plain_text if is_container else escape_unknown_templates)
     if any(port.publish_mode is PublishMode.HOST and port.protocol == "tcp" for port in spec.endpoint_spec.ports):
         ignored.append("EndpointSpec.Ports.PublishMode")
@@ -92,6 +99,7 @@ def _with_task_networks(body: Json) -> Json:
 
 
 def _complete_container_spec(spec: ContainerSpec, task: Json) -> ContainerSpec:
+    """Add the settings of the posted task template that `read_service_spec` omits or gives another default."""
     fields = task["ContainerSpec"]
     logging = {LOG_OPTIONS[name]: value for name, value in task.get("LogDriver", {}).items() if value}
     return attrs.evolve(
@@ -111,6 +119,7 @@ def _with_mount_options(mount: Mount, fields: Json) -> Mount:
 
 
 def _with_networks(spec: ContainerSpec, networks: Sequence[Network], manifest: Manifest) -> ContainerSpec:
+    """Resolve the posted networks. A built-in one, such as `host`, becomes the network mode, not an attachment."""
     attachments = []
     mode = ""
     for attachment in spec.networks:
@@ -139,7 +148,8 @@ def _with_publish_mode(port: PortConfig, is_container: bool) -> PortConfig:
 def check_spec(spec: ServiceSpec, kept_mounts: Sequence[Mount] = ()) -> None:
     """Raise ApiError if this cluster cannot run the spec.
 
-    `kept_mounts` are skipped, as a project file may use relative paths.
+    `kept_mounts` are the mounts that the service already has. They are not checked, because they may come from a
+    project file, which allows the relative paths that this API refuses.
     """
     task = spec.task_template
     try:

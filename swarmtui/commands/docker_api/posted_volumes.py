@@ -1,8 +1,9 @@
 """Decides whether a posted service's named volume is the cluster's or the engine's.
 
 Docker's API has no field for `external`. But `docker stack deploy` gives the volumes that a stack owns its prefix and
-its label. Those are the cluster's, as with `swarmtui stack deploy`. Any other is the engine's volume of that name,
-unless the cluster already has one: up to 0.7.0 all were the cluster's, and a service must not lose its data.
+its label. Those are the cluster's, as with `swarmtui stack deploy`. Any other name means the engine's volume of that
+name, unless the cluster already has such a volume. That exception exists because up to 0.7.0 every posted volume was
+the cluster's, and a service from then must not lose its data.
 """
 
 from __future__ import annotations
@@ -44,6 +45,7 @@ class InEngine:
     owner_stack: str = ""
 
     def is_ambiguous(self, name: str) -> bool:
+        """Whether the engine has a volume called `name` that is not the cluster's volume for that name."""
         return self.has_plain_volume and self.full_name != name
 
 
@@ -55,9 +57,11 @@ def is_owned_by_stack(mount: Mount, stack: str) -> bool:
 def is_engines_volume(
     mount: Mount, old_mounts: Sequence[Mount], all_mounts: Sequence[Mount], in_engine: InEngine | None
 ) -> bool:
-    """Whether a volume that no stack owns is the engine's. The service's `old_mounts` count before `all_mounts`.
+    """Whether a volume that no stack owns is the engine's.
 
-    `all_mounts` are those of all services. `in_engine` is None if the engine did not answer.
+    An earlier choice for the same name stands: first that in `old_mounts`, the service's current mounts, and then that
+    in `all_mounts`, the mounts of all services. Without one, it is the engine's unless the cluster has such a volume.
+    `in_engine` is None if the engine did not answer.
     """
     for mounts in (old_mounts, all_mounts):
         same_volume = [other for other in mounts if is_named_volume(other) and other.source == mount.source]
@@ -69,7 +73,10 @@ def is_engines_volume(
 async def with_chosen_volumes(
     context: Context, spec: ServiceSpec, stored: ServiceSpec | None, services: Sequence[Service]
 ) -> tuple[ServiceSpec, list[str]]:
-    """Return the spec with the engine's volumes marked as external, and warnings."""
+    """Return the spec with the engine's volumes marked as external, and warnings about choices that may surprise.
+
+    `stored` is the service's current spec, or None for a new service.
+    """
     task = spec.task_template
     stack = stack_of(spec.labels)
     manifest = context.cluster.manifest
@@ -94,7 +101,9 @@ async def with_chosen_volumes(
         elif in_engine.full_name != mount.source and (
             in_engine.has_plain_volume or not mount.source.startswith(prefix_of(stack))
         ):
-            keep_volume(context.cluster.directory, in_engine.full_name)  # The user may take it for an external one.
+            # The mount stays the cluster's volume, but its name suggests the engine's. The user may believe that it is
+            # external and so safe from `down --volumes`, so exempt it from that.
+            keep_volume(context.cluster.directory, in_engine.full_name)
             warnings.append(
                 f"{_describe_choice(mount, in_engine)}; "
                 "to switch, remove the services that use it, copy its data and run: "
@@ -129,7 +138,10 @@ async def name_for_container(context: Context, name: str) -> str:
 
 
 async def refuse_short_name(context: Context, name: str) -> None:
-    """Raise ApiError if only the cluster has this volume. Data is deleted only by its full name."""
+    """Raise ApiError if `name` is only the short name of a volume of the cluster.
+
+    Removing a volume deletes data, so the user must give its full name in the engine.
+    """
     in_engine = await _find_under_other_name(context, name)
     if in_engine is not None and not in_engine.has_plain_volume:
         raise ApiError(

@@ -45,11 +45,16 @@ def find_object(kind: str, name_or_id: str, objects: Sequence[N]) -> N:
 
 
 def versioned_json(record: Record) -> Json:
-    """Return the record as JSON, versioned by its spec so that status changes cause no update conflicts."""
+    """Return the record as JSON, with the version of its spec as `Version`.
+
+    A client sends that version back with an update. If a change of status also changed it, that update would be
+    refused needlessly.
+    """
     return {**to_api_json(record), "Version": {"Index": record.spec_version}}
 
 
 def check_version(request: HttpRequest, record: Record) -> None:
+    """Raise Conflict unless the request's `version` is that of the record's current spec."""
     text = request.query.get("version", "")
     if not re.fullmatch("[0-9]{1,20}", text):
         raise ApiError(f"invalid {record.TABLE} version {text!r}")

@@ -51,6 +51,7 @@ def _secret_or_config_routes(kind: str) -> dict[str, Handler]:
     }
 
 
+# Each key is a regular expression for the method and the path. NAME stands for the segment that becomes `request.name`.
 ROUTES: dict[str, Handler] = {
     "HEAD /_ping": system.ping,
     "GET /_ping": system.ping,
@@ -120,6 +121,7 @@ def _strip_api_version(path: str) -> str:
 
 
 def to_api_error(context: Context, error: BaseException) -> ApiError:
+    """Return the response for an error. The traceback of an unexpected error is also shown as notes."""
     if isinstance(error, ApiError):
         return error
     if isinstance(error, Refused) and error.rule in _STATUS_OF_RULE:

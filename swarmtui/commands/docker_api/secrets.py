@@ -55,6 +55,7 @@ async def update(kind: str, context: Context, request: HttpRequest) -> Response:
     name, labels, data = _parse_name_labels_and_data(kind, request)
     if name != stored.name:
         raise ApiError(f"a {kind} cannot be renamed")
+    # A stack may use a secret or config that it does not own, but must not change it.
     if data and stack_of(labels) not in ("", stack_of(stored.labels)):
         require_same_value(context, stored, data)
     elif data and data != stored.data:

@@ -28,7 +28,7 @@ HEAD_BYTES_MAX = 64 * 1024
 BODY_BYTES_MAX = 2 * 1024 * 1024  # the largest config fits, in base64
 REQUEST_TIMEOUT_S = 3.0  # from a request's first byte to its last
 IDLE_TIMEOUT_S = 300.0
-LINGER_S = 1.0
+LINGER_S = 1.0  # how long input is still read after a request was rejected
 
 HEADERS = (("Ostype", "linux"), ("Server", f"swarmtui/{__version__}"))
 
@@ -61,8 +61,8 @@ class ApiConnection:
         self._api_version = api_version
         self._http = h11.Connection(h11.SERVER, HEAD_BYTES_MAX)
         self._is_upload = is_upload
-        self._is_head = False
-        self._head: h11.Request  # set for each request
+        self._is_head = False  # the current request's method is HEAD, so its response has no body
+        self._head: h11.Request  # the request line and the headers of the current request
 
     async def serve(self) -> None:
         with suppress(_Disconnected, trio.BrokenResourceError):
@@ -79,7 +79,7 @@ class ApiConnection:
 
     async def _receive_request(self) -> HttpRequest:
         self._is_head = False
-        if not self._http.trailing_data[0]:
+        if not self._http.trailing_data[0]:  # no bytes of the next request have arrived yet
             with trio.move_on_after(IDLE_TIMEOUT_S) as idle:
                 self._http.receive_data(await self._stream.receive_some())
             if idle.cancelled_caught:
@@ -144,6 +144,7 @@ class ApiConnection:
 
     async def _forward(self, forward: Forward) -> NoReturn:
         """Pass the request on, and then copy bytes both ways until the other server closes the connection."""
+        # The body of an upload has not been read. It is copied as it arrives, along with everything else.
         body = None if self._http.their_state is h11.SEND_BODY else forward.body
         initial_data = _forwarded_request(self._head, forward.target, body) + self._http.trailing_data[0]
         async with forward.stream, trio.open_nursery() as nursery:

@@ -70,7 +70,11 @@ def spec_json(spec: ServiceSpec, manifest: Manifest) -> Json:
 
 
 def _show_as_ingress(ports: Iterable[Json]) -> None:
-    """Hide that the engine publishes UDP ports, or the docker command would neither list nor remove them."""
+    """Report the ports as ingress ports, except those that are bound to one address.
+
+    A container's UDP port is stored in host mode, because the engine publishes it. If it were reported that way, the
+    docker command would neither list it nor remove it.
+    """
     for port in ports:
         if "HostIp" not in port:
             port["PublishMode"] = PublishMode.INGRESS.value

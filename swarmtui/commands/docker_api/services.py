@@ -126,6 +126,7 @@ async def _updated_spec(
     # SDKs post back the default restart delay that they read with insertDefaults. Do not count that as a change.
     has_delay = posted.task_template.restart_policy.delay_ns is not None
     shown_spec = with_defaults(service, tables.clusters[0]).spec if has_delay else stored
+    # Convert the spec that the client was served in the same way as the posted one, so that only its changes differ.
     served, ignored_before = read_spec(spec_json(shown_spec, manifest), runtime, networks, manifest)
     spec = patch_spec(stored, served, await _choose_ports(context, posted, served.endpoint_spec.ports))
     check_spec(spec, stored.task_template.container_spec.mounts)
@@ -152,7 +153,8 @@ def _with_spec(service: Service, spec: ServiceSpec) -> Service:
     changed = with_spec(service, spec)
     if not has_open_update(service):  # clear the old status, or the docker command takes it for the new one
         return attrs.evolve(changed, update_status=None)
-    return changed if attrs.evolve(service.spec, mode=spec.mode) == spec else apply_resume(changed)
+    is_only_scaled = attrs.evolve(service.spec, mode=spec.mode) == spec
+    return changed if is_only_scaled else apply_resume(changed)
 
 
 def _ignored_field_warnings(paths: Iterable[str]) -> list[str]:

@@ -21,11 +21,13 @@ UNORDERED_OPTIONS = ("HostConfig.Ulimits", "HostConfig.CapAdd", "HostConfig.CapD
 
 
 def patch_spec(stored: ServiceSpec, served: ServiceSpec, posted: ServiceSpec) -> ServiceSpec:
+    """Return `stored` with the changes that lead from `served`, the spec as the client read it, to `posted`."""
     spec: ServiceSpec = _patch_field("", stored, served, posted)
     return attrs.evolve(spec, task_template=with_image_label(spec.task_template, before=stored.task_template))
 
 
 def _patch_field(name: str, stored: Any, served: Any, posted: Any) -> Any:
+    """Patch the field `name`, given its value in each of the three specs. Nested fields are patched one by one."""
     if served == posted or (name == "image" and _normalize_image(served) == _normalize_image(posted)):
         return stored
     if type(stored) is type(served) is type(posted) and attrs.has(type(stored)):
@@ -35,6 +37,7 @@ def _patch_field(name: str, stored: Any, served: Any, posted: Any) -> Any:
         }
         return attrs.evolve(stored, **patched_fields)
     if isinstance(stored, Mapping):
+        # A client that posts a whole new spec does not know swarmtui's own labels, so their absence removes nothing.
         removed = {key for key in served if key not in posted and not key.startswith(OWN_LABEL_PREFIX)}
         changed = {key: value for key, value in posted.items() if not _is_unchanged(key, served.get(key), value)}
         return {key: value for key, value in stored.items() if key not in removed} | changed

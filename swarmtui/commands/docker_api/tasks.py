@@ -69,6 +69,7 @@ def _docker_slot(task: Task) -> int:
 
 
 def _desired_state(task: Task) -> str:
+    """Return the desired state as Docker reports it: `complete` for a job's task that is to run or has completed."""
     is_wanted = task.desired_state is TaskState.RUNNING or task.status.state is TaskState.COMPLETE
     return "complete" if task.job_iteration and is_wanted else task.desired_state.name.lower()
 
