@@ -83,12 +83,12 @@ class SimulatedCluster(Testbed):
             self.begin()
             self.run_until(self.parameters.duration_s)
             # The recovery.
-            self.contenders.end()
-            self.healing.heal()
+            self.contenders.stop_claiming()
+            self.healing.end_faults()
             self.scheduling.run_until_converged()
-            self.healing.recover()
+            self.healing.run_until_recovered()
             # The final checks.
-            self.contenders.finish()
+            self.contenders.finish_and_check()
             self.healing.check_stable()
             self.healing.check_clients_are_served()
             self.clients.check()
@@ -99,7 +99,7 @@ class SimulatedCluster(Testbed):
             raise SimulationFailure(
                 self.seed, self.now, f"{type(error).__name__}: {error}", self.recent_trace()
             ) from error
-        return self.outcome()
+        return self.summary()
 
     def begin(self) -> None:
         """Start all nodes, make the first one campaign, and start the faults, the clients and the scheduling."""
@@ -113,7 +113,7 @@ class SimulatedCluster(Testbed):
         self.contenders.begin()
         self.scheduling.begin()
 
-    def outcome(self) -> RunSummary:
+    def summary(self) -> RunSummary:
         last_index = self.observer.last_committed_index
         return RunSummary(
             seed=self.seed,

@@ -29,7 +29,7 @@ from swarmtui.sim.nodes.testbed import Testbed
 from swarmtui.storage.recovery import NoSurvivor, summarize_log
 
 LOAD_S = 0.3  # longest time of writes and random link cuts before the power fails
-PROPOSALS = 30  # entries proposed during that time
+PROPOSAL_COUNT = 30  # entries proposed during that time
 PAYLOAD_BYTES_MAX = 30
 NEWCOMERS_MAX = 4  # most new members that join the survivor
 GHOSTS_LATE_S = 1.0  # longest delay before an old member restarts with its old disk
@@ -44,7 +44,7 @@ class NewEpoch:
         self.clients = clients
         self.healing = healing
         self.rng = random.Random(f"epoch {cluster.seed}")
-        self.is_over = False  # whether the cluster from before --force-new-cluster has ended
+        self.has_old_cluster_ended = False  # the old cluster is the one from before --force-new-cluster
 
     def run(self) -> None:
         """Crash a healthy cluster, run --force-new-cluster on one node, and check that the cluster recovers."""
@@ -61,7 +61,7 @@ class NewEpoch:
         self.clients.history.clear()
         self._ask_others_to_join(survivor)
         cluster.run_until(cluster.now + GHOSTS_LATE_S)
-        self.healing.recover()
+        self.healing.run_until_recovered()
         self.healing.check_stable()
         self.healing.check_clients_are_served()
         for operation in self.clients.history:
@@ -80,7 +80,7 @@ class NewEpoch:
         cluster = self.cluster
         leader = self.cluster.leader
         assert leader is not None
-        for _ in range(PROPOSALS):
+        for _ in range(PROPOSAL_COUNT):
             payload = leader.machine.payload(self.rng, PAYLOAD_BYTES_MAX)
             cluster.after(self.rng.uniform(0, LOAD_S), leader.requests.propose, (payload,))
         for other in list(cluster.nodes):
@@ -88,14 +88,14 @@ class NewEpoch:
                 cuts = {(leader.id, other), (other, leader.id)}
                 cluster.after(self.rng.uniform(0, LOAD_S), self._cut_links, cuts)
         cluster.run_until(cluster.now + self.rng.uniform(0, LOAD_S))
-        self.is_over = True
+        self.has_old_cluster_ended = True
         for node in cluster.nodes.values():
             if node.core is not None:
                 node.crash(CrashKind.POWER)
         cluster.network.heal()
 
     def _cut_links(self, paths: set[tuple[str, str]]) -> None:
-        if not self.is_over:
+        if not self.has_old_cluster_ended:
             self.cluster.network.cuts |= paths
 
     def _choose_survivor(self) -> SimulatedNode | None:
@@ -138,7 +138,7 @@ class NewEpoch:
         entry = Entry(mark.index, mark.term, EntryKind.NOOP)
         observer.committed[mark.index] = Committed(mark.term, mark.term, entry, machine.digest)
         observer.removed = former_ids - {survivor.id}
-        observer.on_quorum = mark.index
+        observer.last_index_on_quorum = mark.index
 
     @staticmethod
     def _replay_log(disk: StoredDisk) -> StoreMachine:

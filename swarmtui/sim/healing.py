@@ -39,13 +39,13 @@ class Healing:
         self.clients = clients
         self.scheduling = scheduling
 
-    def heal(self) -> None:
+    def end_faults(self) -> None:
         """Stop all faults: restart and resume the nodes, and repair every link, disk and clock."""
         cluster = self.cluster
         cluster.note("", "heal", None)
         self.faults.end()
         self.clients.end()
-        self.scheduling.heal()
+        self.scheduling.end_faults()
         cluster.network.heal()
         cluster.disk_parameters = DiskParameters()
         cluster.parameters = attrs.evolve(
@@ -66,7 +66,7 @@ class Healing:
 
     # ---- recovery ----
 
-    def recover(self) -> None:
+    def run_until_recovered(self) -> None:
         """Run until the cluster has recovered. Raises InvariantViolation if that takes too long."""
         cluster = self.cluster
         timeout_s = self.cluster.parameters.options.election_timeout_s

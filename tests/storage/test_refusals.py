@@ -68,7 +68,7 @@ def test_a_retried_write_succeeds_and_survives_power_cuts(make_node: type[Node])
     kinds = set()
     for at in range(1, 80):
         node, draw = make_node(), random.Random(at)
-        node.disk.draw = draw.random
+        node.disk.draw_for_failed_sync = draw.random
         storage = node.open()
         refusing = Refusing(node.disk, at, NUMBERS[at % len(NUMBERS)])
         for index in range(2, LAST, 3):
@@ -91,7 +91,7 @@ def test_recovery_ignores_an_entry_that_is_only_in_the_page_cache(make_node: typ
     """After a failed sync and a restart, recovery must find exactly what a power cut would leave."""
     for fate in range(20):
         node = make_node()
-        node.disk.draw = random.Random(fate).random
+        node.disk.draw_for_failed_sync = random.Random(fate).random
         node.open()
         node.write(node.run(2, 4), HardState(2, "n1", 1))
         Refusing(node.disk, 2, errno.EIO)  # the sync

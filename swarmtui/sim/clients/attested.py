@@ -27,12 +27,12 @@ TIMEOUT_SHARE = (0.02, 0.3)  # range of a quorum read's timeout, as a share of t
 class _QuorumRead:
     """A quorum read in progress. Exactly one of `on_result` and `fall_back` is called, once.
 
-    `missing` counts the outstanding replies. `floor` is the highest index acknowledged before the read began. `record`
-    is the value that was returned, and `applied` the last index that its node had applied.
+    `min_index` is the highest index acknowledged before the read began. `record` is the value that was returned, and
+    `applied` the last index that its node had applied.
     """
 
-    floor: int
-    missing: int
+    min_index: int
+    replies_missing: int
     on_result: Callable[[KeyValue | None], None]
     fall_back: Callable[[], None]
     attestations: list[Attestation] = attrs.field(factory=list)
@@ -112,11 +112,11 @@ class AttestedReads:
         if read.is_over:
             return
         read.attestations.append(attestation)
-        read.missing -= 1
+        read.replies_missing -= 1
         if applied:
             read.record = record
             read.applied = applied
-        if read.missing:
+        if read.replies_missing:
             return
         if not is_read_linearizable(read.applied, read.attestations):
             self.cluster.counts["attested reads not served"] += 1
@@ -124,7 +124,7 @@ class AttestedReads:
             return
         read.is_over = True
         self.cluster.counts["attested reads"] += 1
-        self.cluster.observer.check_quorum_read(read.floor, read.applied)
+        self.cluster.observer.check_quorum_read(read.min_index, read.applied)
         read.on_result(read.record)
 
     @staticmethod

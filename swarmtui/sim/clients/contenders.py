@@ -42,11 +42,11 @@ class Contenders:
         for contender in self.all:
             contender.start_claim()
 
-    def end(self) -> None:
+    def stop_claiming(self) -> None:
         """Start no more claims. Those in progress continue."""
         self.is_active = False
 
-    def finish(self) -> None:
+    def finish_and_check(self) -> None:
         """Let the claims in progress end in a recovered cluster, and check the lock. Raises InvariantViolation."""
         if self.all:
             self.cluster.run_until(self.cluster.now + FINISH_S, lambda: not self._unfinished())
@@ -60,7 +60,7 @@ class Contenders:
 class Contender:
     """A client with one request in flight.
 
-    `request` increases when a request is sent and when it ends, so that a late answer is recognized and ignored.
+    `request_number` increases when a request is sent and when it ends, so that a late answer is recognized and ignored.
     """
 
     def __init__(self, contenders: Contenders, name: str) -> None:
@@ -68,14 +68,16 @@ class Contender:
         self.cluster = contenders.cluster
         self.name = name
         self.rng = random.Random(f"contender {self.cluster.seed} {name}")
-        self.request = 0
+        self.request_number = 0
         self.is_finished = False
 
     def start_claim(self) -> None:
         """Begin a new attempt to take the lock, under a new lease, unless the contenders have been told to stop."""
         self.is_finished = not self.contenders.is_active
         if not self.is_finished:
-            lease = Lease(id=f"{self.name}r{self.request}".ljust(25, "x"), holder=self.name, ttl_s=LEASE_TTL_MAX_S)
+            lease = Lease(
+                id=f"{self.name}r{self.request_number}".ljust(25, "x"), holder=self.name, ttl_s=LEASE_TTL_MAX_S
+            )
             self._read(LockClaim(LOCK, lease))
 
     # ---- steps ----
@@ -150,12 +152,12 @@ class Contender:
 
         `callback` is called once: with the answer, or with None if the answer is late.
         """
-        self.request += 1
-        number = self.request
+        self.request_number += 1
+        number = self.request_number
 
         def answer(value: T | None) -> None:
-            if number == self.request:
-                self.request += 1
+            if number == self.request_number:
+                self.request_number += 1
                 self.cluster.after(self.rng.expovariate(1 / PAUSE_S), callback, value)
 
         self.cluster.after(self.rng.expovariate(1 / PATIENCE_S), answer, None)

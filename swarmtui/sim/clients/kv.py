@@ -98,9 +98,9 @@ class KvSession:
 class KvClient:
     """A client with at most one operation in flight.
 
-    `number` identifies the current `operation`, so that late responses are ignored. `copies` counts how often that
-    operation was sent. `seen` has each key's last known version, for compare-and-swap. `seen_index` is the highest log
-    index that any response has shown.
+    `operation_number` identifies the current `operation`, so that late responses are ignored. `send_count` is how often
+    that operation was sent. `known_versions` has each key's last known version, for compare-and-swap. `seen_index` is
+    the highest log index that any response has shown.
     """
 
     def __init__(self, clients: Clients, name: str) -> None:
@@ -109,10 +109,10 @@ class KvClient:
         self.name = name
         self.rng = random.Random(f"client {self.cluster.seed} {name}")
         self.operation: Operation | None = None
-        self.number = 0
+        self.operation_number = 0
         self.node: SimulatedNode | None = None  # the first recipient of the current operation
-        self.copies = 0
-        self.seen: dict[str, int] = {}
+        self.send_count = 0
+        self.known_versions: dict[str, int] = {}
         self.seen_index = 1
         self.attested = AttestedReads(self.cluster, name)
         self.session = self._new_session() if self.rng.random() < self.cluster.parameters.sessions else None
@@ -129,30 +129,31 @@ class KvClient:
             self.start_operation(self.rng.choice(KINDS), self.rng.choice(self.clients.keys), self._choose_node())
 
     def start_operation(self, kind: OperationKind, key: str, node: SimulatedNode) -> None:
-        self.number = self.number + 1
+        self.operation_number = self.operation_number + 1
         self.node = node
         expected: int | None = None
         if kind is OperationKind.CAS or (kind is OperationKind.DELETE and self.rng.random() < 0.5):
-            expected = self.seen.get(key, 0)
+            expected = self.known_versions.get(key, 0)
             if kind is OperationKind.DELETE and not expected:  # no version is known, so delete unconditionally
                 expected = None
+        has_value = kind in (OperationKind.PUT, OperationKind.CAS)
         self.operation = Operation(
             client=self.name,
             key=key,
             kind=kind,
             began=self.cluster.now,
-            value=f"{self.name}.{self.number}".encode() if kind in (OperationKind.PUT, OperationKind.CAS) else None,
+            value=f"{self.name}.{self.operation_number}".encode() if has_value else None,
             expected=expected,
         )
         self.cluster.note("", f"{self.name} asks {node.id}: {self.operation}", None)
-        self.copies = 0
+        self.send_count = 0
         if kind is OperationKind.GET and self.attested.should_use_quorum_read():
-            self._start_quorum_read(node, self.number, self.operation)
+            self._start_quorum_read(node, self.operation_number, self.operation)
         else:
             transaction = None if kind is OperationKind.GET else self._new_transaction(self.operation)
-            self._send(node, self.number, self.operation, transaction)
+            self._send(node, self.operation_number, self.operation, transaction)
         patience_s = self.cluster.parameters.client_patience_s
-        self.cluster.after(patience_s * self.rng.uniform(0.5, 1.5), self._on_timeout, self.number)
+        self.cluster.after(patience_s * self.rng.uniform(0.5, 1.5), self._on_timeout, self.operation_number)
 
     def _start_quorum_read(self, node: SimulatedNode, number: int, operation: Operation) -> None:
         self.attested.start_read(
@@ -171,9 +172,9 @@ class KvClient:
 
     def _send(self, node: SimulatedNode, number: int, operation: Operation, transaction: Transaction | None) -> None:
         """Send the request. A client with a session resends a write to random nodes until it gets a response."""
-        if number != self.number or self.operation is None:
+        if number != self.operation_number or self.operation is None:
             return
-        self.copies += 1
+        self.send_count += 1
         self._after_network_delay(self._on_request_received, node, number, operation, transaction)
         if self.session is not None and transaction is not None:
             self.cluster.after(self.rng.uniform(*RETRY_S), self._send_again, number, operation, transaction)
@@ -241,7 +242,7 @@ class KvClient:
         result = outcome.result
         if outcome.fate is Fate.REFUSED and result is None:
             self._on_refused(number, outcome.rule)
-        if result is None or number != self.number or self.operation is None:
+        if result is None or number != self.operation_number or self.operation is None:
             return  # an unknown outcome is treated like a missing response
         self.seen_index = max(self.seen_index, result.index)
         if result.verdict is Verdict.EXPIRED and self.session is not None:
@@ -260,7 +261,7 @@ class KvClient:
         self._finish_operation(attrs.evolve(self.operation, ended=self.cluster.now, ending=ending, version=version))
 
     def _on_value(self, number: int, record: KeyValue | None) -> None:
-        if number == self.number and self.operation is not None:
+        if number == self.operation_number and self.operation is not None:
             value = None if record is None else record.value
             version = 0 if record is None else record.version
             self._finish_operation(
@@ -277,8 +278,8 @@ class KvClient:
         assert self.operation is not None
         self.cluster.counts["sessions expired"] += 1
         self.session = self._new_session()
-        if self.copies == 1:
-            self.copies = 0
+        if self.send_count == 1:
+            self.send_count = 0
             assert self.node is not None
             self._send(self.node, number, self.operation, self._new_transaction(self.operation))
         else:
@@ -286,16 +287,16 @@ class KvClient:
 
     def _on_refused(self, number: int, refusal: str) -> None:
         """Drop a refused operation without recording it, unless another copy of the write may still be applied."""
-        if number != self.number or self.operation is None:
+        if number != self.operation_number or self.operation is None:
             return
-        if self.copies == 1 or self.operation.kind is OperationKind.GET:
+        if self.send_count == 1 or self.operation.kind is OperationKind.GET:
             self.cluster.note("", f"{self.name} is refused: {refusal}", None)
             self.cluster.counts["client refusals"] += 1
             self.operation = None
             self.cluster.after(REFUSAL_BACKOFF_S, self.schedule_next)
 
     def _on_timeout(self, number: int) -> None:
-        if number == self.number and self.operation is not None:
+        if number == self.operation_number and self.operation is not None:
             self._finish_operation(self.operation)
 
     def _finish_operation(self, finished: Operation) -> None:
@@ -307,7 +308,7 @@ class KvClient:
             self.clients.history.append(finished)
         if finished.version is not None:
             self.seen_index = max(self.seen_index, finished.version)
-            self.seen[finished.key] = 0 if finished.kind is OperationKind.DELETE else finished.version
+            self.known_versions[finished.key] = 0 if finished.kind is OperationKind.DELETE else finished.version
         self.schedule_next()
 
 

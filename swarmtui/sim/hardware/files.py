@@ -34,17 +34,19 @@ from swarmtui.storage.directory_age import Seen, progress_path, record_progress,
 from swarmtui.storage.errors import DiskFailure, DiskRefuses, StorageError
 from swarmtui.storage.log import RaftStorage
 
-PATH = Path("/node/raft")
+NODE_DIRECTORY = Path("/node")
+RAFT_DIRECTORY = NODE_DIRECTORY / "raft"
+MARKER_DIRECTORY = NODE_DIRECTORY.parent  # holds the marker files that a restore of NODE_DIRECTORY leaves unchanged
 WRITING_OPERATIONS = frozenset({"write", "sync", "create", "rename", "unlink", "sync directory"})  # these can fail
 PROGRESS_SYNCED_SHARE = 0.5  # chance that the node's progress file is synced
 PROGRESS_BEFORE_CRASH_SHARE = 0.5  # chance that the progress file is written just before a crash
 PROGRESS_AFTER_BATCH_SHARE = 0.2  # chance that the progress file is written after a batch
-CUT_START_SHARE = 0.2  # chance that the power fails while a node updates its start counter
-START_STEPS = 20  # that power cut comes after at most this many steps
-EPOCH_STEPS = 60  # during --force-new-cluster, the power is cut after at most this many steps
+POWER_CUT_AT_START_SHARE = 0.2  # chance that the power fails while a node updates its start counter
+START_STEPS_MAX = 20  # that power cut comes after at most this many steps
+EPOCH_STEPS_MAX = 60  # during --force-new-cluster, the power is cut after at most this many steps
 CRASH_STEPS_PER_OPERATION = 12  # a crash comes after at most this many steps for each operation in the batch
 STEPS_OF_A_WRITE = 2  # appending to the log takes two steps: a write and a sync
-GIVEN_UP_SHARE = 0.3  # chance that the process exits instead of retrying after the disk refuses an operation
+EXIT_ON_REFUSAL_SHARE = 0.3  # chance that the process exits instead of retrying after the disk refuses an operation
 PIECE_BYTES = 100  # size of the chunks in which a snapshot is saved
 
 
@@ -65,7 +67,7 @@ class StoredDisk(SimulatedDisk):
 
     With `counts_starts` it also keeps the marker files of `storage.directory_age`: a count of the node's starts, and a
     progress file with its term and commit index. From these, a starting node detects that its directory was restored
-    from a backup. `is_older` is set after such a restore.
+    from a backup. `is_restored_from_backup` is set after such a restore.
     """
 
     def __init__(
@@ -83,19 +85,23 @@ class StoredDisk(SimulatedDisk):
         self._chunk_results: dict[int, tuple[ChunkOutcome, int]] = {}  # the storage's results, by id of the WriteChunk
         self._is_writing_log = False  # true while log writes are being stored
         self.files = simulated.SimulatedFileSystem()
-        self.files.draw = rng.random  # decides which sectors reach the disk when a sync fails
+        self.files.draw_for_failed_sync = rng.random  # decides which sectors reach the disk when a sync fails
         initial_members = None if genesis is None else configuration
-        RaftStorage.create(PATH, node_id, initial_members, file_ops=self.files, segment_bytes=segment_bytes)
+        RaftStorage.create(RAFT_DIRECTORY, node_id, initial_members, file_ops=self.files, segment_bytes=segment_bytes)
         self.storage = self._open()
         self.counts_starts = counts_starts
         self.progress_at_start = Seen(member=node_id)  # the start count, term and commit index at the last start
         self.durable_progress = self.progress_at_start  # the start count, term and commit index known to be durable
         self.backup: Backup | None = None
-        self.is_older = False
+        self.is_restored_from_backup = False
 
     def _open(self) -> RaftStorage:
         return RaftStorage.open(
-            PATH, self.node_id, introduction=self.genesis, file_ops=self.files, segment_bytes=self.segment_bytes
+            RAFT_DIRECTORY,
+            self.node_id,
+            introduction=self.genesis,
+            file_ops=self.files,
+            segment_bytes=self.segment_bytes,
         )
 
     def finish_batch(self) -> list[Input]:
@@ -126,7 +132,7 @@ class StoredDisk(SimulatedDisk):
             try:
                 return action()
             except DiskRefuses:
-                if self.rng.random() < GIVEN_UP_SHARE:
+                if self.rng.random() < EXIT_ON_REFUSAL_SHARE:
                     raise PowerCut from None
 
     def _store(self, batch: list[Operation]) -> None:
@@ -229,10 +235,10 @@ class StoredDisk(SimulatedDisk):
         """Set the model's `partial` to the bytes that the real storage has received so far of these snapshots."""
         mark_by_name = {f"{mark.index:016d}-{mark.term}-{mark.checksum}.part": mark for mark in marks}
         received: dict[SnapshotMark, bytes] = {}
-        for name in self.files.names(PATH):
+        for name in self.files.names(RAFT_DIRECTORY):
             if name in mark_by_name:
                 mark = mark_by_name[name]
-                received[mark] = self.files.read(PATH / name)[: mark.size_bytes]
+                received[mark] = self.files.read(RAFT_DIRECTORY / name)[: mark.size_bytes]
         self.partial = received
 
     def _store_with_failure(self, batch: list[Operation], kind: CrashKind) -> None:
@@ -275,7 +281,7 @@ class StoredDisk(SimulatedDisk):
         raise InvariantViolation("a disk that failed once is not written again", failure=failure)
 
     def flip_a_bit(self) -> bool:
-        paths = [PATH / name for name in self.files.names(PATH)]
+        paths = [RAFT_DIRECTORY / name for name in self.files.names(RAFT_DIRECTORY)]
         path = self.rng.choice([path for path in paths if self.files.size(path)])
         self.files.flip_bit(path, self.rng.randrange(self.files.size(path)), self.rng.randrange(8))
         return True
@@ -286,7 +292,7 @@ class StoredDisk(SimulatedDisk):
         if self.counts_starts:
             self._record_start_with_faults()
             require(
-                not self.is_older,
+                not self.is_restored_from_backup,
                 "a directory that was put back is refused",
                 node=self.node_id,
                 seen=self.durable_progress,
@@ -314,7 +320,7 @@ class StoredDisk(SimulatedDisk):
             data = b"".join(state(index, term))
             return [data[start : start + PIECE_BYTES] for start in range(0, len(data), PIECE_BYTES)]
 
-        self._run_with_power_cut(lambda: recovery.begin_epoch(self.storage, member, snapshot_chunks), EPOCH_STEPS)
+        self._run_with_power_cut(lambda: recovery.begin_epoch(self.storage, member, snapshot_chunks), EPOCH_STEPS_MAX)
         mark = self.storage.restored.snapshot
         # A new epoch skips INDEXES_SKIPPED indexes, so a snapshot below that index is from the old cluster.
         if mark is None or mark.index < recovery.INDEXES_SKIPPED:
@@ -356,8 +362,8 @@ class StoredDisk(SimulatedDisk):
 
     def _record_start_with_faults(self) -> None:
         """Update the start counter, sometimes after a first attempt that loses power. Raises OlderDirectory."""
-        if self.rng.random() < CUT_START_SHARE:
-            self._run_with_power_cut(self._record_start, START_STEPS)
+        if self.rng.random() < POWER_CUT_AT_START_SHARE:
+            self._run_with_power_cut(self._record_start, START_STEPS_MAX)
         self._record_start()
 
     def _record_start(self) -> None:
@@ -368,7 +374,7 @@ class StoredDisk(SimulatedDisk):
         commit = max(restored.hard_state.commit, snapshot_index)
         progress = Seen(member=self.node_id, term=restored.hard_state.term, commit=commit)
         self.durable_progress = self.progress_at_start = record_start(
-            PATH.parent, PATH, progress, last_index, self.files
+            NODE_DIRECTORY, RAFT_DIRECTORY, progress, last_index, self.files
         )
 
     def _write_progress_file(self) -> None:
@@ -377,10 +383,10 @@ class StoredDisk(SimulatedDisk):
             self.progress_at_start, term=self.hard_state.term, commit=min(self.hard_state.commit, self.last_index)
         )
         self.durable_progress = self.progress_at_start  # the new file replaces the synced one, and may then be lost
-        record_progress(PATH.parent, progress, self.files)
+        record_progress(NODE_DIRECTORY, progress, self.files)
         if self.rng.random() < PROGRESS_SYNCED_SHARE:
-            self.files.open(progress_path(PATH.parent)).sync()
-            self.files.sync_directory(PATH.parent.parent)
+            self.files.open(progress_path(NODE_DIRECTORY)).sync()
+            self.files.sync_directory(MARKER_DIRECTORY)
             self.durable_progress = progress
 
     def take_backup(self) -> None:
@@ -406,8 +412,8 @@ class StoredDisk(SimulatedDisk):
         )
         if not is_detectable:
             return False
-        self.files.restore_from(backup.files, PATH.parent)
-        self.is_older = True
+        self.files.restore_from(backup.files, NODE_DIRECTORY)
+        self.is_restored_from_backup = True
         return True
 
     def restore(self) -> Restored:

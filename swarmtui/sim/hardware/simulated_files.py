@@ -105,7 +105,7 @@ class SimulatedFile:
         try:
             self._begin_operation("sync", 0)
         except OSError:
-            self._content.fail_to_sync(self._disk.draw)
+            self._content.fail_to_sync(self._disk.draw_for_failed_sync)
             raise
         self._content.sync()
 
@@ -135,7 +135,7 @@ class SimulatedFileSystem:
     def __init__(self, capacity_bytes: int = CAPACITY_BYTES) -> None:
         self.capacity_bytes = capacity_bytes
         self.on_step: Callable[[str, Path, int], None] | None = None
-        self.draw: Callable[[], float] = lambda: 1.0
+        self.draw_for_failed_sync: Callable[[], float] = lambda: 1.0
         self.steps = 0
         self.generation = 0  # incremented to invalidate all open files
         self._visible: dict[Path, Content] = {}

@@ -59,9 +59,9 @@ class Observer:
         self.leaders: dict[int, str] = {}  # the ID of each term's leader
         self.chain: dict[tuple[int, int], tuple[int, bytes]] = {}  # (index, term) -> (previous term, data)
         self.committed: dict[int, Committed] = {}
-        self.truncating: dict[str, int] = {}  # by node: the term of a truncation that is not yet on disk
+        self.truncation_terms: dict[str, int] = {}  # by node: the term of a truncation that is not yet on disk
         self.states: dict[int, str] = {}  # state machine checksums, by snapshot index
-        self.on_quorum = 1  # every entry up to this index was once on a quorum of disks
+        self.last_index_on_quorum = 1  # every entry up to this index was once on a quorum of disks
         self.acknowledged = 0
         self.configuration: Configuration | None = None  # the latest committed configuration change
         self.removed: set[str] = set()  # nodes whose removal is committed
@@ -132,7 +132,7 @@ class Observer:
         if core.members.index > commit:
             previous = core.members.previous
             quorums.append(Quorum(member_ids(previous.voters), member_ids(previous.outgoing)))
-        for index in range(self.on_quorum + 1, commit + 1):
+        for index in range(self.last_index_on_quorum + 1, commit + 1):
             term = core.term_at(index)
             if term is None:
                 continue
@@ -149,7 +149,7 @@ class Observer:
                 if entry.kind is EntryKind.CONFIGURATION:
                     self.configuration = decode_configuration(entry.data)
                     self.removed |= self.configuration.departed_ids
-        self.on_quorum = max(self.on_quorum, commit)
+        self.last_index_on_quorum = max(self.last_index_on_quorum, commit)
         configuration = core.members.configuration_at(commit)
         if configuration.removed:
             barred = core.own_membership.barred
@@ -258,7 +258,7 @@ class Observer:
 
     def record_truncation(self, node: ObservedNode, term: int) -> None:
         """Record the term in which a node truncates its log. A delayed message can make this an outdated term."""
-        self.truncating.setdefault(node.id, term)
+        self.truncation_terms.setdefault(node.id, term)
 
     def check_disk_truncation(self, node: ObservedNode, dropped: list[Entry]) -> None:
         """Check that a truncation in term T drops no entry that was committed in term T or earlier.
@@ -266,7 +266,7 @@ class Observer:
         An entry committed in a later term may be dropped, because that commit did not count this disk.
         """
         assert node.core is not None
-        term = self.truncating.get(node.id, node.core.term)
+        term = self.truncation_terms.get(node.id, node.core.term)
         for entry in dropped:
             committed = self.committed.get(entry.index)
             may_be_dropped = committed is None or committed.term != entry.term or committed.by_term > term
@@ -275,7 +275,7 @@ class Observer:
         if not any(
             isinstance(operation, Write) and operation.truncate_after is not None for operation in node.disk.waiting
         ):
-            self.truncating.pop(node.id, None)
+            self.truncation_terms.pop(node.id, None)
 
     # ---- clients ----
 

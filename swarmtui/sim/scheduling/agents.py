@@ -83,7 +83,7 @@ class SimulatedAgent:
         self.last_assignment = (0, 0)
         self.processes: dict[str, SimulatedProcess] = {}
         self.session: SimulatedSession | None = None
-        self.sessions = 0  # how many sessions the agent has opened
+        self.session_count = 0
         self.serial = 0  # the number of the last status report
         self.unreported: dict[str, None] = {}  # the IDs of the tasks whose status must be reported, as an ordered set
         self.unacknowledged: dict[int, list[str]] = {}  # the task IDs of each unconfirmed report, by serial
@@ -166,8 +166,8 @@ class SimulatedAgent:
         leader = core.role.leader
         if not leader:
             return
-        self.sessions += 1
-        name = f"{self.id}-{self.sessions}"
+        self.session_count += 1
+        name = f"{self.id}-{self.session_count}"
         self.session = SimulatedSession(name, leader, self.cluster.now, self.cluster.now)
         self.unacknowledged.clear()
         description = NodeDescription(hostname=self.id, os="sim", architecture="sim", resources=RESOURCES)

@@ -54,7 +54,7 @@ class Operator:
         self.rng = scheduling.rng
         self.is_varied = self.cluster.parameters.varied
         self.updates = UpdateOperator(scheduling, agents, node_faults) if self.cluster.parameters.updates else None
-        self.overlapping: set[str] = set()  # services that have ever had a start-first update
+        self.start_first_service_ids: set[str] = set()  # services that have ever had a start-first update
 
     def submit_command(self) -> None:
         """Submit a random command to the leader, or a repair during recovery, and schedule the next command."""
@@ -102,7 +102,7 @@ class Operator:
             config = UpdateConfig(self.rng.randint(0, 2), failure_action=action, monitor_ns=SECOND_NS)
             if self.is_varied and self.rng.random() < 0.5:
                 config = attrs.evolve(config, order=UpdateOrder.START_FIRST)
-                self.overlapping.add(service.id)
+                self.start_first_service_ids.add(service.id)
             spec = attrs.evolve(with_forced_update(service.spec), update_config=config)
             self.cluster.counts["updates"] += 1
             if self.rng.random() < 0.7:

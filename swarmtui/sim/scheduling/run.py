@@ -143,7 +143,7 @@ class Scheduling:
                 )
         for slot, count in slots.items():
             service_id = slot[0]
-            may_start_first = self.verdicts or service_id in self.operator.overlapping
+            may_start_first = self.verdicts or service_id in self.operator.start_first_service_ids
             count_max = 2 if may_start_first else 1
             require(count <= count_max, "one task that is meant to run in a slot", slot=slot, count=count)
 
@@ -153,7 +153,7 @@ class Scheduling:
         self._completed_at[service_id] = status.completed_at
         return bool(status.completed_at) and status.completed_at != previous
 
-    def heal(self) -> None:
+    def end_faults(self) -> None:
         """Stop the operator's random changes and the random task failures."""
         self.state.in_fault_phase = False
 

@@ -19,7 +19,7 @@ class SchedulingState:
         self.cluster = cluster
         self.rng = cluster.rng
         self.is_active = self.in_fault_phase = cluster.parameters.services > 0
-        self.ids = 0  # how many IDs have been issued
+        self.id_count = 0
         self.executions: list[Execution] = []  # every program that any agent has started
 
     @property
@@ -27,5 +27,5 @@ class SchedulingState:
         return WALL_TIME_AT_START + self.cluster.now
 
     def new_id(self) -> str:
-        self.ids += 1
-        return f"id{self.ids:06d}"
+        self.id_count += 1
+        return f"id{self.id_count:06d}"

@@ -55,7 +55,9 @@ class UpdateOperator:
         self.node_faults = node_faults
         self.cluster = scheduling.cluster
         self.rng = scheduling.rng
-        self._downs: set[int] = set()  # shutdowns already carried out, identified by the cluster record's version
+        self._shutdown_versions: set[int] = (
+            set()
+        )  # shutdowns already carried out, identified by the cluster record's version
 
     def create_services(self) -> list[Create]:
         specs = [
@@ -72,8 +74,8 @@ class UpdateOperator:
         """
         settings = get_cluster(store)
         chance = self.rng.random()
-        if settings.shutting_down and settings.version not in self._downs:
-            self._downs.add(settings.version)
+        if settings.shutting_down and settings.version not in self._shutdown_versions:
+            self._shutdown_versions.add(settings.version)
             self._shut_down_cluster()
             return ()
         if settings.shutting_down or chance < 0.04:
