@@ -49,7 +49,7 @@ def run_lab(context: Context, request: ListLab | OpenLab, share: Share | None) -
     app = LabApp(run)
     app.share = share
     run_on_terminal(app)
-    for path in app.saved:
+    for path in app.saved_scripts:
         context.out.show(Line(f"saved {path}"))
     return app.return_code or DONE
 

@@ -83,19 +83,19 @@ class LogParser:
     """Turns the bytes of a response into whole lines."""
 
     def __init__(self) -> None:
-        self._tty: bool | None = None  # whether the messages come without frames; None until the first byte
+        self._is_unframed: bool | None = None  # true for a service with a TTY; None until the first byte
         self._buffer = b""
         self._partial: dict[tuple[str, int], tuple[SwarmLogLine, bytes]] = {}  # unfinished lines, by task and stream
 
     def feed(self, data: bytes) -> Iterator[SwarmLogLine | LogGap]:
-        if self._tty is None and data:  # a frame starts with its stream number, and a bare message with text
-            self._tty = data[0] > DOCKER_ERRORS
+        if self._is_unframed is None and data:  # a frame starts with its stream number, and a bare message with text
+            self._is_unframed = data[0] > DOCKER_ERRORS
         self._buffer += data
-        return self._parse_unframed() if self._tty else self._parse_frames()
+        return self._parse_unframed() if self._is_unframed else self._parse_frames()
 
     def finish(self) -> Iterator[SwarmLogLine | LogGap]:
         """Yield the remaining lines, which have no newline."""
-        if self._tty:
+        if self._is_unframed:
             yield from self._split_at_headers(self._buffer)
         yield from (_with_text(line, text) for line, text in self._partial.values())
 

@@ -77,14 +77,14 @@ class SwarmPoller:
         self._report: Callable[[PollResult], object] = lambda _: None
         self._event_numbers = itertools.count(1)
         self._wake = trio.Event()
-        self._focus: frozenset[str] = frozenset()  # the IDs of the services that the user is looking at
+        self._watched_service_ids: frozenset[str] = frozenset()  # the IDs of the services that the user is looking at
         self._active_until: dict[str, float] = {}  # until when to poll each recently changed service's tasks
         self._all_tasks_due = -math.inf
         self._took_s: dict[str, float] = {"nodes": 0.0, "info": 0.0}  # the last duration of each kind of request
 
     def watch_services(self, service_ids: Iterable[str]) -> None:
         """Include the tasks of these services in every poll."""
-        self._focus = frozenset(service_ids)
+        self._watched_service_ids = frozenset(service_ids)
 
     def poll_soon(self) -> None:
         self._wake.set()
@@ -123,7 +123,7 @@ class SwarmPoller:
         if nodes_changed or now >= self._all_tasks_due:
             changed_ids |= await self._timed_request("tasks", swarm.refresh_tasks(builder, None))
             self._all_tasks_due = now + max(timing.all_tasks_min_s, timing.all_tasks_factor * self._took_s["tasks"])
-        elif service_ids := {*changed_ids, *self._focus, *self._active_until}:
+        elif service_ids := {*changed_ids, *self._watched_service_ids, *self._active_until}:
             changed_ids |= await self._timed_request(
                 "tasks", swarm.refresh_tasks(builder, service_ids), is_typical=False
             )

@@ -65,7 +65,9 @@ class StoredForm:
     """Normalizes specs as one engine version does. `network_names` maps network IDs to the names that were posted."""
 
     def __init__(self, api_version: tuple[int, ...], network_names: Mapping[str, str]) -> None:
-        self._unknown = {field for field, first_version in FIRST_API_VERSIONS.items() if api_version < first_version}
+        self._unsupported = {
+            field for field, first_version in FIRST_API_VERSIONS.items() if api_version < first_version
+        }
         self._parses_addresses = api_version >= PARSES_ADDRESSES
         self._network_names = network_names
 
@@ -77,7 +79,7 @@ class StoredForm:
 
     def unsupported_fields(self, value: Any, field: Field = ()) -> Iterator[Field]:
         """Yield the fields of a posted spec that this engine version does not support."""
-        if field[-2:] in self._unknown and value:
+        if field[-2:] in self._unsupported and value:
             yield field
         if isinstance(value, list):
             for item in value:
@@ -90,7 +92,7 @@ class StoredForm:
         stored = dict(DEFAULTS.get(name, {}))
         for key, posted_value in fields.items():
             value = self._normalize_value(key, posted_value)
-            if value is None or key in OMITTED_FIELDS or (name, key) in self._unknown:
+            if value is None or key in OMITTED_FIELDS or (name, key) in self._unsupported:
                 continue
             # An object is kept even if it is empty, unless it is a table of texts or the options of a bind mount.
             is_object = isinstance(value, dict) and key not in (*TEXT_TABLES, "BindOptions")

@@ -125,7 +125,7 @@ def test_switching_a_rule_rewinds_to_the_first_move_with_another_result(rule, mo
     position = run.position
     assert run.steps[position - 1].move == move
     assert sentence in run.played[-1].sentence != with_rule.sentence
-    assert caption(run, other_run=with_rule).endswith(run.played[-1].sentence)
+    assert caption(run, result_before_switch=with_rule).endswith(run.played[-1].sentence)
     assert run.replay_without_rule("") is not None
     assert (run.position, run.played[-1]) == (position, with_rule)
     run.go_to(position - 1)

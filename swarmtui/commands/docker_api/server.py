@@ -61,7 +61,7 @@ class ApiConnection:
         self._api_version = api_version
         self._http = h11.Connection(h11.SERVER, HEAD_BYTES_MAX)
         self._is_upload = is_upload
-        self._is_head = False  # the current request's method is HEAD, so its response has no body
+        self._is_head_request = False  # the current request's method is HEAD, so its response has no body
         self._head: h11.Request  # the request line and the headers of the current request
 
     async def serve(self) -> None:
@@ -78,7 +78,7 @@ class ApiConnection:
                 self._http.start_next_cycle()
 
     async def _receive_request(self) -> HttpRequest:
-        self._is_head = False
+        self._is_head_request = False
         if not self._http.trailing_data[0]:  # no bytes of the next request have arrived yet
             with trio.move_on_after(IDLE_TIMEOUT_S) as idle:
                 self._http.receive_data(await self._stream.receive_some())
@@ -89,7 +89,7 @@ class ApiConnection:
             if not isinstance(head, h11.Request):
                 raise _Disconnected
             self._head = head
-            self._is_head = head.method == b"HEAD"
+            self._is_head_request = head.method == b"HEAD"
             path, _, query = head.target.decode().partition("?")
             request = HttpRequest(
                 head.method.decode(), unquote(path), dict(parse_qsl(query)), target=head.target.decode()
@@ -163,7 +163,7 @@ class ApiConnection:
             body = msgspec.json.encode(body) + b"\n"
             content_type = "application/json"
         head = self._response_head(response.status, content_type, ("Content-Length", str(len(body))), *headers)
-        if self._is_head:
+        if self._is_head_request:
             body = b""
         await self._send(head, h11.Data(body), h11.EndOfMessage())
 

@@ -106,7 +106,7 @@ class LabScreen(Screen[None]):
 
 
 class LabApp(ShareableApp):
-    """The lab's application. `saved` holds the text of each saved script, by path."""
+    """The lab's application. `saved_scripts` holds the text of each saved script, by path."""
 
     CSS_PATH = "../../console/console.tcss"
     TITLE = "swarmtui lab"
@@ -117,7 +117,7 @@ class LabApp(ShareableApp):
         self.lab = LabView(run)
         self.speaks_ascii = needs_ascii()
         self.theme_switcher = ThemeSwitcher(self)
-        self.saved: dict[Path, str] = {}
+        self.saved_scripts: dict[Path, str] = {}
 
     def get_theme_variable_defaults(self) -> dict[str, str]:
         return dict(VARIABLE_DEFAULTS)
@@ -146,7 +146,7 @@ class LabApp(ShareableApp):
 
     def show_notice(self, notice: str) -> None:
         self.lab.notice = notice
-        self.lab.other_run = None
+        self.lab.result_before_switch = None
         self.redraw()
 
     def redraw(self) -> None:
@@ -163,7 +163,7 @@ class LabApp(ShareableApp):
         """
         lab = self.lab
         lab.notice = ""
-        lab.other_run = None
+        lab.result_before_switch = None
         lab.is_stepping = is_stepping
         violations = lab.run.violations
         try:
@@ -280,7 +280,7 @@ class LabApp(ShareableApp):
         """Replay the run without `rule`, or with all rules for "". None means that the menu was dismissed."""
         if rule is not None:
             with self.redraw_after_change(pause=True, is_stepping=self.lab.is_stepping) as run:
-                self.lab.other_run = run.replay_without_rule(rule)
+                self.lab.result_before_switch = run.replay_without_rule(rule)
 
     def action_hint(self) -> None:
         """Show the challenge's next hint, or its goal again after the last hint."""
@@ -313,7 +313,7 @@ class LabApp(ShareableApp):
         except OSError as error:
             self.show_notice(f"Cannot save {path}: {error.strerror}")
         else:
-            self.saved[path] = run.text()
+            self.saved_scripts[path] = run.text()
             self.show_notice(f"Saved. Open it with: swarmtui lab {path}")
 
     def _confirm_discard(self, key: str) -> bool:
@@ -323,7 +323,7 @@ class LabApp(ShareableApp):
         """
         run = self.lab.run
         warning = f"Your answer is not saved. Press s to save it, or {key} again to discard it."
-        saved_texts = (run.script.text(), *self.saved.values())
+        saved_texts = (run.script.text(), *self.saved_scripts.values())
         if not run.moves_to_solve or self.lab.notice == warning or run.text() in saved_texts:
             return True
         self.show_notice(warning)

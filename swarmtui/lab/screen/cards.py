@@ -9,7 +9,7 @@ from swarmtui.console.drawing.node_card import Card, CardStyle
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
 from swarmtui.lab.cluster import LabCluster
 from swarmtui.lab.node import LabNode
-from swarmtui.lab.screen.state import Changes, ValueChange, partition_sides
+from swarmtui.lab.screen.state import Changes, NodeChange, partition_sides
 from swarmtui.lab.screen.view import Block, LabView
 from swarmtui.raft.candidate import Candidate
 
@@ -35,7 +35,7 @@ def draw_cards(view: LabView, changes: Changes, width: int) -> Block:
     return block
 
 
-def _node_card(view: LabView, node: LabNode, change: ValueChange) -> Card:
+def _node_card(view: LabView, node: LabNode, change: NodeChange) -> Card:
     cluster = view.run.cluster
     now = change.now
     leader_terms = (other.running_core.term for other in cluster.nodes.values() if other.is_leader)
@@ -82,7 +82,7 @@ def _followed_node(node: LabNode, cluster: LabCluster) -> LabNode | None:
     return source if source.running_core.term == node.running_core.term and _granting_voters(source) else None
 
 
-def _status_spans(node: LabNode, change: ValueChange, *, has_value: bool) -> tuple[Span, ...]:
+def _status_spans(node: LabNode, change: NodeChange, *, has_value: bool) -> tuple[Span, ...]:
     """Return a card's status: the value of x, if `has_value` asks for it, and a stalled disk or the latest change."""
     before, now = change
     words = []
@@ -95,7 +95,7 @@ def _status_spans(node: LabNode, change: ValueChange, *, has_value: bool) -> tup
     return tuple(words)
 
 
-def _what_changed(change: ValueChange) -> str:
+def _what_changed(change: NodeChange) -> str:
     """Describe the most important change in a word or two."""
     before, now = change
     if now.condition is NodeCondition.LEADER and (before.condition, before.term) != (now.condition, now.term):

@@ -17,9 +17,9 @@ WELCOME = (
 
 def draw_guide(view: LabView, width: int, rows_max: int) -> Block:
     run = view.run
-    if view.other_run is not None:
+    if view.result_before_switch is not None:
         title = "The runs part here"
-        rows = _compare_runs(run, view.other_run, width)
+        rows = _compare_runs(run, view.result_before_switch, width)
     else:
         title = _title(run)
         caption = _caption(view, width)
@@ -60,7 +60,7 @@ def _next_key_hint(view: LabView) -> list[Span]:
     run = view.run
     if not run.page_start_positions:
         return []
-    if view.other_run is not None:
+    if view.result_before_switch is not None:
         return _key_hint("PgDn", "continues this run")
     if run.is_at_end:
         if run.script.rule:
@@ -112,7 +112,7 @@ def _latest_result(view: LabView, width: int) -> list[Line]:
 
 
 def _compare_runs(run: LabRun, earlier_result: Played, width: int) -> list[Line]:
-    """Show the result of one move before the rule was switched (`other`) above its result now."""
+    """Show the result of one move before the rule was switched (`earlier_result`) above its result now."""
     now, before = ("OFF", "ON") if run.script.without else ("ON", "OFF")
     return [
         *wrap_paragraph(earlier_result.sentence, width, "quiet", (f"Before, rule {before}:", "quiet")),

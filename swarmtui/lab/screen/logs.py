@@ -12,7 +12,7 @@ from swarmtui.console.model.node_condition import LOOKS, NodeCondition
 from swarmtui.lab.cluster import LabCluster
 from swarmtui.lab.narration import entry_text
 from swarmtui.lab.node import LabNode
-from swarmtui.lab.screen.state import Changes, ShownNode, ValueChange, partition_sides
+from swarmtui.lab.screen.state import Changes, NodeChange, ShownNode, partition_sides
 from swarmtui.lab.screen.view import Block
 
 LABEL_WIDTH = len("index")
@@ -53,7 +53,7 @@ def draw_logs(cluster: LabCluster, changes: Changes, width: int, height: int) ->
     return Block(width, [((" ", PLAIN), *line) for line in lines]).in_frame(height, "Replicated log", detail, footer)
 
 
-def _log_row(id: str, change: ValueChange, indexes: range, note: Span, *, is_partitioned: bool) -> BoxRow:
+def _log_row(id: str, change: NodeChange, indexes: range, note: Span, *, is_partitioned: bool) -> BoxRow:
     now = change.now
     look = LOOKS[now.condition]
     label = (f"  {id}", PLAIN) if now.condition is NodeCondition.FOLLOWER else (f"{look.glyph} {id}", look.ink)
@@ -61,7 +61,7 @@ def _log_row(id: str, change: ValueChange, indexes: range, note: Span, *, is_par
     return BoxRow((label,), boxes, (note,), now.condition is NodeCondition.DOWN, is_partitioned)
 
 
-def _entry_box(change: ValueChange, index: int) -> Box:
+def _entry_box(change: NodeChange, index: int) -> Box:
     old_state, old_term = _entry_state(change.before, index)
     state, term = _entry_state(change.now, index)
     is_newly_committed = state is EntryState.COMMITTED and old_state is not EntryState.COMMITTED
@@ -76,7 +76,7 @@ def _entry_state(state: ShownNode, index: int) -> tuple[EntryState, int]:
     return entry_state, state.terms[index - 1]
 
 
-def _log_note(node: LabNode, change: ValueChange) -> Span:
+def _log_note(node: LabNode, change: NodeChange) -> Span:
     """Return the note beside a node's log: that its last entry is not on disk, else its role, else its matchIndex."""
     before, now = change
     if not node.disk.has_entry(len(now.terms), now.terms[-1]):

@@ -56,7 +56,7 @@ def _past_event_rows(view: LabView, width: int, count: int) -> list[DiagramRow]:
     """Return rows for the newest events. Events of earlier moves are dim, or hidden when paging through a scene."""
     played = view.run.played
     highlight_start = view.highlight_start
-    first = highlight_start if view.is_paging and view.other_run is None else 0
+    first = highlight_start if view.is_paging and view.result_before_switch is None else 0
     rows: list[DiagramRow] = []  # newest first
     for position in reversed(range(first, len(played))):
         for event in reversed(played[position].events):

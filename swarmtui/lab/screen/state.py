@@ -31,19 +31,19 @@ class ShownNode:
     match: int | None
 
 
-class ValueChange(NamedTuple):
+class NodeChange(NamedTuple):
     """A node at `LabView.highlight_start` and at the current position."""
 
     before: ShownNode
     now: ShownNode
 
 
-Changes = Mapping[str, ValueChange]  # by node ID; it includes the nodes that have not changed
+Changes = Mapping[str, NodeChange]  # by node ID; it includes the nodes that have not changed
 
 
 def node_changes(view: LabView) -> Changes:
     before = _node_states(view.run.cluster_at(view.highlight_start), view.selected_node)
-    return {id: ValueChange(before[id], now) for id, now in _node_states(view.run.cluster, view.selected_node).items()}
+    return {id: NodeChange(before[id], now) for id, now in _node_states(view.run.cluster, view.selected_node).items()}
 
 
 def shown_leader(cluster: LabCluster, selected: str) -> LabNode | None:

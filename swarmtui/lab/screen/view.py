@@ -27,7 +27,7 @@ class LabView:
     is_stepping: bool = False  # the user has made a move or a selection since turning a page
     # Switching a rule on or off replays the run up to the first move that now has a different result. This is the
     # result that the move had before, which the screen shows beside the new one until the user's next action.
-    other_run: Played | None = None
+    result_before_switch: Played | None = None
     notice: str = ""  # a message for the user, such as why a move is invalid
 
     @property
@@ -48,7 +48,9 @@ class LabView:
         it undid. If a rewind lies in that range, the highlight therefore starts after it.
         """
         run = self.run
-        start = run.current_page_start if self.is_paging and self.other_run is None else max(0, run.position - 1)
+        start = (
+            run.current_page_start if self.is_paging and self.result_before_switch is None else max(0, run.position - 1)
+        )
         rewinds = (position for position in range(start, run.position) if run.steps[position].move == "rewind")
         return max((position + 1 for position in rewinds), default=start)
 
