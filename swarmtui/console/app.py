@@ -123,7 +123,7 @@ class ConsoleApp(ShareableApp):
         self.screen_diff = ScreenDiff()
         self._paint_interval_s = paint_interval_s
         self._on_first_frame = on_first_frame
-        self._forget_signals: Callable[[], None] = lambda: None
+        self._restore_signal_handlers: Callable[[], None] = lambda: None
         self.offers_stop = False  # whether Ctrl-C offers to stop the project
         self.should_stop = False  # whether the user has accepted that offer
 
@@ -174,7 +174,9 @@ class ConsoleApp(ShareableApp):
         self.theme_switcher.warn_of_bad_files()
         self.set_class(self.state.ascii_only, "-ascii")
         loop = asyncio.get_running_loop()
-        self._forget_signals = leave_on_signals(lambda number: loop.call_soon_threadsafe(self._leave_on_signal, number))
+        self._restore_signal_handlers = leave_on_signals(
+            lambda number: loop.call_soon_threadsafe(self._leave_on_signal, number)
+        )
         self.app_resume_signal.subscribe(self, lambda _: self.action_redraw())
         self.call_after_refresh(self.state.backend.start, self.state.observe)
         self.set_timer(FIRST_FRAME_S, self._on_first_frame)
@@ -203,7 +205,7 @@ class ConsoleApp(ShareableApp):
         with contextlib.suppress(RecordingError):  # a recording is readable even if its end is missing
             self.state.recorder.stop()
         await self.state.backend.stop()
-        self._forget_signals()
+        self._restore_signal_handlers()
 
     # ----------------------------------------------------------------------------------------------------- painting
 

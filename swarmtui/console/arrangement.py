@@ -106,19 +106,19 @@ def _rows_below_log(needs: PaneNeeds) -> int:
 
 def _arrange_narrow_raft(needs: PaneNeeds, area: Region) -> Regions:
     """Place the nodes, a list and "What happened". If space is short, omit the graph, then tasks, then cards."""
-    is_figure = needs.active == RAFT and not needs.lists_entries
-    pane_rows = needs.managers + TABLE_EDGES if is_figure else LIST_ROWS_MIN
+    shows_log_diagram = needs.active == RAFT and not needs.lists_entries
+    pane_rows = needs.managers + TABLE_EDGES if shows_log_diagram else LIST_ROWS_MIN
     node_rows = min(needs.nodes[-1], area.height - pane_rows - WHAT_HAPPENED_ROWS_MIN)
     if node_rows < needs.nodes[0]:
-        has_priority = is_figure or needs.is_at_nodes
+        has_priority = shows_log_diagram or needs.is_at_nodes
         node_rows = needs.nodes[0] if has_priority and area.height - needs.nodes[0] >= pane_rows else 1
     spare = area.height - node_rows - pane_rows
-    if not is_figure:
+    if not shows_log_diagram:
         wanted_rows = WHAT_HAPPENED_ROWS if spare > 2 * WHAT_HAPPENED_ROWS else WHAT_HAPPENED_ROWS_MIN
         banner_rows = max(0, min(spare, wanted_rows))
         spare -= banner_rows
-        for_list = min(LIST_EXTRA_ROWS, max(0, spare - 1))  # the first spare row is for the note on the tasks
-        node_rows += rows_for_tasks(needs, node_rows, spare - for_list)
+        extra_list_rows = min(LIST_EXTRA_ROWS, max(0, spare - 1))  # the first spare row is for the note on the tasks
+        node_rows += rows_for_tasks(needs, node_rows, spare - extra_list_rows)
         return stack_panes(area, [(NODES, node_rows), (WHAT_HAPPENED, banner_rows), (needs.active, area.height)])[0]
     banner_rows = WHAT_HAPPENED_ROWS + 2 if needs.height + 2 >= TALL else WHAT_HAPPENED_ROWS - 1
     node_rows += rows_for_tasks(needs, node_rows, spare - max(banner_rows, needs.notice) - _rows_kept_for_chart(needs))

@@ -45,7 +45,7 @@ from swarmtui.console.panes.write_pane import WritePane
 from swarmtui.console.terminal.textual_internals import remove_empty_toasts
 from swarmtui.console.view import View
 
-MOVES = frozenset(("move", "page", "move_sideways", "home", "end", "next_pane", "previous_pane"))
+MOVE_ACTIONS = frozenset(("move", "page", "move_sideways", "home", "end", "next_pane", "previous_pane"))
 
 
 class _Body(Container):
@@ -76,7 +76,7 @@ class ClusterScreen(Screen[None]):
         self.is_full = False  # whether the current pane fills the screen
         self.hides_services = False  # the Raft layout hides the Services pane until the user opens it
         self._place_panes: Callable[[PaneNeeds], Regions] = arrange
-        self._offers_panes = True
+        self._shows_tabs = True
         self.active = RAFT
         self._scrolled_to_service = ""  # the service that the task list was last scrolled to
         self._banner_since = opened_at  # an earlier banner must not clear the warnings shown at startup
@@ -108,18 +108,18 @@ class ClusterScreen(Screen[None]):
         }
         self.output_target: KeyTarget | None = None  # the target whose output is shown
         self._current_pane: ListPane | NodeStrip = self.nodes
-        self._lower = EVENTS  # the pane at the bottom: OUTPUT or EVENTS
+        self._lower_pane = EVENTS  # the pane at the bottom: OUTPUT or EVENTS
         self._view: View | None = None
-        self._is_show_due = False
-        self._wants_nodes = False  # whether the user moved the focus to the nodes
-        self._arranged: PaneNeeds | None = None
-        self._placed: dict[int, FramedPane] = {
+        self._is_repaint_scheduled = False
+        self._is_focus_on_nodes = False  # whether the user moved the focus to the nodes
+        self._arranged_for: PaneNeeds | None = None
+        self._all_panes: dict[int, FramedPane] = {
             NODES: self.nodes,
             **self.panes,
             WRITES: self.writes,
             WHAT_HAPPENED: self.what_happened,
         }
-        self._body = _Body(*self._placed.values(), id="panes")
+        self._body = _Body(*self._all_panes.values(), id="panes")
 
     def compose(self) -> ComposeResult:
         yield from (self.status, self._body, self.too_small, self.key_bar, self.time_bar, self.menu, self.command_line)
@@ -134,7 +134,7 @@ class ClusterScreen(Screen[None]):
         current_pane = self.current_pane
         for pane in (self.nodes, *self.panes.values()):
             pane.is_current_pane = pane is current_pane
-        self._wants_nodes = current_pane is self.nodes
+        self._is_focus_on_nodes = current_pane is self.nodes
         self.status.shows_raft = (
             self.pane_layout is not ScreenLayout.SERVICES or len(snapshot.managers) > 1 or self.is_swarm
         )
@@ -206,11 +206,11 @@ class ClusterScreen(Screen[None]):
 
     def _schedule_repaint(self) -> None:
         """Schedule one repaint after the next refresh, however often this is called before then."""
-        if not self._is_show_due:
-            self._is_show_due = self.call_after_refresh(self._run_scheduled_repaint)
+        if not self._is_repaint_scheduled:
+            self._is_repaint_scheduled = self.call_after_refresh(self._run_scheduled_repaint)
 
     def _run_scheduled_repaint(self) -> None:
-        self._is_show_due = False
+        self._is_repaint_scheduled = False
         self.show_again()
 
     def set_initial_view(self, view: View) -> None:
@@ -227,18 +227,18 @@ class ClusterScreen(Screen[None]):
         self.service_list.offer_all(layout is ScreenLayout.SERVICES and not self.is_swarm)
         if layout is ScreenLayout.RAFT:
             self.active = RAFT
-            self._lower = EVENTS
+            self._lower_pane = EVENTS
             self.show_pane(NODES)
         else:
             self.active = SERVICES
-            self._lower = OUTPUT
+            self._lower_pane = OUTPUT
             self.show_pane(SERVICES)
 
     def use_arrangement(self, place_panes: Callable[[PaneNeeds], Regions], *, shows_tabs: bool) -> None:
         """Place the panes with `place_panes` instead of `arrange`. With `shows_tabs`, hidden panes get tabs."""
         self._place_panes = place_panes
-        self._offers_panes = shows_tabs
-        self._arranged = None
+        self._shows_tabs = shows_tabs
+        self._arranged_for = None
 
     def on_resize(self, event: events.Resize) -> None:
         self.is_too_small = event.size.width < WIDTH_MIN or event.size.height < HEIGHT_MIN
@@ -249,18 +249,18 @@ class ClusterScreen(Screen[None]):
     def _arrange_panes(self) -> None:
         """Place the panes again, if anything that their placement depends on has changed."""
         if self.active in (OUTPUT, EVENTS):
-            self._lower = self.active
+            self._lower_pane = self.active
         if self._view is None:
             return
         needs = self._layout_needs(self._view)
-        if needs == self._arranged:
+        if needs == self._arranged_for:
             return
         regions = self._place_panes(needs)
-        self._arranged = needs
+        self._arranged_for = needs
         tabs = self._tabs_for_hidden_panes(regions)
         framed = [number for number, region in regions.items() if region.height > NOTICE_ROWS_MAX + 1]
         bottom_pane = max(framed, key=lambda number: (regions[number].bottom, regions[number].width), default=None)
-        for number, pane in self._placed.items():
+        for number, pane in self._all_panes.items():
             region = regions.get(number, Region())
             pane.display = number in regions
             pane.styles.offset = region.offset
@@ -270,7 +270,7 @@ class ClusterScreen(Screen[None]):
             pane.shows_echo = number == bottom_pane
 
     def _tabs_for_hidden_panes(self, regions: Regions) -> tuple[tuple[int, str], ...]:
-        if not self._offers_panes or self.is_full:
+        if not self._shows_tabs or self.is_full:
             return ()
         hidden = [number for number in self.panes if number not in regions]
         if self.pane_layout is not ScreenLayout.RAFT and RAFT in hidden:
@@ -291,13 +291,13 @@ class ClusterScreen(Screen[None]):
             width=width,
             height=height,
             active=RAFT if is_replaying_election else self.active,
-            lower=self._lower,
+            lower=self._lower_pane,
             is_full=self.is_full and not is_replaying_election,
             nodes=node_heights,
             task_rows=task_rows,
             has_connections=snapshot.has_connections,
             shows_nodes=len(snapshot.nodes) > 1 and self.status.shows_raft,
-            is_at_nodes=self._wants_nodes,
+            is_at_nodes=self._is_focus_on_nodes,
             managers=len(snapshot.managers),
             lists_entries=self.log_grid.shows_list and not is_replaying_election,
             services=None if self.hides_services or is_replaying_election else len(snapshot.services),
@@ -316,9 +316,9 @@ class ClusterScreen(Screen[None]):
         else:
             self.is_full = False
         if focus:
-            self._wants_nodes = not number
+            self._is_focus_on_nodes = not number
         self._arrange_panes()
-        self._placed[number].display = True  # even before the first view, so that it can take the focus
+        self._all_panes[number].display = True  # even before the first view, so that it can take the focus
         if number and self._view is not None:
             self.panes[number].activate(self._view)
             if opens_tasks:
@@ -337,7 +337,7 @@ class ClusterScreen(Screen[None]):
     @property
     def is_log_replaced(self) -> bool:
         """Whether a pane that the user has opened takes the place of the log."""
-        is_other_open = self.pane_layout is ScreenLayout.RAFT and self._offers_panes and self.active != RAFT
+        is_other_open = self.pane_layout is ScreenLayout.RAFT and self._shows_tabs and self.active != RAFT
         return is_other_open and not self.log_grid.display
 
     @property
@@ -398,7 +398,7 @@ class ClusterScreen(Screen[None]):
         return isinstance(current_pane, NodeStrip) or (current_pane.HAS_CURSOR and current_pane.count > 0)
 
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
-        if action in MOVES and isinstance(self.focused, Input):
+        if action in MOVE_ACTIONS and isinstance(self.focused, Input):
             return False  # the input line gets the key instead
         return super().check_action(action, parameters)
 

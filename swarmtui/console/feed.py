@@ -13,7 +13,7 @@ from swarmtui.console.model.fold import Model
 from swarmtui.console.model.observations import MarkSeen, Observation
 
 BUFFERED_MAX = 20_000
-FOLDED_MAX = 4_000  # observations applied per tick, so that a flood never delays key handling
+APPLIED_PER_TICK_MAX = 4_000  # observations applied per tick, so that a flood never delays key handling
 
 
 class Buffer:
@@ -44,8 +44,8 @@ class Buffer:
         self.dropped += before - len(self._waiting)
 
     def drain(self, model: Model, *listeners: Callable[[Observation, float], None]) -> int:
-        """Pass up to FOLDED_MAX observations to the model and the `listeners`. Return their number."""
-        count = min(len(self._waiting), FOLDED_MAX)
+        """Pass up to APPLIED_PER_TICK_MAX observations to the model and the `listeners`. Return their number."""
+        count = min(len(self._waiting), APPLIED_PER_TICK_MAX)
         for _ in range(count):
             now, observation = self._waiting.popleft()
             model.apply_observation(observation, now)

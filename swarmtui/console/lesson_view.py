@@ -34,8 +34,8 @@ def arrange_lesson(needs: PaneNeeds, *, shows_what_happened: bool) -> Regions:
     if needs.is_full or needs.layout is not ScreenLayout.RAFT:
         return arrange(needs)
     log_rows = needs.managers + TABLE_EDGES
-    is_figure = needs.active == RAFT and not needs.lists_entries
-    pane_rows = log_rows if is_figure else LIST_ROWS_MIN
+    shows_log_diagram = needs.active == RAFT and not needs.lists_entries
+    pane_rows = log_rows if shows_log_diagram else LIST_ROWS_MIN
     node_rows = min(needs.nodes[-1], needs.height - pane_rows)
     if node_rows < needs.nodes[0]:
         node_rows = 1
@@ -43,7 +43,7 @@ def arrange_lesson(needs: PaneNeeds, *, shows_what_happened: bool) -> Regions:
     if needs.has_connections and needs.height - node_rows - pane_rows >= BRIEF_CHART_ROWS:
         chart_rows = BRIEF_CHART_ROWS
     spare = needs.height - node_rows - pane_rows - chart_rows
-    banner_rows_min = WHAT_HAPPENED_ROWS_MIN if is_figure else WHAT_HAPPENED_ROWS
+    banner_rows_min = WHAT_HAPPENED_ROWS_MIN if shows_log_diagram else WHAT_HAPPENED_ROWS
     banner_rows = 0
     if shows_what_happened and spare >= banner_rows_min:
         banner_rows = min(spare, WHAT_HAPPENED_ROWS)
@@ -51,7 +51,7 @@ def arrange_lesson(needs: PaneNeeds, *, shows_what_happened: bool) -> Regions:
         node_rows += rows_for_tasks(needs, node_rows, spare - banner_rows)
         spare = needs.height - node_rows - pane_rows - chart_rows
     spaced_log_rows = log_rows + needs.managers - 1
-    if is_figure and banner_rows:
+    if shows_log_diagram and banner_rows:
         heights = [
             (RAFT, spaced_log_rows if spaced_log_rows - log_rows <= spare - banner_rows else log_rows),
             (WRITES, chart_rows),

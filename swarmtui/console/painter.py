@@ -46,7 +46,7 @@ class Painter:
         self._input_tick = 0  # of the last key or click
         self._timer_tick = 0  # when an election timer was last seen to move
         self._log_ends_tick = 0  # when the ends of the logs were last requested
-        self._steady_at: object = None  # the `_time_key` of the last full repaint, if the cluster was steady
+        self._painted_time_key: object = None  # the `_time_key` of the last full repaint, if the cluster was steady
 
     def on_input(self) -> None:
         self._input_tick = self._ticks
@@ -55,7 +55,7 @@ class Painter:
         """Apply the buffered observations, and repaint what they or the time may have changed."""
         if not self._is_screen_ready:
             return
-        is_throttled = self._count_flood()
+        is_throttled = self._should_skip_for_flood()
         self._state.drain_buffer()
         if is_throttled:
             return
@@ -75,7 +75,7 @@ class Painter:
         self._state.travel.tick()
         self._state.election_player.tick()
         self._ticks += 1
-        self._steady_at = None
+        self._painted_time_key = None
         self._flush_recording()
         self._request_log_ends()
         self._choose_default_output()
@@ -88,7 +88,7 @@ class Painter:
         self._screen.show(view)
         self._request_shown_entries()
         if view.held_at is None and is_steady(view.snapshot):
-            self._steady_at = time_key
+            self._painted_time_key = time_key
 
     @property
     def _is_screen_ready(self) -> bool:
@@ -101,7 +101,7 @@ class Painter:
         except RecordingError as error:
             self._app.notify(str(error), severity="error", title="Recording stopped")
 
-    def _count_flood(self) -> bool:
+    def _should_skip_for_flood(self) -> bool:
         """Count this tick if it brings a flood, and return whether to skip it. A short burst is not throttled."""
         if len(self._state.buffer) > FLOOD:
             self._flooded_ticks += 1
@@ -113,7 +113,7 @@ class Painter:
         state = self._state
         if self._paints_every_tick or state.dirty.anything_else or state.pending_commands:
             return True
-        return self._ticks < self._input_tick + ACTIVE_TICKS or self._time_key() != self._steady_at
+        return self._ticks < self._input_tick + ACTIVE_TICKS or self._time_key() != self._painted_time_key
 
     def _time_key(self) -> object:
         """Return everything that the passing of time changes in a steady cluster: the second and the silent nodes."""

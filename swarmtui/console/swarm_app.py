@@ -13,7 +13,7 @@ from swarmtui.console.modals.confirm import Confirm
 from swarmtui.console.model.swarm_assessment import swarm_manifest
 from swarmtui.docker_swarm.errors import ReadOnly
 
-REST_S = 0.4  # how long the cursor must stay on a service before its output is opened
+OUTPUT_DELAY_S = 0.4  # how long the cursor must stay on a service before its output is opened
 
 
 class SwarmDispatcher(CommandDispatcher):
@@ -76,7 +76,7 @@ class SwarmApp(ConsoleApp):
         target = KeyTarget("service", service.name, service.id)
         if target != self._selected:
             self._selected = target
-            self._open_output_at = self.state.now() + REST_S
+            self._open_output_at = self.state.now() + OUTPUT_DELAY_S
             self._link.poller.watch_services([service.id])
         if self._open_output_at is not None and self.state.now() >= self._open_output_at and screen.output_view.display:
             self._open_output_at = None

@@ -35,11 +35,11 @@ class HistoryKeys:
         self._app = context.app
         self._state = context.state
         self._prompt = prompt
-        self._wants_journals = True
-        self._reads_journals = False
+        self._needs_journals = True
+        self._is_reading_journals = False
         self._waiting_move: Callable[[], None] | None = None
         self._last_typed = ""
-        self._marked_at = 0.0
+        self._marker_moment = 0.0
 
     def toggle_hold(self) -> None:
         self._move_view(self._state.travel.toggle_pause)
@@ -73,12 +73,12 @@ class HistoryKeys:
 
     def prompt_for_marker(self) -> None:
         # Place the marker at the time of this key press, not when its title is entered.
-        self._marked_at = self._state.travel.ends if self._state.held_view is None else self._state.held_view.moment
+        self._marker_moment = self._state.travel.ends if self._state.held_view is None else self._state.held_view.moment
         self._prompt(MARK, "marker title")
 
     def handle_input(self, prompt_char: str, text: str) -> None:
         if prompt_char == MARK:
-            self._state.observe(EventSeen(self._state.travel.add_marker(text, self._marked_at)))
+            self._state.observe(EventSeen(self._state.travel.add_marker(text, self._marker_moment)))
             self._app.notify("marker set; { and } jump between markers")
         elif text or self._last_typed:
             self._last_typed = text or self._last_typed
@@ -104,15 +104,15 @@ class HistoryKeys:
         """Call `move`. If its moment is not in the timeline yet, call it again once the journals have been read."""
         self._state.drain_buffer()
         self._waiting_move = None
-        self._wants_journals |= self._state.travel.timeline.has_forgotten
-        if self._state.held_view is None and self._wants_journals and not self._reads_journals:
-            self._reads_journals = True
+        self._needs_journals |= self._state.travel.timeline.has_dropped_chunks
+        if self._state.held_view is None and self._needs_journals and not self._is_reading_journals:
+            self._is_reading_journals = True
             self._app.run_worker(self._read_journals(), group="journals")
         try:
             move()
         except NoSuchMoment as error:
-            self._waiting_move = move if self._reads_journals else None
-            self._app.notify("reading the nodes' journals …" if self._reads_journals else str(error))
+            self._waiting_move = move if self._is_reading_journals else None
+            self._app.notify("reading the nodes' journals …" if self._is_reading_journals else str(error))
         else:
             self._app.clear_notifications()  # notifications would cover the banner of the moment shown
         self._context.paint()
@@ -121,7 +121,7 @@ class HistoryKeys:
         journals = await self._state.backend.fetch_journals()
         for _ in prepend_journals(self._state.travel.timeline, self._state.model.manifest, journals, self._state.now()):
             await asyncio.sleep(0.001)
-        self._reads_journals = False
-        self._wants_journals = not journals  # retry next time if the host did not respond
+        self._is_reading_journals = False
+        self._needs_journals = not journals  # retry next time if the host did not respond
         if self._waiting_move is not None and self._state.held_view is not None:
             self._move_view(self._waiting_move)

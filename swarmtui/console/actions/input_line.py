@@ -20,14 +20,14 @@ class InputLine:
         self._state = context.state
         self._paint = context.paint
         self._themes = themes
-        self._typed_from: ListPane | NodeStrip = self._screen.nodes
+        self._pane_to_refocus: ListPane | NodeStrip = self._screen.nodes
 
     def open_with_prompt(self, prompt_char: str, hint: str) -> None:
-        self._typed_from = self._screen.current_pane
+        self._pane_to_refocus = self._screen.current_pane
         self._screen.command_line.open(prompt_char, "", hint)
 
     def open_for_command(self, text: str) -> None:
-        self._typed_from = self._screen.current_pane
+        self._pane_to_refocus = self._screen.current_pane
         local_commands = ("up", *ON_TERMINAL) if self._state.model.capabilities.is_local else ()
         console_commands = dict.fromkeys((*local_commands, "save", "record", "help", "quit"), ())
         completer = Completer(
@@ -40,13 +40,13 @@ class InputLine:
         self._screen.command_line.open(":", text, "type a command", completer)
 
     def open_for_filter(self) -> None:
-        self._typed_from = self._screen.current_pane
+        self._pane_to_refocus = self._screen.current_pane
         self._screen.command_line.open("/", self._screen.active_pane.filter, f"filter by {PATTERN_HINT}")
 
     def close_after_click(self) -> None:
         """Close the input line after a click on a pane, because keys now trigger actions again."""
         if isinstance(self._screen.focused, ListPane | NodeStrip) and self._screen.command_line.display:
-            self._typed_from = self._screen.focused
+            self._pane_to_refocus = self._screen.focused
             self._screen.command_line.close()
 
     def handle_message(self, message: Message) -> None:
@@ -60,5 +60,5 @@ class InputLine:
                 if message.sign == "/" and message.done:  # focus the filtered rows
                     self._screen.set_focus(self._screen.panes[self._screen.active])
                 elif not isinstance(self._screen.focused, ListPane | NodeStrip):  # unless the command moved the focus
-                    self._screen.set_focus(self._typed_from)
+                    self._screen.set_focus(self._pane_to_refocus)
                 self._paint()

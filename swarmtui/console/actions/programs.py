@@ -22,13 +22,13 @@ from swarmtui.program import command
 POLL_S = 0.05
 OUTPUT_BYTES_MAX = 64 * 1024  # only the end of a background program's output is kept
 BROWSER_TIMEOUT_S = 3.0  # a browser that has not failed by then is assumed to have opened
-_WAIT = 'printf "\\nenter returns to the console "; read -r _'
+_WAIT_FOR_ENTER_SCRIPT = 'printf "\\nenter returns to the console "; read -r _'
 # Matches the progress lines that `PlainProgress` prints. They are of no use once the command has ended.
 _PROGRESS = re.compile(
     r"(cluster )?\S+: (\d+ of \d+ |(starting|ready|waiting|pulling|updating|running|healthy|completed|no tasks)( \(|$))"
 )
 _ERROR = re.compile(r"^swarmtui: (.*(?:\n  .*)*)", re.MULTILINE)  # as `Terminal.fail` prints it
-_OPEN = "import sys, webbrowser; sys.exit(not webbrowser.open(sys.argv[1]))"
+_OPEN_URL_SCRIPT = "import sys, webbrowser; sys.exit(not webbrowser.open(sys.argv[1]))"
 
 
 def swarmtui_argv(directory: Path, words: Sequence[str]) -> list[str]:
@@ -53,7 +53,7 @@ async def run_on_terminal(
             try:
                 exit_code = await _run_in_foreground(argv, variables)
                 if exit_code or waits_for_enter:
-                    await _run_in_foreground(["sh", "-c", _WAIT], {})
+                    await _run_in_foreground(["sh", "-c", _WAIT_FOR_ENTER_SCRIPT], {})
             except (OSError, ValueError) as error:
                 return Answer(1, error=f"cannot start the program: {error}")
             return Answer(0)
@@ -102,7 +102,9 @@ async def open_in_browser(url: str) -> bool:
     if not IS_MACOS and not any(map(os.environ.get, ("BROWSER", "DISPLAY", "WAYLAND_DISPLAY"))):
         return False
     try:
-        answer = await asyncio.wait_for(run_in_background([sys.executable, "-I", "-c", _OPEN, url]), BROWSER_TIMEOUT_S)
+        answer = await asyncio.wait_for(
+            run_in_background([sys.executable, "-I", "-c", _OPEN_URL_SCRIPT, url]), BROWSER_TIMEOUT_S
+        )
     except TimeoutError:
         return True
     return answer.exit_code == 0

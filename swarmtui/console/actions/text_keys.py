@@ -37,7 +37,7 @@ class TextKeys:
         }
 
     def prompt_for_search(self) -> None:
-        self._focused_pane()
+        self._focus_active_pane()
         self._prompt(SEARCH, f"search for {PATTERN_HINT}")
 
     def handle_input(self, text: str) -> None:
@@ -47,13 +47,13 @@ class TextKeys:
         self._jump_to_match(pane, -1 if isinstance(pane, StreamPane) else 1, include_cursor=True)
 
     def go_to_next_hit(self) -> None:
-        self._jump_to_match(self._focused_pane(), 1)
+        self._jump_to_match(self._focus_active_pane(), 1)
 
     def go_to_previous_hit(self) -> None:
-        self._jump_to_match(self._focused_pane(), -1)
+        self._jump_to_match(self._focus_active_pane(), -1)
 
     def toggle_selection(self) -> None:
-        self._focused_pane().toggle_selection()
+        self._focus_active_pane().toggle_selection()
 
     def copy(self) -> None:
         current_pane = self._screen.current_pane
@@ -70,7 +70,7 @@ class TextKeys:
         else:
             self._copy(list(self._summary_by_node().values()))
 
-    def _focused_pane(self) -> ListPane:
+    def _focus_active_pane(self) -> ListPane:
         pane = self._screen.active_pane
         self._screen.set_focus(pane)
         return pane

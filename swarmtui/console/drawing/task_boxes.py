@@ -104,13 +104,13 @@ def boxes_on_card(boxes: tuple[TaskBox, ...], width: int, height: int) -> tuple[
 @lru_cache(LAYOUTS_CACHED)
 def boxes_on_line(boxes: tuple[TaskBox, ...], width: int) -> Row:
     """Return one row of at most `width` cells."""
-    row = _spaced(_inline(box, box.description) for box in boxes[:width])
+    row = _join_with_spaces(_inline_piece(box, box.description) for box in boxes[:width])
     if row_width(row) <= width:
         return row
     rest = sorted(boxes, key=lambda box: box.rank)
     named: list[Piece] = []
     while rest and (rest[0].rank < Rank.STEADY or len(boxes) * NAME_WIDTH_MIN <= width):
-        piece = _inline(rest[0], rest[0].brief)
+        piece = _inline_piece(rest[0], rest[0].brief)
         rest_width = min(len(rest) - 1, len(f"+{len(rest)}"))
         gap = 1 if rest_width else 0
         if row_width([*named, piece]) + gap + rest_width > width:
@@ -124,11 +124,11 @@ def boxes_on_line(boxes: tuple[TaskBox, ...], width: int) -> Row:
     return *named, *_unnamed_rows(rest, width - row_width(named), 1)[0]
 
 
-def _inline(box: TaskBox, tag: str) -> Piece:
+def _inline_piece(box: TaskBox, tag: str) -> Piece:
     return Piece(" ".join(filter(None, (box.glyph, box.name, tag))), box.ink, box.id)
 
 
-def _spaced(pieces: Iterable[Piece]) -> Row:
+def _join_with_spaces(pieces: Iterable[Piece]) -> Row:
     return tuple(part for piece in pieces for part in (SPACE, piece))[1:]
 
 

@@ -30,7 +30,7 @@ class Chunk:
         self._items: list[TimedObservation] = []
         self._moments = array("d")
         self._texts: list[str] = []
-        self._sealed: tuple[Packed[list[TimedObservation]], Packed[list[str]]] | None = None
+        self._compressed: tuple[Packed[list[TimedObservation]], Packed[list[str]]] | None = None
 
     def add(self, moment: float, observation: Observation) -> None:
         self._items.append((moment, observation))
@@ -45,18 +45,18 @@ class Chunk:
         self._texts.append(f"{event.node}\n{event.kind}\n{event.text}")
 
     def compress(self) -> None:
-        self._sealed = Packed(self._items), Packed(self._texts)
+        self._compressed = Packed(self._items), Packed(self._texts)
         self._items = []
         self._texts = []
-        self.size += sum(part.size for part in self._sealed) + self._moments.itemsize * len(self._moments)
+        self.size += sum(part.size for part in self._compressed) + self._moments.itemsize * len(self._moments)
 
     def observations(self) -> list[TimedObservation]:
-        return self._items if self._sealed is None else self._sealed[0].unpack()
+        return self._items if self._compressed is None else self._compressed[0].unpack()
 
     def event_moments(self, words: str) -> list[float]:
         """Return the moments of the events that match the filter `words`."""
         positions = [position for position, moment in enumerate(self._moments) if moment >= self.start]
         if words:
-            texts = self._texts if self._sealed is None else self._sealed[1].unpack()
+            texts = self._texts if self._compressed is None else self._compressed[1].unpack()
             positions = row_filter(words).select(positions, lambda position: [texts[position]])
         return [self._moments[place] for place in positions]

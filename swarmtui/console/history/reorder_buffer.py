@@ -32,11 +32,13 @@ class ReorderBuffer:
 
     def __init__(self) -> None:
         self._waiting: list[tuple[float, int, Observation]] = []
-        self._numbers = count()
+        self._arrival_numbers = count()
         self._opened_at = 0.0
         self._faults: dict[int, float] | None = None  # the start of each fault in the host's last report, by ID
         self._fault_events: dict[int, Event] = {}  # the latest event of each fault, while it is recent
-        self._floors: dict[Hashable, float] = {}  # per stream, the time before which nothing more may be placed
+        self._earliest_time_by_stream: dict[
+            Hashable, float
+        ] = {}  # per stream, the time before which nothing more may be placed
 
     def add(self, observation: Observation, now: float) -> None:
         happened = now
@@ -57,10 +59,10 @@ class ReorderBuffer:
             happened = now
         # Never move an observation before an older one of its stream, which would then undo it.
         stream = _stream_of(observation)
-        happened = max(happened, min(now, self._floors.get(stream, 0.0)))
+        happened = max(happened, min(now, self._earliest_time_by_stream.get(stream, 0.0)))
         if happened == now or not isinstance(observation, EventSeen):
-            self._floors[stream] = happened
-        heapq.heappush(self._waiting, (happened, next(self._numbers), observation))
+            self._earliest_time_by_stream[stream] = happened
+        heapq.heappush(self._waiting, (happened, next(self._arrival_numbers), observation))
 
     def _time_of_report(self, report: HostReport, now: float) -> float:
         """Return the time of the last change of faults that this report is the first to show, or else `now`."""

@@ -114,7 +114,7 @@ class Replay(Travel):
             super().go_to(text)
         except NoSuchMoment as error:
             is_mistyped = isinstance(error.__cause__, ValueError)
-            if is_mistyped or (self.is_read and not self.timeline.has_forgotten):
+            if is_mistyped or (self.is_read and not self.timeline.has_dropped_chunks):
                 raise
             raise NoSuchMoment(f"{error}; only that range is loaded; use replay --at to open another") from None
 

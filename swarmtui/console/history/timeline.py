@@ -25,7 +25,7 @@ from swarmtui.objects.manifest import Manifest
 TIMELINE_BYTES_MAX = 12_000_000  # a full timeline costs two to three times this much process memory
 REWOUND_BYTES_FACTOR = 5  # the limit is this much higher while the user looks at the past, to fit the journals
 CHUNK_WEIGHT = 2_000
-CHUNK_FOLD_S = 0.03  # a chunk is sealed once it takes this long to apply, so that a jump takes under 0.1 s
+CHUNK_APPLY_MAX_S = 0.03  # a chunk is sealed once it takes this long to apply, so that a jump takes under 0.1 s
 COMPLETE_AFTER_S = 5.0  # the snapshot counts as complete after this long, even if some nodes have not responded
 LANDMARKS_MAX = 5_000
 MARKER = "marker"  # the event kind of the user's markers
@@ -49,7 +49,7 @@ class _Cursor:
     chunk: Chunk
     items: list[TimedObservation]
     model: Model
-    folded: int = 0
+    applied_count: int = 0
     moment: float = -math.inf
     event: Event | None = None
 
@@ -61,18 +61,18 @@ class Timeline:
         self.begins = 0.0
         self.ends = 0.0
         self.is_complete = False
-        self.has_forgotten = False
+        self.has_dropped_chunks = False
         self.is_rewound = False
         self.landmarks: list[Landmark] = []
         self._chunk_weight = chunk_weight or CHUNK_WEIGHT
         self._model = Model(manifest)
         self._chunks = [Chunk(self._model, 0.0, 0.0)]
         self._reorder_buffer = ReorderBuffer()
-        self._first = math.inf
-        self._arrived = 0.0
+        self._first_arrival_at = math.inf
+        self._last_arrival_at = 0.0
         self._shift = 0.0
-        self._fold_s = 0.0
-        self._leading: set[str] = set()
+        self._chunk_apply_s = 0.0
+        self._leading_nodes: set[str] = set()
         self._cursor: _Cursor | None = None
 
     # ------------------------------------------------------------------------------------------------------- growing
@@ -81,12 +81,12 @@ class Timeline:
         """Add an observation that arrived at `now`. Task output is skipped, because the nodes store it."""
         if isinstance(observation, OutputSeen):
             return
-        if self._first == math.inf:
-            self._first = self.begins = self.ends = now
-        if now < self._arrived - LATE_MAX_S:
+        if self._first_arrival_at == math.inf:
+            self._first_arrival_at = self.begins = self.ends = now
+        if now < self._last_arrival_at - LATE_MAX_S:
             self.flush()
-            self._shift += self._arrived - now + LATE_MAX_S
-        self._arrived = now
+            self._shift += self._last_arrival_at - now + LATE_MAX_S
+        self._last_arrival_at = now
         self._reorder_buffer.add(observation, now)
         self.flush(now)
 
@@ -98,15 +98,15 @@ class Timeline:
 
     def _append(self, moment: float, observation: Observation) -> None:
         chunk = self._chunks[-1]
-        if chunk.weight >= self._chunk_weight or self._fold_s > CHUNK_FOLD_S or chunk.shift != self._shift:
+        if chunk.weight >= self._chunk_weight or self._chunk_apply_s > CHUNK_APPLY_MAX_S or chunk.shift != self._shift:
             chunk.compress()
             chunk = Chunk(self._model, moment, self._shift)
-            self._fold_s = 0.0
+            self._chunk_apply_s = 0.0
             self._chunks.append(chunk)
         chunk.add(moment, observation)
         began = time.thread_time()
         self._model.apply_observation(observation, moment - chunk.shift)
-        self._fold_s += time.thread_time() - began
+        self._chunk_apply_s += time.thread_time() - began
         if isinstance(observation, EventSeen):
             self._index_event(chunk, moment, observation.event)
         elif isinstance(observation, OpeningSeen) or self._becomes_complete_at(moment):
@@ -116,21 +116,21 @@ class Timeline:
     def _becomes_complete_at(self, moment: float) -> bool:
         if self.is_complete:
             return False
-        return moment > self._first + COMPLETE_AFTER_S or _has_all_reports(self._model, moment)
+        return moment > self._first_arrival_at + COMPLETE_AFTER_S or _has_all_reports(self._model, moment)
 
     def _index_event(self, chunk: Chunk, moment: float, event: Event) -> None:
         landmark_kinds = ("fault",) if self._model.capabilities.injects_faults else ("node", "gap")
         is_landmark = event.kind in landmark_kinds
         if event.kind == "election" and "role" in event.data:
             is_leader = event.data["role"] == "leader"
-            is_landmark = is_leader or event.node in self._leading
+            is_landmark = is_leader or event.node in self._leading_nodes
             if is_leader:
-                self._leading.add(event.node)
+                self._leading_nodes.add(event.node)
             else:
-                self._leading.discard(event.node)
+                self._leading_nodes.discard(event.node)
         if event.kind == MARKER:  # a marker can be set in the past
             self.add_landmark(event.time + self._shift, event)
-        elif event.time + self._shift >= self._first:  # skip older events that a node sent on connecting
+        elif event.time + self._shift >= self._first_arrival_at:  # skip older events that a node sent on connecting
             chunk.index_event(moment, event)
             if is_landmark:
                 self.add_landmark(moment, event)
@@ -159,7 +159,7 @@ class Timeline:
                 self.add_landmark(landmark.moment, landmark.event)
         self.begins = earlier.begins
         self.is_complete = True
-        self.has_forgotten = False
+        self.has_dropped_chunks = False
 
     @property
     def is_full(self) -> bool:
@@ -174,7 +174,7 @@ class Timeline:
                 return
             del self._chunks[0]
             self.begins = max(self.begins, start)
-            self.has_forgotten = True
+            self.has_dropped_chunks = True
 
     # ------------------------------------------------------------------------------------------------------- looking
 
@@ -193,10 +193,10 @@ class Timeline:
             cursor = self._cursor = _Cursor(chunk, items, chunk.state.unpack())
             cursor.event = next(reversed(cursor.model.events.events), None)
         cursor.moment = moment
-        while cursor.folded < len(cursor.items) and cursor.items[cursor.folded][0] <= moment:
-            observed_at, observation = cursor.items[cursor.folded]
+        while cursor.applied_count < len(cursor.items) and cursor.items[cursor.applied_count][0] <= moment:
+            observed_at, observation = cursor.items[cursor.applied_count]
             cursor.model.apply_observation(observation, observed_at - chunk.shift)
-            cursor.folded += 1
+            cursor.applied_count += 1
             if isinstance(observation, EventSeen):
                 cursor.event = observation.event if observed_at == moment else cursor.model.events.events[-1]
         landmark_events = [landmark.event for landmark in self.landmarks if landmark.moment == moment]

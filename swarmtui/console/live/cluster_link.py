@@ -91,8 +91,8 @@ class ClusterLink:
         self._host_changed = trio.Event()
         self._host_polled = trio.Event()
         self._mark_received = trio.Event()  # wakes `_follow_records` when a node's status arrives
-        self._source = ""  # the manager from which the records are streamed
-        self._source_scope = trio.CancelScope()
+        self._records_source = ""  # the manager from which the records are streamed
+        self._records_scope = trio.CancelScope()
         self._source_checked_at = 0.0
 
     # ---------------------------------------------------------------------------------------------- from the screen
@@ -260,8 +260,8 @@ class ClusterLink:
                 self._mark_received = trio.Event()
                 await self._mark_received.wait()
                 continue
-            self._source = source
-            with trio.CancelScope() as self._source_scope:
+            self._records_source = source
+            with trio.CancelScope() as self._records_scope:
                 await self._stream_records(cluster, source)
                 await trio.sleep(RETRY_S)
 
@@ -279,13 +279,13 @@ class ClusterLink:
         now = time.monotonic()
         self._marks[node] = (mark, now)
         self._mark_received.set()
-        if node == self._source or now < self._source_checked_at + SOURCE_CHECK_S:
+        if node == self._records_source or now < self._source_checked_at + SOURCE_CHECK_S:
             return
         self._source_checked_at = now
         marks = self._recent_node_statuses()
         best = best_records_source(marks)
-        if best and best != self._source and should_switch_source(marks.get(self._source), marks[best]):
-            self._source_scope.cancel()
+        if best and best != self._records_source and should_switch_source(marks.get(self._records_source), marks[best]):
+            self._records_scope.cancel()
 
     def _recent_node_statuses(self) -> dict[str, Mark]:
         now = time.monotonic()

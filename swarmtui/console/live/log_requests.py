@@ -23,7 +23,7 @@ class LogRequests:
         self._sink = sink
         self._requests: dict[str, tuple[int, int]] = {}
         self._wakeups: dict[str, trio.Event] = {}
-        self._new = trio.Event()  # set on the first request for a node's log
+        self._node_added = trio.Event()  # set on the first request for a node's log
         nursery.start_soon(self._run)
 
     def request(self, node: str, first: int, last: int) -> None:
@@ -32,7 +32,7 @@ class LogRequests:
         if node in self._wakeups:
             self._wakeups[node].set()
         else:
-            self._new.set()
+            self._node_added.set()
 
     async def _run(self) -> None:
         async with trio.open_nursery() as nursery:
@@ -41,8 +41,8 @@ class LogRequests:
                     self._wakeups[node] = trio.Event()
                     self._wakeups[node].set()
                     nursery.start_soon(self._send_requests, node)
-                await self._new.wait()
-                self._new = trio.Event()
+                await self._node_added.wait()
+                self._node_added = trio.Event()
 
     async def _send_requests(self, node: str) -> None:
         while True:

@@ -32,7 +32,7 @@ class SwarmLink:
         self.poller = SwarmPoller(swarm)
         self._trio = TrioHost(self._on_exit)
         self._sink: Sink = lambda _: None
-        self._last = PollResult(0, PollState.LIVE)
+        self._last_poll = PollResult(0, PollState.LIVE)
         self._output: SwarmOutput | None = None
 
     def start(self, sink: Sink) -> None:
@@ -45,13 +45,13 @@ class SwarmLink:
         """Do nothing, because Docker does not expose its Raft log."""
 
     def follow_output(self, tasks: Sequence[tuple[str, str]], *, restart: bool = True) -> None:
-        if self._output is not None and self._last.snapshot is not None:
-            self._output.follow({id for _, id in tasks}, self._last.snapshot, restart=restart)
+        if self._output is not None and self._last_poll.snapshot is not None:
+            self._output.follow({id for _, id in tasks}, self._last_poll.snapshot, restart=restart)
 
     async def run(self, words: Sequence[str], agreed: str = "") -> Answer:
         """Run a command. If it changes the swarm, return a confirmation question; pass that as `agreed` to proceed."""
-        if self._last.state is not PollState.LIVE and not {"help", "--help"}.intersection(words):
-            return Answer(4, error=self._last.reason)  # fail at once; Docker would take 20 s
+        if self._last_poll.state is not PollState.LIVE and not {"help", "--help"}.intersection(words):
+            return Answer(4, error=self._last_poll.reason)  # fail at once; Docker would take 20 s
         try:
             answer = await self._trio.call(partial(run_captured_on_docker, self.swarm, words, confirmed=agreed))
         except TrioStopped as error:
@@ -75,8 +75,8 @@ class SwarmLink:
             await self.poller.run(self._emit_update)
 
     def _emit_update(self, update: PollResult) -> None:
-        before = self._last
-        self._last = update
+        before = self._last_poll
+        self._last_poll = update
         for observation in _observations(before, update, self.swarm.context):
             self._sink(observation)
 
@@ -84,7 +84,9 @@ class SwarmLink:
         self._output = None
         if error is not None:
             reason = f"the console's connection failed; quit and reopen it: {primary_error(error)!r}"
-            self._emit_update(PollResult(self._last.number + 1, PollState.UNREACHABLE, reason, self._last.snapshot))
+            self._emit_update(
+                PollResult(self._last_poll.number + 1, PollState.UNREACHABLE, reason, self._last_poll.snapshot)
+            )
 
 
 def _observations(before: PollResult, update: PollResult, context: str) -> Iterator[Observation]:

@@ -30,17 +30,17 @@ class SwarmOutput:
         self._nursery = nursery
         self._streams: dict[str, trio.CancelScope] = {}  # by service ID
         self._task_ids: Collection[str] = ()
-        self._ready: deque[SwarmLogLine] = deque(maxlen=OUTPUT_LINES_MAX)
+        self._lines_to_deliver: deque[SwarmLogLine] = deque(maxlen=OUTPUT_LINES_MAX)
         # Buffers lines from tasks that are not followed yet, because a new task can print before a poll finds it.
-        self._unclaimed: deque[SwarmLogLine] = deque(maxlen=OUTPUT_LINES_MAX)
+        self._unfollowed_lines: deque[SwarmLogLine] = deque(maxlen=OUTPUT_LINES_MAX)
         nursery.start_soon(self._deliver)
 
     def follow(self, task_ids: Collection[str], snapshot: Snapshot, *, restart: bool) -> None:
         """Follow exactly these tasks. With `restart`, read their earlier lines again."""
         self._task_ids = task_ids
-        waiting = [] if restart else [*self._ready, *self._unclaimed]
-        self._ready.clear()
-        self._unclaimed.clear()
+        waiting = [] if restart else [*self._lines_to_deliver, *self._unfollowed_lines]
+        self._lines_to_deliver.clear()
+        self._unfollowed_lines.clear()
         for line in waiting:
             self._queue(line)
         for task in snapshot.tasks:
@@ -74,7 +74,7 @@ class SwarmOutput:
         self._sink(OutputSeen("", OutputLines(GAP_LABEL, (OutputLine(time.time(), "stderr", line.text),))))
 
     def _queue(self, line: SwarmLogLine) -> None:
-        queue = self._ready if line.task_id in self._task_ids else self._unclaimed
+        queue = self._lines_to_deliver if line.task_id in self._task_ids else self._unfollowed_lines
         queue.append(line)
 
     async def _deliver(self) -> None:
@@ -82,8 +82,8 @@ class SwarmOutput:
         while True:
             await trio.sleep(DELIVER_S)
             batches: dict[str, list[OutputLine]] = {}
-            while self._ready:
-                line = self._ready.popleft()
+            while self._lines_to_deliver:
+                line = self._lines_to_deliver.popleft()
                 stream = "stdout" if line.stream == STDOUT else "stderr"
                 batches.setdefault(line.task_id, []).append(OutputLine(line.time, stream, line.text))
             for task_id, lines in batches.items():

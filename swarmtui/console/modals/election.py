@@ -50,13 +50,13 @@ class ElectionPage(TextPage):
         self._term = term
         self._view = view
         terms = list(elections)
-        self._neighbours = {position - terms.index(term): other for position, other in enumerate(terms)}
+        self._terms_by_offset = {position - terms.index(term): other for position, other in enumerate(terms)}
         # The bracket is escaped, because the frame's subtitle is parsed as markup.
         keys = ((-1, "\\[", "previous"), (1, "]", "next"))
         self.more_keys = [
-            PageKey(f"{key} term {self._neighbours[step]}", action)
+            PageKey(f"{key} term {self._terms_by_offset[step]}", action)
             for step, key, action in keys
-            if step in self._neighbours
+            if step in self._terms_by_offset
         ]
 
     @on(Mount)
@@ -80,8 +80,8 @@ class ElectionPage(TextPage):
         self._switch_election(1)
 
     def _switch_election(self, step: int) -> None:
-        if step in self._neighbours:
-            self.app.switch_screen(ElectionPage(self._elections, self._neighbours[step], self._view))
+        if step in self._terms_by_offset:
+            self.app.switch_screen(ElectionPage(self._elections, self._terms_by_offset[step], self._view))
 
 
 def election_lines(events: Sequence[Event], width: int) -> list[Line]:

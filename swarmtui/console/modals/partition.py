@@ -18,7 +18,7 @@ from swarmtui.console.model.traffic_marks import task_place
 from swarmtui.health.connectivity import WriteAvailability
 from swarmtui.objects.traffic import End, EndKind
 
-FOR_TASKS = [
+TASK_PARTITION_SENTENCES = [
     "Connections between the sides stop. The tasks keep running.",
     "For one pair, type :cut A B or :link A B delay=100ms.",
 ]
@@ -100,7 +100,7 @@ class Partition(Dialog[Split | None]):
         left_side = [name for name in self.names if name in self.left_side]
         right_side = [name for name in self.names if name not in self.left_side]
         self.query_one("#sides", Label).update(f"{side_markup(left_side)}  [b]╳[/b]  {side_markup(right_side)}")
-        sentences = FOR_TASKS
+        sentences = TASK_PARTITION_SENTENCES
         if self.kind == "node":
             sides = (left_side, right_side)
             sentences = [describe_partition_side(side, self.snapshot) if side else "" for side in sides]

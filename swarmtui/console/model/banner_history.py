@@ -14,7 +14,7 @@ class BannerHistory:
 
     def __init__(self) -> None:
         self._rows: dict[Hashable, Banner] = {}
-        self._in_progress: set[float] = set()
+        self._in_progress_times: set[float] = set()
 
     def write(self, key: Hashable, row: Banner) -> None:
         """Add a row, or update the measurements of an unsettled one. `key` identifies what the row is about."""
@@ -23,14 +23,14 @@ class BannerHistory:
             return
         self._rows[key] = row
         if not row.settled:
-            self._in_progress.add(row.since)
+            self._in_progress_times.add(row.since)
         if len(self._rows) > ROWS_MAX:
             del self._rows[min(self._rows, key=lambda key: self._rows[key].since)]
 
     def take_in_progress(self) -> set[float]:
         """Return the times of the unsettled rows written since the last call. This leaves out abandoned rows."""
-        times = self._in_progress
-        self._in_progress = set()
+        times = self._in_progress_times
+        self._in_progress_times = set()
         return times
 
     def remove(self, key: Hashable) -> None:

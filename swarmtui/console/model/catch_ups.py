@@ -76,7 +76,7 @@ class CatchUps:
 
     def update(self, assessment: ClusterAssessment) -> None:
         """Note which managers are away, and how far those that have returned have come."""
-        away = _away(assessment)
+        away = _absent_nodes(assessment)
         for name in away.intersection(assessment.voters):
             mark = assessment.nodes[name].mark
             self.expect(name, mark.commit if mark else 0)
@@ -97,7 +97,7 @@ class CatchUps:
     def under_way(self, assessment: ClusterAssessment) -> list[str]:
         """Return the voters that are back, and have not caught up yet."""
         behind = (name for name in assessment.voters if self._unfinished(name) and name in assessment.nodes)
-        return [name for name in behind if name not in _away(assessment)]
+        return [name for name in behind if name not in _absent_nodes(assessment)]
 
     def steps_since(self, moment: float) -> dict[str, list[str]]:
         """Describe, by node, the catching up that has ended since `moment`."""
@@ -105,6 +105,6 @@ class CatchUps:
         return {name: catch_up.steps(name) for name, catch_up in latest if (catch_up.done_at or 0.0) >= moment}
 
 
-def _away(assessment: ClusterAssessment) -> frozenset[str]:
+def _absent_nodes(assessment: ClusterAssessment) -> frozenset[str]:
     """Return the nodes that are dead, paused or cut off."""
     return assessment.dead_or_paused_nodes | assessment.cut_off_nodes

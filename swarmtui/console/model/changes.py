@@ -117,16 +117,18 @@ class Changes:
         self._services: dict[str, Service] = {}
         self._nodes: dict[str, Node] = {}
         self._tasks: tuple[Task, ...] = ()
-        self._is_founded = False  # whether the cluster's record was seen; the nodes that come with it get no row
-        self._open: dict[int, Change] = {}
-        self._count = 0
+        self._has_cluster_record = (
+            False  # whether the cluster's record was seen; the nodes that come with it get no row
+        )
+        self._unsettled_changes: dict[int, Change] = {}
+        self._last_change_number = 0
 
     def apply_records(self, records: RecordCache, state: Callable[[], ClusterState], now: float) -> None:
         """Begin a row for each change since the last call. Few records have one, so `state` is computed only then."""
         services = {service.id: service for service in records.records_of(Service)}
         nodes = {node.id: node for node in records.records_of(Node)}
         changes: list[Change] = []
-        if self._is_founded:
+        if self._has_cluster_record:
             self._report_services(services, records.records_of(Cluster), now)
             for service in services.values():
                 changes += self._service_changes(self._services.get(service.id, service), service, now)
@@ -137,10 +139,10 @@ class Changes:
         self._services = services
         self._nodes = nodes
         self._tasks = records.records_of(Task)
-        self._is_founded = bool(records.records_of(Cluster))
+        self._has_cluster_record = bool(records.records_of(Cluster))
         for change in changes:
-            self._count += 1
-            self._open[self._count] = change
+            self._last_change_number += 1
+            self._unsettled_changes[self._last_change_number] = change
         if changes:
             self.update(state)
 
@@ -195,7 +197,7 @@ class Changes:
     def update(self, state: Callable[[], ClusterState]) -> None:
         """Rewrite the row of each open change, and stop following those that are settled."""
         banners = self._incident_tracker.banners
-        for number, change in list(self._open.items()):
+        for number, change in list(self._unsettled_changes.items()):
             if isinstance(change, RoleChange):
                 row = change.row(state(), self._nodes.get(change.node.id), self._incident_tracker.catch_ups)
             else:
@@ -204,7 +206,7 @@ class Changes:
             banners.write(key, row)
             is_evicted = banners.row(key) is None  # newer rows fill the history
             if row.settled or is_evicted:
-                del self._open[number]
+                del self._unsettled_changes[number]
 
 
 def _service_names(services: Sequence[Service]) -> str:

@@ -30,28 +30,28 @@ STEPS_BEFORE_COST = 2  # the later steps of a row are the first to be left out f
 class Cost:
     """The connections of one row, by service, from the reports up to `counted_until`. Reports after `ends` are ignored.
 
-    The services in `left_out` are not counted: their ports were closed before the row or by a `stop`, or a later row
+    The services in `ignored_services` are not counted: their ports were closed before the row or by a `stop`, or a later row
     counts them.
     """
 
     counted_until: float
     ends: float
-    left_out: frozenset[str]
+    ignored_services: frozenset[str]
     services: dict[str, ConnectionTotals] = attrs.field(factory=dict)
 
-    def count(self, connections: ConnectionHistory, limit: float) -> None:
-        """Add the new reports. After the time `limit`, count only the services whose port is still closed."""
+    def count(self, connections: ConnectionHistory, next_row_at: float) -> None:
+        """Add the new reports. After the time `next_row_at`, count only the services whose port is still closed."""
         for second, report in connections.reports.items():
             if not self.counted_until < report.time <= self.ends:
                 continue
             self.counted_until = report.time
             by_service = connections.seconds[second]
-            if report.time > limit:
-                self.left_out |= {name for name in by_service if not self._is_closed(name)}
-            reported = {name: totals for name, totals in by_service.items() if name not in self.left_out}
-            for name in self.left_out & self.services.keys():
+            if report.time > next_row_at:
+                self.ignored_services |= {name for name in by_service if not self._is_closed(name)}
+            reported = {name: totals for name, totals in by_service.items() if name not in self.ignored_services}
+            for name in self.ignored_services & self.services.keys():
                 self.services[name] = attrs.evolve(self.services[name], is_closed=False)  # its time no longer grows
-            for name in (self.services.keys() | reported.keys()) - self.left_out:
+            for name in (self.services.keys() | reported.keys()) - self.ignored_services:
                 so_far = self.services.get(name, ConnectionTotals())
                 self.services[name] = so_far.followed_by(reported.get(name, ConnectionTotals()))
             if any(totals.has_trouble for totals in reported.values()):
@@ -97,7 +97,7 @@ class Costs:
         stopped = {service.name for service in services if service.stopped}
         next_since = math.inf
         for since, cost in reversed(costs.items()):
-            cost.left_out |= stopped
+            cost.ignored_services |= stopped
             if since in in_progress:
                 cost.ends = max(cost.ends, now + CALM_S)
                 cost.count(connections, math.inf)

@@ -23,21 +23,21 @@ class Drain:
     nodes: tuple[str, ...]
     slots: dict[str, str]
     global_tasks: tuple[str, ...]
-    moved: dict[str, float] = attrs.field(factory=dict)
+    replaced_after_s: dict[str, float] = attrs.field(factory=dict)
     moves: tuple[TaskMove, ...] = ()
     closed: bool = False
 
-    def record_tasks(self, tasks: Sequence[TaskRow], dead: frozenset[str]) -> None:
+    def record_tasks(self, tasks: Sequence[TaskRow], dead_nodes: frozenset[str]) -> None:
         """Record the slots whose task has left the drained nodes and now runs elsewhere."""
         staying = {task.name for task in tasks if task.node in self.nodes and not task.past}
         for task in tasks:
             has_left = task.name in self.slots and task.name not in staying
             if has_left and task.is_running and task.node not in self.nodes:
-                self.moved.setdefault(task.name, task.since - self.began)
+                self.replaced_after_s.setdefault(task.name, task.since - self.began)
 
     def banner(self, assessment: ClusterAssessment) -> Banner:
         parts = [f"{' '.join(self.nodes)} drained → {self._tasks_text()}"]
-        parts += describe_moves(move for move in self.moves if move.name in self.moved)
+        parts += describe_moves(move for move in self.moves if move.name in self.replaced_after_s)
         if len(self.global_tasks) == 1:
             parts.append("1 global task stops")
         elif self.global_tasks:
@@ -45,16 +45,16 @@ class Drain:
         if voters := [name for name in self.nodes if name in assessment.reachable_voters]:
             verb = "votes" if len(voters) == 1 else "vote"
             parts.append(f"{join_names(voters)} still {verb}")
-        is_settled = len(self.moved) == len(self.slots)
+        is_settled = len(self.replaced_after_s) == len(self.slots)
         return Banner(tuple(parts), settled=is_settled, ink="good" if is_settled else "warn", since=self.began)
 
     def _tasks_text(self) -> str:
         total = len(self.slots)
-        moved = len(self.moved)
+        moved = len(self.replaced_after_s)
         if not total:
             return "no tasks to replace"
         noun = "task" if total == 1 else "tasks"
         text = f"{total} {noun} replaced" if moved == total else f"{moved} of {total} {noun} replaced"
         if not moved:
             return text
-        return f"{text} in {format_duration(max(self.moved.values()))}"
+        return f"{text} in {format_duration(max(self.replaced_after_s.values()))}"

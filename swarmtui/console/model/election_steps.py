@@ -214,7 +214,7 @@ def _merge_into_steps(events: Sequence[Event], answers: Sequence[Event]) -> list
         for action, same_events in by_action.items():
             nodes = tuple(natural_order({event.node for event in same_events}))
             time = max([event.time for event in same_events] + [step.time for step in steps[-1:]])
-            text = f"{join_names(nodes)} {action}{_describe_spare_votes(same_events[0], answers)}"
+            text = f"{join_names(nodes)} {action}{_describe_late_votes(same_events[0], answers)}"
             targets = set.intersection(*(_targets(event, answers) for event in same_events))
             steps.append(
                 ElectionStep(time, nodes, text, act=_act(same_events[0]), targets=tuple(natural_order(targets)))
@@ -242,14 +242,14 @@ def _targets(event: Event, answers: Sequence[Event]) -> set[str]:
     return {answer.node for answer in received if not pre_vote_asker(answer) and answer.term == event.term}
 
 
-def _describe_spare_votes(event: Event, answers: Sequence[Event]) -> str:
+def _describe_late_votes(event: Event, answers: Sequence[Event]) -> str:
     """Name the votes that were cast for the winner but arrived after it had won. Its card counts them too."""
     if new_role(event) != "leader" or not event.data.get("votes"):
         return ""
     cast = (answer for answer in answers if answer.data.get("what") == "vote granted" and answer.time <= event.time)
     voters = {vote.node for vote in cast if (vote.term, vote.data["to"]) == (event.term, event.node)}
-    spare = voters.difference(event.data["votes"])
-    return f", before it heard from {join_names(spare)}" if spare else ""
+    late_voters = voters.difference(event.data["votes"])
+    return f", before it heard from {join_names(late_voters)}" if late_voters else ""
 
 
 def _describe_action(event: Event) -> str:

@@ -14,7 +14,7 @@ from swarmtui.objects.events import Event
 from swarmtui.util.screen_text import one_line
 
 EVENTS_MAX = 5000
-FOLDED_MAX = 500  # the number of recent events that are searched for repetitions
+MERGED_EVENTS_MAX = 500  # the number of recent events that are searched for repetitions
 
 T = TypeVar("T")
 
@@ -66,7 +66,7 @@ def merge_repeats(events: Reversible[Event], limit: int) -> tuple[list[Event], d
     by_subject: dict[tuple[object, ...], Event] = {}
     counts: Counter[int] = Counter()
     fault_count = 0  # events are never merged across a fault
-    for event in islice(reversed(events), FOLDED_MAX):
+    for event in islice(reversed(events), MERGED_EVENTS_MAX):
         if event.kind == "fault":
             fault_count += 1
         if event.data.get("what") == "pre-vote granted":

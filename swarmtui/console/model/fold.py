@@ -45,7 +45,7 @@ from swarmtui.wire.host_calls import HostReport
 from swarmtui.wire.node_calls import Mark, NodeReport, RecordsChanged
 
 QUIET_S = 1.5  # after a longer gap between status updates, check again whether the node was silent
-SETTLE_S = 0.1  # how often to record changes that come with time alone, such as a node going silent
+RECORD_STATE_INTERVAL_S = 0.1  # how often to record changes that come with time alone, such as a node going silent
 PATHS_MAX = 5000  # tasks whose sequence of states is remembered
 ROLLBACK_SHOWN_S = 300.0  # how long the banner stays after the rollback has completed
 
@@ -72,18 +72,18 @@ class Model:
         self.host: HostReport | None = None
         self.host_reason = ""
         self.gone_reason = ""
-        self.down_by = 0  # the PID of the host that received `swarmtui down`
+        self.down_host_pid = 0  # the PID of the host that received `swarmtui down`
         self.records = RecordCache()
         self.reported_ends = ReportedEnds()
         self.moves = MoveTracker()
         self.usage: dict[str, observations.TaskUsage] = {}
-        self._paths: dict[str, str] = {}
+        self._state_paths: dict[str, str] = {}
         self.swarm = observations.SwarmSeen() if manifest.profile == SWARM_PROFILE else None
         self.capabilities = LOCAL_CLUSTER if self.swarm is None else DOCKER_SWARM
         self._table: ServiceRows | None = None
         self._is_table_current = False
-        self._settled_at = 0.0
-        self._records_at = 0.0
+        self._state_recorded_at = 0.0
+        self._records_changed_at = 0.0
         self._recorded_banner: observations.RecordedBanner | None = None
 
     def __getstate__(self) -> dict[str, object]:
@@ -101,12 +101,12 @@ class Model:
         if now < self.incident_tracker.opened_at:
             self.incident_tracker.opened_at = now
         self._dispatch_observation(observation, now)
-        if abs(now - self._settled_at) >= SETTLE_S:
+        if abs(now - self._state_recorded_at) >= RECORD_STATE_INTERVAL_S:
             self._record_state(now)
 
     def _record_state(self, now: float) -> None:
         """Record the current state in each node's role history and in the current incident."""
-        self._settled_at = now
+        self._state_recorded_at = now
         assessment = self.assessment(now)
         for name, node in self.nodes.items():
             condition = assessment.history_condition(name)
@@ -153,7 +153,7 @@ class Model:
     def _apply_mark(self, node: NodeKnowledge, mark: Mark, now: float) -> None:
         before = node.mark
         quiet_for = now - node.mark_at
-        is_back = quiet_for > QUIET_S or node.link_since > node.mark_at - SETTLE_S
+        is_back = quiet_for > QUIET_S or node.link_since > node.mark_at - RECORD_STATE_INTERVAL_S
         node.apply_mark(mark, now)
         self.incident_tracker.record_response(node.name, mark.time, is_back=is_back)
         self.write_rate.apply_mark(mark, now)
@@ -198,7 +198,7 @@ class Model:
         for past in opening.nodes:
             if (node := self._node(past.node)) is not None:
                 node.restore(past)
-        self._paths = dict(opening.paths)
+        self._state_paths = dict(opening.paths)
         self._is_table_current = False
         self._recorded_banner = opening.banner
         self.incident_tracker.forget_rows()
@@ -243,7 +243,7 @@ class Model:
         if is_truncation(event):
             self.log.record_truncation(event.node, event.data.get("entries", ()))
         if event.kind == "host" and event_subtype(event) == "shutdown" and self.host is not None:
-            self.down_by = self.host.pid
+            self.down_host_pid = self.host.pid
         condition = CONDITION_OF_RAFT_ROLE.get(str(event.data.get("role"))) if event.kind == "election" else None
         if condition is not None:
             node = self._node(event.node)
@@ -287,7 +287,7 @@ class Model:
                 knowledge.recorded_state = node.status.state
         self.service_inks.assign_colours(self._services())  # assigns colours in the order in which services appear
         self._is_table_current = False
-        self._records_at = now
+        self._records_changed_at = now
         if self.swarm is None and not change.more:
             self.changes.apply_records(self.records, lambda: self.state(now), now)
             self.incident_tracker.record_moves(self.moves.moves)
@@ -319,11 +319,11 @@ class Model:
     def _record_task_state(self, task: Task) -> None:
         """Add the task's state to its path, which has one letter for each state that it was seen in."""
         letter = services.state_letter(task.status.state)
-        path = self._paths.get(task.id, "")
+        path = self._state_paths.get(task.id, "")
         if not path.endswith(letter):
-            self._paths[task.id] = path + letter
-            if len(self._paths) > PATHS_MAX:
-                del self._paths[next(iter(self._paths))]
+            self._state_paths[task.id] = path + letter
+            if len(self._state_paths) > PATHS_MAX:
+                del self._state_paths[next(iter(self._state_paths))]
 
     def _apply_host_report(self, report: HostReport | None, reason: str, now: float) -> None:
         self.host = report
@@ -347,7 +347,7 @@ class Model:
     def is_down(self) -> bool:
         """Whether `swarmtui down` was run, according to the cluster record or the host's event."""
         is_recorded = any(cluster.shutting_down for cluster in self.records.records_of(Cluster))
-        return is_recorded or bool(self.down_by and (self.host is None or self.host.pid == self.down_by))
+        return is_recorded or bool(self.down_host_pid and (self.host is None or self.host.pid == self.down_host_pid))
 
     def assessment(self, now: float) -> ClusterAssessment:
         if self.swarm is not None:
@@ -373,7 +373,13 @@ class Model:
             context = NodeContext(self.records.records_of(Node), dict(self.names), outages, self.swarm is not None)
             inks = self.service_inks.assign_colours(self._services())
             self._table = ServiceRows(
-                self.records, self.reported_ends, inks, self._paths, context, self._records_at, self._table
+                self.records,
+                self.reported_ends,
+                inks,
+                self._state_paths,
+                context,
+                self._records_changed_at,
+                self._table,
             )
             self._is_table_current = True
         return self._table

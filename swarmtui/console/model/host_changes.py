@@ -72,9 +72,9 @@ class HostChanges:
     def __init__(self) -> None:
         self.in_force: dict[int, FaultChange] = {}
         self._last_event: tuple[int, float] | None = None  # its number and time
-        self._from_reports: set[tuple[type, int]] = set()
+        self._changes_awaiting_event: set[tuple[type, int]] = set()
         self._powers: dict[str, Power] = {}
-        self._reported_since: dict[str, float] = {}  # when each power that was taken from a report began
+        self._reported_power_since: dict[str, float] = {}  # when each power that was taken from a report began
 
     def from_event(self, event: Event) -> list[HostChange]:
         """Return the changes that the event reports and that were not reported before."""
@@ -87,13 +87,13 @@ class HostChanges:
         self._last_event = event.seq, event.time
         if power is not None:
             node = event.data["node"]
-            if event.time < self._reported_since.get(node, 0.0):
+            if event.time < self._reported_power_since.get(node, 0.0):
                 return []  # a report has already shown this change, or a later one
-            self._reported_since.pop(node, None)
+            self._reported_power_since.pop(node, None)
             return list(self._change_power(node, power, event.time))
         change = _fault_of_event(event)
-        if (type(change), change.id) in self._from_reports:
-            self._from_reports.remove((type(change), change.id))
+        if (type(change), change.id) in self._changes_awaiting_event:
+            self._changes_awaiting_event.remove((type(change), change.id))
             return []
         return [self._change_fault(change)]
 
@@ -111,17 +111,17 @@ class HostChanges:
             awaits_first_start = node.power is Power.STOPPED and node.name not in faulted
             if node.name not in self._powers and not awaits_first_start:
                 self._powers[node.name] = node.power
-                self._reported_since[node.name] = node.since
+                self._reported_power_since[node.name] = node.since
         if self._last_event is not None:
             return []
         listed = {fault.id for fault in report.faults}
         ended = [_ended_fault(fault, now) for fault in self.in_force.values() if fault.id not in listed]
         begun = [_fault_of_report(fault) for fault in report.faults if fault.id not in self.in_force]
-        self._from_reports.update((type(change), change.id) for change in (*ended, *begun))
+        self._changes_awaiting_event.update((type(change), change.id) for change in (*ended, *begun))
         changes: list[HostChange] = [self._change_fault(change) for change in (*ended, *begun)]
         for node in report.nodes:
             if node.name in self._powers:
-                self._reported_since[node.name] = node.since
+                self._reported_power_since[node.name] = node.since
                 changes += self._change_power(node.name, node.power, node.since or now)
         return sorted(changes, key=lambda change: change.time)
 

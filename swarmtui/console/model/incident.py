@@ -57,7 +57,7 @@ class Incident:
     leader_after: str = ""
     term_after: int = 0
     writes_after_s: float | None = None
-    moved: dict[str, float] = attrs.field(factory=dict)  # the seconds until it ran elsewhere, by slot name
+    replaced_after_s: dict[str, float] = attrs.field(factory=dict)  # the seconds until it ran elsewhere, by slot name
     moves: tuple[TaskMove, ...] = ()
     closed: bool = False  # whether measuring has ended
 
@@ -73,34 +73,36 @@ class Incident:
     def should_merge_with(self, later: Incident) -> bool:
         is_one_command = bool(self.command_id) and self.command_id == later.command_id
         is_one_step = is_one_command or abs(later.began - self.last_fault_at) < SAME_STEP_S
-        return self._is_like(later) and is_one_step and self.verb != CUT_OFF  # each partition is a command of its own
+        return (
+            self._has_same_verb(later) and is_one_step and self.verb != CUT_OFF
+        )  # each partition is a command of its own
 
-    def _is_like(self, other: Incident) -> bool:
+    def _has_same_verb(self, other: Incident) -> bool:
         return bool(self.verb) and self.verb == other.verb
 
     def merge_later(self, later: Incident) -> Incident:
         """Merge a later incident into this one. Durations are still measured from the start of this one."""
-        is_alike = self._is_like(later)
+        has_same_verb = self._has_same_verb(later)
         return attrs.evolve(
             later,
             began=self.began,
             leader_before=self.leader_before,
             stopped_writes=self.stopped_writes,
-            earlier=self.earlier if is_alike else (*self.earlier, self._fault_text()),
-            nodes=tuple(dict.fromkeys((*self.nodes, *later.nodes))) if is_alike else later.nodes,
-            faults=self.faults + later.faults if is_alike else later.faults,
+            earlier=self.earlier if has_same_verb else (*self.earlier, self._fault_text()),
+            nodes=tuple(dict.fromkeys((*self.nodes, *later.nodes))) if has_same_verb else later.nodes,
+            faults=self.faults + later.faults if has_same_verb else later.faults,
             slots=self.slots | later.slots,
             global_tasks=tuple(dict.fromkeys((*self.global_tasks, *later.global_tasks))),
         )
 
     def measure(
-        self, assessment: ClusterAssessment, reported: frozenset[int], leaderships: Sequence[LeadershipSpan]
+        self, assessment: ClusterAssessment, host_fault_ids: frozenset[int], leaderships: Sequence[LeadershipSpan]
     ) -> None:
         """Record what the fault did to the leader, given the faults in the host's report and the leaders since."""
         if self.kept_leader:
             return
         if self.verb in ("", CUT_OFF):
-            self.has_taken_effect |= self.faults[-1] in reported
+            self.has_taken_effect |= self.faults[-1] in host_fault_ids
         else:
             self.has_taken_effect |= self.nodes[-1] in assessment.dead_or_paused_nodes
         self.stopped_writes |= assessment.quorum.health.stops_writes
@@ -123,15 +125,15 @@ class Incident:
             return False
         return self.verb in ("", CUT_OFF) or assessment.dead_or_paused_nodes.issuperset(self.nodes)
 
-    def record_tasks(self, tasks: Sequence[TaskRow], dead: frozenset[str]) -> None:
+    def record_tasks(self, tasks: Sequence[TaskRow], dead_nodes: frozenset[str]) -> None:
         """Record the lost slots that now run on a live node."""
         if self.closed or not self.slots:
             return
         for task in tasks:
             lost = self.slots.get(task.name)
-            if lost is None or task.id == lost or not task.is_running or task.node in dead:
+            if lost is None or task.id == lost or not task.is_running or task.node in dead_nodes:
                 continue
-            self.moved.setdefault(task.name, max(0.001, task.since - self.began))
+            self.replaced_after_s.setdefault(task.name, max(0.001, task.since - self.began))
 
     def banner(self, assessment: ClusterAssessment) -> Banner:
         quorum = assessment.quorum
@@ -140,7 +142,7 @@ class Incident:
         # Tasks that are only cut off keep running, and without a leader nobody gives them up.
         are_tasks_lost = quorum.held or self.verb != CUT_OFF
         if self.has_taken_effect and (self.slots or self.global_tasks) and are_tasks_lost:
-            steps += describe_moves(move for move in self.moves if move.name in self.moved)
+            steps += describe_moves(move for move in self.moves if move.name in self.replaced_after_s)
             steps.append(self._tasks_text(quorum))
         ink = "good"
         if quorum.health in (QuorumHealth.NO_QUORUM, QuorumHealth.UNKNOWN):
@@ -204,9 +206,9 @@ class Incident:
         return "" if self.writes_after_s is None else f"writes stopped for {format_duration(self.writes_after_s)}"
 
     def _tasks_text(self, quorum: QuorumState) -> str:
-        moved = len(self.moved)
-        remaining = len(self.slots) - len(self.moved)
-        took = f" in {format_duration(max(self.moved.values()))}" if moved else ""
+        moved = len(self.replaced_after_s)
+        remaining = len(self.slots) - len(self.replaced_after_s)
+        took = f" in {format_duration(max(self.replaced_after_s.values()))}" if moved else ""
         if remaining and quorum.held:
             return f"{moved} of {_task_count_text(len(self.slots))} replaced{took}"
         parts = [f"{_task_count_text(moved)} replaced{took}"] if moved else []
@@ -225,7 +227,12 @@ class Incident:
 
     def _is_settled(self, assessment: ClusterAssessment) -> bool:
         has_outcome = bool(self.kept_leader) or self.writes_after_s is not None
-        return self.has_taken_effect and has_outcome and assessment.quorum.held and len(self.moved) == len(self.slots)
+        return (
+            self.has_taken_effect
+            and has_outcome
+            and assessment.quorum.held
+            and len(self.replaced_after_s) == len(self.slots)
+        )
 
 
 def _describe_quorum_remedy(assessment: ClusterAssessment) -> str:

@@ -73,22 +73,26 @@ class IncidentTracker:
         self._leaderships = leaderships
         self.catch_ups = CatchUps()
         self._other_moves = OtherMoves()
-        self._downs: dict[str, tuple[float, str]] = {}  # (time, reason) by node that was marked down and has no row yet
+        self._unreported_downs: dict[
+            str, tuple[float, str]
+        ] = {}  # (time, reason) by node that was marked down and has no row yet
         self._reported_downs: set[str] = set()  # the nodes that have a "marked down" row and are not ready again
-        self._refusals: dict[str, tuple[float, str]] = {}  # the key of each node's last row about a refused start
-        self._excluded: frozenset[str] = frozenset()  # the managers that the row of a forced cluster names
-        self._host = HostChanges()
+        self._refusal_row_keys: dict[
+            str, tuple[float, str]
+        ] = {}  # the key of each node's last row about a refused start
+        self._excluded_managers: frozenset[str] = frozenset()  # the managers that the row of a forced cluster names
+        self._host_changes = HostChanges()
         self._row_key = 0  # the key of the current row in the history
-        self._reported_faults: frozenset[int] = frozenset()
+        self._host_fault_ids: frozenset[int] = frozenset()
         self._returned_at: dict[str, float] = {}  # when each node last began to respond again
         self._no_quorum_at = 0.0  # when the cluster last lacked a quorum
-        self._outage: Incident | None = None  # the incident that stopped writes, until they resume
-        self._wins: list[Event] = []  # the elections that have no row yet
+        self._outage_incident: Incident | None = None  # the incident that stopped writes, until they resume
+        self._unreported_wins: list[Event] = []  # the elections that have no row yet
         self._reported_terms: deque[int] = deque(maxlen=LEADERSHIPS_MAX)  # the terms whose election a row reports
 
     def forget_rows(self) -> None:
         self.current = None
-        self._outage = None
+        self._outage_incident = None
         self.banners = BannerHistory()
 
     def record_response(self, node: str, moment: float, *, is_back: bool) -> None:
@@ -114,7 +118,7 @@ class IncidentTracker:
         self._other_moves.write_rows(moves, reported_ids, self.banners)
 
     def record_down(self, node: str, reason: str, moment: float) -> None:
-        self._downs[node] = moment, reason
+        self._unreported_downs[node] = moment, reason
 
     def record_ready(self, node: str, moment: float) -> None:
         if node in self._reported_downs:
@@ -130,19 +134,19 @@ class IncidentTracker:
             self._report_snapshot(event, state().assessment)
         elif event.kind == "election" and event.data.get("role") == "leader":
             if event.data.get("rule") not in STARTUP_RULES:
-                self._wins = [*self._wins[-LEADERSHIPS_MAX:], event]
+                self._unreported_wins = [*self._unreported_wins[-LEADERSHIPS_MAX:], event]
         elif event.kind == "fault" and event.object and "id" not in event.data:  # a signal to one task
             if self._is_after_opening(event.time):
                 self.write_note(event.time, _task_fault_text(event), "warn", task=event.data.get("task", ""))
-        elif changes := self._host.from_event(event):
+        elif changes := self._host_changes.from_event(event):
             self._apply_changes(changes, state())
 
     def apply_host_report(self, report: HostReport, state: ClusterState) -> None:
-        before = self._reported_faults
-        self._reported_faults = frozenset(fault.id for fault in report.faults)
-        if isinstance(self.current, Incident) and (before - self._reported_faults).intersection(self.current.faults):
+        before = self._host_fault_ids
+        self._host_fault_ids = frozenset(fault.id for fault in report.faults)
+        if isinstance(self.current, Incident) and (before - self._host_fault_ids).intersection(self.current.faults):
             self.current.closed = True  # what follows is a consequence of the healing, whose event is on its way
-        self._apply_changes(self._host.from_report(report, state.now), state)
+        self._apply_changes(self._host_changes.from_report(report, state.now), state)
 
     def _is_after_opening(self, moment: float) -> bool:
         """Whether this moment is late enough for the console to have watched the consequences."""
@@ -156,8 +160,8 @@ class IncidentTracker:
     def _apply_change(self, change: HostChange, state: ClusterState) -> None:
         match change:
             case NodeFailed(time, node, is_refused=True):
-                self._refusals[node] = time, f"{node} could not be started"
-                self.write_note(*self._refusals[node], "bad")
+                self._refusal_row_keys[node] = time, f"{node} could not be started"
+                self.write_note(*self._refusal_row_keys[node], "bad")
             case NodeFailed(time, node):
                 self.open_incident(Incident(time, "exited unexpectedly", (node,)), state)
             case NodeReturned(time, node, was_paused):
@@ -169,7 +173,7 @@ class IncidentTracker:
             case FaultChange() if change.kind in POWER_STATES and change.nodes:
                 pass  # only NodeReturned begins a recovery: another fault, a removal or a shutdown also end this fault
             case FaultEnded() if change.nodes:
-                is_any_fault_left = any(fault.is_between_nodes for fault in self._host.in_force.values())
+                is_any_fault_left = any(fault.is_between_nodes for fault in self._host_changes.in_force.values())
                 healed = change.text if is_any_fault_left else Recovery.NETWORK
                 self._open_recovery(Recovery(change.time, healed=(healed,), faults=(change.id,)), state)
             case FaultEnded():
@@ -203,7 +207,7 @@ class IncidentTracker:
             opened = attrs.evolve(current.merge_later(opened), shown_at=current.shown_at)
         elif (outage := self._outage_at(opened.began)) is not None:
             opened = outage.merge_later(opened)
-        self._outage = None if assessment.quorum.held else opened
+        self._outage_incident = None if assessment.quorum.held else opened
         self._measure(opened, state, is_same_row=is_same_row)
 
     def _open_recovery(self, opened: Recovery, state: ClusterState) -> None:
@@ -251,10 +255,14 @@ class IncidentTracker:
 
     def _outage_at(self, moment: float) -> Incident | None:
         """Return the incident that stopped writes, or None if they had resumed by `moment` or not yet stopped."""
-        if self._outage is None or moment < self._outage.began:
+        if self._outage_incident is None or moment < self._outage_incident.began:
             return None
-        spans = self._leaderships.started_since(self._outage.began)
-        return None if any(span.wrote_at is not None and span.wrote_at <= moment for span in spans) else self._outage
+        spans = self._leaderships.started_since(self._outage_incident.began)
+        return (
+            None
+            if any(span.wrote_at is not None and span.wrote_at <= moment for span in spans)
+            else self._outage_incident
+        )
 
     # ------------------------------------------------------------------------------------------------- consequences
 
@@ -263,27 +271,27 @@ class IncidentTracker:
         self._update_outages(assessment)
         self.catch_ups.update(assessment)
         self._report_exclusion(assessment)
-        for node in list(self._downs):
+        for node in list(self._unreported_downs):
             self._report_down_node(node, assessment)
         if self.current is not None and not self.current.closed:
             self._update_row(self.current, assessment)
-        if self._wins:
-            self._wins = [win for win in self._wins if not self._report_election(win, assessment)]
+        if self._unreported_wins:
+            self._unreported_wins = [win for win in self._unreported_wins if not self._report_election(win, assessment)]
 
     def _update_outages(self, assessment: ClusterAssessment) -> None:
         current = self.current
         now = assessment.now
         if assessment.quorum.held:
-            self._outage = None
+            self._outage_incident = None
             self.outages = {began: ended or now for began, ended in self.outages.items()}
             return
         self._no_quorum_at = now
         if isinstance(current, Incident) and not current.closed and not current.kept_leader:
-            self._outage = current
+            self._outage_incident = current
         if assessment.quorum.health.stops_writes and None not in self.outages.values():
-            if self._outage is not None:
+            if self._outage_incident is not None:
                 has_written = self._outage_at(now) is None  # a leader may have committed briefly between two faults
-                self.outages[now if has_written else self._outage.began] = None
+                self.outages[now if has_written else self._outage_incident.began] = None
             elif assessment.quorum.health is QuorumHealth.NO_QUORUM:
                 self.outages[now] = None
         while len(self.outages) > OUTAGES_MAX:
@@ -308,7 +316,7 @@ class IncidentTracker:
 
     def _measure_row(self, current: Measured, assessment: ClusterAssessment) -> Banner:
         if not isinstance(current, Drain):
-            current.measure(assessment, self._reported_faults, self._leaderships.started_since(current.began))
+            current.measure(assessment, self._host_fault_ids, self._leaderships.started_since(current.began))
         if isinstance(current, Recovery):
             return current.banner(assessment, self.catch_ups)
         return current.banner(assessment)
@@ -324,18 +332,18 @@ class IncidentTracker:
         The host refuses those starts before the console can know that a new cluster was forced.
         """
         excluded = frozenset(assessment.excluded_managers)
-        for name in excluded.intersection(self._refusals):
-            self.banners.remove(self._refusals.pop(name))
-        if not excluded <= self._excluded:
+        for name in excluded.intersection(self._refusal_row_keys):
+            self.banners.remove(self._refusal_row_keys.pop(name))
+        if not excluded <= self._excluded_managers:
             row = exclusion_row(assessment)
             if row is not None:
                 self.banners.remove(("excluded", row.since))
                 self.banners.write(("excluded", row.since), row)
-        self._excluded = excluded
+        self._excluded_managers = excluded
 
     def _report_down_node(self, node: str, assessment: ClusterAssessment) -> None:
         """Write a row for a node that the leader has marked down, unless a fault's row says what became of it."""
-        moment, reason = self._downs[node]
+        moment, reason = self._unreported_downs[node]
         current = self.current
         has_row = node in assessment.dead_or_paused_nodes
         if isinstance(current, Incident):
@@ -343,9 +351,9 @@ class IncidentTracker:
         elif isinstance(current, Recovery):
             has_row |= node in current.nodes and moment < current.began + HEARD_LATE_S
         if has_row or assessment.is_down:
-            del self._downs[node]
+            del self._unreported_downs[node]
         elif assessment.now - moment >= HEARD_LATE_S:
-            del self._downs[node]
+            del self._unreported_downs[node]
             self._reported_downs.add(node)
             self.write_note(moment, f"{node} marked down", "warn", reason)
 

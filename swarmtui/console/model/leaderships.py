@@ -38,17 +38,17 @@ class Leaderships:
 
     def __init__(self) -> None:
         self._leaderships: dict[int, LeadershipSpan] = {}
-        self._commit = 0
+        self._highest_commit = 0
         self._votes: dict[int, dict[str, tuple[str, float]]] = {}  # the candidate and the time, by term and voter
 
     def record_commit(self, commit: int) -> None:
-        self._commit = max(self._commit, commit)
+        self._highest_commit = max(self._highest_commit, commit)
 
     def record_leader(self, name: str, term: int, moment: float) -> LeadershipSpan:
         """Record that a node has led `term` since `moment`. The earliest reported time wins."""
         span = self._leaderships.get(term)
         if span is None:
-            span = self._leaderships[term] = LeadershipSpan(name, term, moment, self._commit)
+            span = self._leaderships[term] = LeadershipSpan(name, term, moment, self._highest_commit)
             while len(self._leaderships) > LEADERSHIPS_MAX:
                 del self._leaderships[min(self._leaderships)]
         elif span.name == name:

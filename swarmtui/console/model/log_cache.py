@@ -19,7 +19,7 @@ from swarmtui.wire.node_calls import LOG_RANGE_MAX, LogLines
 KEPT_LINES_MAX = 4000  # per node
 READABLE_LAG_MAX = 2000  # how many entries the displayed end of the log may lag behind the real end
 KEPT_MARGIN = 1000  # extra lines allowed before trimming, so that trimming is rare
-OLDER_RUN = 4  # extra entries to fetch when a single old entry is needed
+EXTRA_OLD_ENTRIES = 4  # extra entries to fetch when a single old entry is needed
 TERM_STARTS_MAX = 20
 DELETED_MAX = 200  # overwritten entries that are remembered
 
@@ -118,13 +118,15 @@ class LogCache:
     def __init__(self) -> None:
         self.nodes: dict[str, NodeLog] = {}
         self.version = 0  # incremented on every change, so that an unchanged log is not redrawn
-        self._deleted: dict[tuple[int, int], tuple[str, frozenset[str]]] = {}  # (text, deleting nodes) by (index, term)
+        self._overwritten_entries: dict[
+            tuple[int, int], tuple[str, frozenset[str]]
+        ] = {}  # (text, deleting nodes) by (index, term)
         self.term_starts: dict[int, int] = {}  # the index of each term's first committed entry, if known
 
     def copy(self) -> LogCache:
         duplicate = LogCache()
         duplicate.nodes = {name: log.copy() for name, log in self.nodes.items()}
-        duplicate._deleted = dict(self._deleted)
+        duplicate._overwritten_entries = dict(self._overwritten_entries)
         duplicate.term_starts = dict(self.term_starts)
         return duplicate
 
@@ -163,10 +165,10 @@ class LogCache:
     def record_truncation(self, node: str, entries: Iterable[tuple[int, int, str]]) -> None:
         """Remember the entries (index, term, text) that a node deleted because they conflicted with the leader's."""
         for index, term, text in entries:
-            _, nodes = self._deleted.get((index, term), ("", frozenset[str]()))
-            self._deleted[index, term] = text, nodes | {node}
-        for key in sorted(self._deleted)[:-DELETED_MAX]:
-            del self._deleted[key]
+            _, nodes = self._overwritten_entries.get((index, term), ("", frozenset[str]()))
+            self._overwritten_entries[index, term] = text, nodes | {node}
+        for key in sorted(self._overwritten_entries)[:-DELETED_MAX]:
+            del self._overwritten_entries[key]
 
     def add_entries(self, node: str, answer: LogLines) -> None:
         log = self._log_of(node)
@@ -246,7 +248,7 @@ class LogCache:
         for node in nodes:
             older = (index for index in indexes if node in self.nodes and index <= self.nodes[node].last - count)
             if span := next(filter(None, (self._missing_range(node, index, 1) for index in older)), None):
-                ranges[node] = span[0], span[0] + OLDER_RUN
+                ranges[node] = span[0], span[0] + EXTRA_OLD_ENTRIES
         return [(node, *span) for node, span in ranges.items()]
 
     def _missing_range(self, node: str, top: int, count: int) -> tuple[int, int] | None:
@@ -292,7 +294,7 @@ class LogCache:
 
     def conflicts(self, nodes: Sequence[str], leader: str) -> list[LogRow]:
         """Return a row for each conflicting entry, including overwritten ones, in ascending order."""
-        texts = {key: text for key, (text, _) in self._deleted.items()}
+        texts = {key: text for key, (text, _) in self._overwritten_entries.items()}
         for log in (self.nodes[name] for name in nodes if name in self.nodes):
             for index in log.uncommitted:
                 if index > log.commit:
@@ -304,13 +306,13 @@ class LogCache:
         rows = []
         for (index, term), text in sorted(texts.items()):
             shown = self._entry_to_show(index, order, committed=index <= commit)
-            differs = shown[0] != term if shown else (index, term) in self._deleted
+            differs = shown[0] != term if shown else (index, term) in self._overwritten_entries
             if differs and index >= first:
                 rows.append(self._conflict_row(index, term, text, nodes))
         return rows
 
     def _conflict_row(self, index: int, term: int, text: str, nodes: Sequence[str]) -> LogRow:
-        _, deleted_by = self._deleted.get((index, term), ("", ()))
+        _, deleted_by = self._overwritten_entries.get((index, term), ("", ()))
         holders = [name for name in nodes if self._cell(name, index, None).term == term]
         cells = dict.fromkeys(deleted_by, Cell("deleted", term)) | dict.fromkeys(holders, Cell("held", term))
         return LogRow(

@@ -12,7 +12,7 @@ from swarmtui.console.model.services import TaskRow
 from swarmtui.objects.membership import node_of
 from swarmtui.objects.records import Node
 
-ELECTED = (NodeCondition.LEADER, NodeCondition.CANDIDATE)
+CONDITIONS_WITH_VOTES = (NodeCondition.LEADER, NodeCondition.CANDIDATE)
 
 
 def node_rows(assessment: ClusterAssessment, table: ServiceRows, leaderships: Leaderships) -> tuple[NodeRow, ...]:
@@ -45,7 +45,7 @@ def _node_row(
         first=mark.first if mark else 0,
         last=mark.last if mark else 0,
         reached=assessment.voters_reached_by(node) if node.is_manager and mark else frozenset(),
-        votes=_votes(node, assessment, leaderships) if condition in ELECTED else frozenset(),
+        votes=_votes(node, assessment, leaderships) if condition in CONDITIONS_WITH_VOTES else frozenset(),
         electorate=leaderships.voters_in(node.term) if condition is NodeCondition.LEADER else (),
         timer=node.election_timer(assessment.now) if condition.is_responding else None,
         availability=node.availability,

@@ -22,17 +22,17 @@ class OtherMoves:
     """Moves for the same reason share a row, as long as each follows soon after the last."""
 
     def __init__(self) -> None:
-        self._seen: set[str] | None = None  # the IDs of the new tasks; None until the first records
-        self._latest: dict[MoveReason, list[TaskMove]] = {}
+        self._settled_task_ids: set[str] | None = None  # the IDs of the new tasks; None until the first records
+        self._latest_group_by_reason: dict[MoveReason, list[TaskMove]] = {}
 
     def write_rows(self, moves: Sequence[TaskMove], reported_ids: Collection[str], banners: BannerHistory) -> None:
         """Write rows for the moves that have settled since the last call.
 
         `reported_ids` has the new tasks of the moves that another row reports.
         """
-        seen = self._seen
+        seen = self._settled_task_ids
         settled = [move for move in moves if move.settled_at is not None and move.reason in HEADINGS]
-        self._seen = {move.new_id for move in settled}
+        self._settled_task_ids = {move.new_id for move in settled}
         if seen is None:
             return
         self._remove_reported_rows(reported_ids, banners)
@@ -49,15 +49,15 @@ class OtherMoves:
 
     def _remove_reported_rows(self, reported_ids: Collection[str], banners: BannerHistory) -> None:
         """Remove the rows whose moves a fault's row now reports. A fault can be reported after its tasks have moved."""
-        for reason, group in list(self._latest.items()):
+        for reason, group in list(self._latest_group_by_reason.items()):
             if all(move.new_id in reported_ids for move in group):
                 banners.remove(("moves", group[0].new_id))
-                del self._latest[reason]
+                del self._latest_group_by_reason[reason]
 
     def _add(self, move: TaskMove) -> list[TaskMove]:
         """Add the move to the latest group for its reason, or to a new one. Return that group."""
-        group = self._latest.get(move.reason)
+        group = self._latest_group_by_reason.get(move.reason)
         if group is None or not group[-1].is_recent(move.at):
-            group = self._latest[move.reason] = []
+            group = self._latest_group_by_reason[move.reason] = []
         group.append(move)
         return group

@@ -40,9 +40,9 @@ class OutputBuffer:
         self.label_width = 0
         self.missing: dict[str, str] = {}  # why a task's output is unavailable, by label
         self._labels: dict[str, tuple[str, int]] = {}
-        self._unfinished: dict[tuple[str, str], tuple[OutputRow, str]] = {}  # partial lines, by (task ID, stream)
-        self._marked: set[tuple[str, bool]] = set()  # (task ID, whether the mark is its start)
-        self._starts: dict[str, OutputRow] = {}  # the restart marks of tasks that have no line yet, by task ID
+        self._partial_lines: dict[tuple[str, str], tuple[OutputRow, str]] = {}  # partial lines, by (task ID, stream)
+        self._added_marks: set[tuple[str, bool]] = set()  # (task ID, whether the mark is its start)
+        self._start_rows: dict[str, OutputRow] = {}  # the restart marks of tasks that have no line yet, by task ID
         self._cleared_until: dict[str, float] = {}  # by task ID; outlives `reset`, after which lines are read again
 
     def reset(self, target: str) -> None:
@@ -50,9 +50,9 @@ class OutputBuffer:
         self.rows.clear()
         self.missing.clear()
         self._labels.clear()
-        self._unfinished.clear()
-        self._marked.clear()
-        self._starts.clear()
+        self._partial_lines.clear()
+        self._added_marks.clear()
+        self._start_rows.clear()
         self.target = target
         self.label_width = 0
 
@@ -62,7 +62,7 @@ class OutputBuffer:
             cleared = {**self._cleared_until, **dict.fromkeys(self._labels, self.rows[-1].time)}
             self._cleared_until = dict(list(cleared.items())[-LABELS_MAX:])
         self.rows.clear()
-        self._unfinished.clear()
+        self._partial_lines.clear()
 
     def set_label(self, task_id: str, label: str, ink: int) -> None:
         self._labels.pop(task_id, None)
@@ -71,18 +71,18 @@ class OutputBuffer:
         if len(self._labels) > LABELS_MAX:
             oldest = next(iter(self._labels))
             del self._labels[oldest]
-            self._marked -= {(oldest, True), (oldest, False)}
-            self._starts.pop(oldest, None)
+            self._added_marks -= {(oldest, True), (oldest, False)}
+            self._start_rows.pop(oldest, None)
 
     def add_mark(self, mark: ExitMark) -> None:
         """Add the line for an exit or restart, unless it was added before."""
-        if (mark.task_id, mark.is_start) in self._marked or self._is_cleared(mark.task_id, mark.time):
+        if (mark.task_id, mark.is_start) in self._added_marks or self._is_cleared(mark.task_id, mark.time):
             return
-        self._marked.add((mark.task_id, mark.is_start))
+        self._added_marks.add((mark.task_id, mark.is_start))
         label, ink = self._label_of(mark.task_id)
         row = OutputRow(mark.time, label, ink, one_line(mark.text), False, mark_ink=mark.ink, has_time=mark.has_time)
         if mark.is_start:
-            self._starts[mark.task_id] = row
+            self._start_rows[mark.task_id] = row
         self._insert(row)
 
     def _label_of(self, task_id: str) -> tuple[str, int]:
@@ -93,7 +93,7 @@ class OutputBuffer:
 
     def _keep_start_above(self, task_id: str, first_line_time: float) -> None:
         """Move a restart mark up, because a task prints before it is reported as running."""
-        start = self._starts.pop(task_id, None)
+        start = self._start_rows.pop(task_id, None)
         if start is None or start.time <= first_line_time:
             return
         position = self._position_of(start)
@@ -111,7 +111,7 @@ class OutputBuffer:
         for line in lines.lines:
             if self._is_cleared(lines.task_id, line.time):
                 continue
-            partial_row, text = self._unfinished.pop((lines.task_id, line.stream), (None, ""))
+            partial_row, text = self._partial_lines.pop((lines.task_id, line.stream), (None, ""))
             text = text + line.text
             position = self._position_of(partial_row) if partial_row else None
             safe = sanitize_for_terminal(text).replace("\t", "    ")
@@ -125,7 +125,7 @@ class OutputBuffer:
                 safe if "\x1b" in safe else "",
             )
             if line.partial and len(text) < LINE_CHARACTERS_MAX:
-                self._unfinished[lines.task_id, line.stream] = row, text
+                self._partial_lines[lines.task_id, line.stream] = row, text
             if position is not None:
                 self.rows[position] = row
             elif self.rows and row.time < self.rows[-1].time:
@@ -151,7 +151,7 @@ class OutputBuffer:
         duplicate.rows = deque(self.rows, maxlen=OUTPUT_LINES_MAX)
         duplicate.missing = dict(self.missing)
         duplicate._labels = dict(self._labels)
-        duplicate._unfinished = {}
-        duplicate._marked = set(self._marked)
-        duplicate._starts = {}
+        duplicate._partial_lines = {}
+        duplicate._added_marks = set(self._added_marks)
+        duplicate._start_rows = {}
         return duplicate

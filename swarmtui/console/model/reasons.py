@@ -68,7 +68,7 @@ def _election_reasons(win: Event, facts: Facts) -> list[str]:
 
 
 def _why_not_replaced(incident: Incident | Drain, facts: Facts) -> str:
-    name = next((name for name in incident.slots if name not in incident.moved), "")
+    name = next((name for name in incident.slots if name not in incident.replaced_after_s), "")
     old = facts.tasks.get(incident.slots[name]) if name else None
     why = why_not_replaced(old, facts) if old is not None else ""
     return f"{name} not replaced yet: {why}" if why else ""

@@ -64,10 +64,10 @@ class Recovery:
             self.back_after_s.setdefault(node, max(0.001, moment - self.began))
 
     def measure(
-        self, assessment: ClusterAssessment, reported: frozenset[int], leaderships: Sequence[LeadershipSpan]
+        self, assessment: ClusterAssessment, host_fault_ids: frozenset[int], leaderships: Sequence[LeadershipSpan]
     ) -> None:
         """Record when the managers were in contact again, and the first leader if the cluster had none before."""
-        self.has_taken_effect |= reported.isdisjoint(self.faults)
+        self.has_taken_effect |= host_fault_ids.isdisjoint(self.faults)
         living = set(assessment.voters) - assessment.dead_or_paused_nodes
         if self.has_taken_effect and self.reconnected_after_s is None and assessment.quorum.up >= len(living):
             self.reconnected_after_s = max(0.001, assessment.now - self.began)

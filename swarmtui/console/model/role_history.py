@@ -24,9 +24,9 @@ class RoleCell:
     begins: bool = False
 
 
-NOTHING = RoleCell(None)
+UNKNOWN_CELL = RoleCell(None)
 # A bucket shows its most important change, so that a crash or a candidacy of 80 ms stays visible.
-_WEIGHT = {
+_IMPORTANCE = {
     NodeCondition.KILLED: 9,
     NodeCondition.EXITED: 9,
     NodeCondition.DOWN: 9,
@@ -87,7 +87,7 @@ def role_cells(changes: ConditionChanges, now: float, width: int) -> list[RoleCe
     last_bucket = int(now / step)
     cells: list[RoleCell] = []
     position = 0
-    current = NOTHING
+    current = UNKNOWN_CELL
     for bucket in range(last_bucket - width + 1, last_bucket + 1):
         end = (bucket + 1) * step
         shown = attrs.evolve(current, begins=False) if current.begins else current
@@ -99,7 +99,7 @@ def role_cells(changes: ConditionChanges, now: float, width: int) -> list[RoleCe
                 continue
             began_here = moment >= bucket * step and condition is not current.condition
             current = RoleCell(condition, term, began_here)
-            weight = _WEIGHT.get(condition, 0)
+            weight = _IMPORTANCE.get(condition, 0)
             if weight >= shown_weight or not began_here:
                 shown = current
                 shown_weight = weight if began_here else -1

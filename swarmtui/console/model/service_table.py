@@ -54,7 +54,7 @@ class NodeContext:
 
 
 @attrs.frozen(slots=False)
-class _Entry:
+class _ServiceEntry:
     """The rows of one service and its tasks. `service` is None once removed. `paths` and `waits` are by task ID."""
 
     service: Service | None
@@ -140,7 +140,7 @@ class ServiceRows:
         tasks: dict[str, list[Task]] = defaultdict(list)
         for task in records.records_of(Task):
             tasks[task.service_name].append(reported_ends.with_end(task))
-        self._entries: dict[str, _Entry] = {}
+        self._entries: dict[str, _ServiceEntry] = {}
         reusable = earlier._entries if earlier is not None and earlier.context == context else {}
         for name in sorted({*services, *tasks}):
             service = services.get(name)
@@ -148,7 +148,9 @@ class ServiceRows:
             reasons = {task.id: why_not_running(task, lookup) for task in service_tasks}
             waits = {task_id: reason for task_id, reason in reasons.items() if reason}
             task_paths = {task.id: paths[task.id] for task in service_tasks if task.id in paths}
-            entry = _Entry(service, inks[service.id] if service else 0, service_tasks, task_paths, waits, context)
+            entry = _ServiceEntry(
+                service, inks[service.id] if service else 0, service_tasks, task_paths, waits, context
+            )
             self._entries[name] = reusable[name] if reusable.get(name) == entry else entry
         self.tasks_by_service = {name: entry.task_rows for name, entry in self._entries.items()}
         self.tasks = tuple(chain.from_iterable(self.tasks_by_service.values()))

@@ -68,7 +68,7 @@ class MoveTracker:
 
     def __init__(self) -> None:
         self._moves: dict[str, TaskMove] = {}  # by the ID of the new task
-        self._placed: set[str] = set()  # the IDs of the tasks that were seen with a node
+        self._placed_task_ids: set[str] = set()  # the IDs of the tasks that were seen with a node
         self._is_reloading = False
 
     @property
@@ -87,15 +87,15 @@ class MoveTracker:
         removed = {id for table, id in change.removed if table == Task.TABLE}
         if self._is_reloading:
             changed = records.records_of(Task)
-            removed = self._placed.difference(task.id for task in changed)
+            removed = self._placed_task_ids.difference(task.id for task in changed)
             self._is_reloading = False
-        if placed := [task for task in changed if task.slot and task.node_id and task.id not in self._placed]:
-            self._placed.update(task.id for task in placed)
+        if placed := [task for task in changed if task.slot and task.node_id and task.id not in self._placed_task_ids]:
+            self._placed_task_ids.update(task.id for task in placed)
             for move in find_moves(placed, records.records_of(Task), records.records_of(Node), names):
                 self._moves[move.new_id] = move
         for task in changed:
             self._settle(task)
-        self._placed -= removed
+        self._placed_task_ids -= removed
         for task_id in removed:
             self._moves.pop(task_id, None)
 

@@ -68,10 +68,10 @@ def task_generations(service: Service, tasks: Iterable[Task], nodes: Iterable[No
     uses_task_age = not status.state.is_rollback and _changes_only_hidden_values(service)
     generations = {}
     for task in tasks:
-        is_wanted = matches_spec(task, service, nodes_by_id.get(task.node_id))
+        matches_current_spec = matches_spec(task, service, nodes_by_id.get(task.node_id))
         if uses_task_age and task.spec_version <= status.since:
-            is_wanted = False
-        generations[task.id] = Generation.OLD if is_wanted == status.state.is_rollback else Generation.NEW
+            matches_current_spec = False
+        generations[task.id] = Generation.OLD if matches_current_spec == status.state.is_rollback else Generation.NEW
     return generations
 
 

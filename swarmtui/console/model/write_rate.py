@@ -16,19 +16,19 @@ class WriteRate:
 
     def __init__(self) -> None:
         self.counts: Mapping[int, int] = {}
-        self._commit = 0  # 0 until a leader has reported
+        self._highest_commit = 0  # 0 until a leader has reported
         self._heard_at = 0.0
 
     def apply_mark(self, mark: Mark, now: float) -> None:
         if now - self._heard_at > SILENT_AFTER_S:
-            self._commit = 0  # start over, because the times of the commits during the silence are unknown
+            self._highest_commit = 0  # start over, because the times of the commits during the silence are unknown
         self._heard_at = now
         second = int(now)
         added = 0
-        if mark.raft_role == "leader" and mark.commit > self._commit:
-            if self._commit and mark.commit - self._commit < ENTRIES_PER_MARK_MAX:
-                added = mark.commit - self._commit
-            self._commit = mark.commit
+        if mark.raft_role == "leader" and mark.commit > self._highest_commit:
+            if self._highest_commit and mark.commit - self._highest_commit < ENTRIES_PER_MARK_MAX:
+                added = mark.commit - self._highest_commit
+            self._highest_commit = mark.commit
         if second not in self.counts:
             recent = {past: count for past, count in self.counts.items() if 0 < second - past <= GRAPH_SECONDS + 1}
             self.counts = {**recent, second: added}

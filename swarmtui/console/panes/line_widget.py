@@ -32,8 +32,8 @@ class LineWidget(Widget):
         self.is_current_pane = False  # whether keys act on this pane, even while the terminal has lost focus
         self._lines: list[Line] = []
         self._strips: dict[tuple[Line, bool], Strip] = {}
-        self._inks: dict[str, Style] = {}
-        self._base: Style | None = None
+        self._styles_by_ink: dict[str, Style] = {}
+        self._base_style: Style | None = None
         self._drawn_size = Size()
         self._cursor: int | None = None
         self._was_current = False
@@ -93,9 +93,9 @@ class LineWidget(Widget):
 
     def render_line(self, y: int) -> Strip:
         width = self._drawn_size.width
-        style = self._base
+        style = self._base_style
         if style is None:  # cached, because the lookup costs more than drawing the line
-            style = self._base = self.rich_style
+            style = self._base_style = self.rich_style
         if y >= len(self._lines):
             return Strip.blank(width, style)
         is_cursor = y == self._cursor
@@ -125,19 +125,19 @@ class LineWidget(Widget):
         return style + self._style_for("cursor") if is_cursor and self.is_current_pane else style
 
     def _style_for(self, name: str) -> Style:
-        style = self._inks.get(name)
+        style = self._styles_by_ink.get(name)
         if style is None:
             style = resolve_style(name, self.app.theme_variables, has_256_colours=has_256_colours(self.app))
             if not name.startswith(LITERAL_INK):  # not cached, because task output can use millions of colours
-                self._inks[name] = style
+                self._styles_by_ink[name] = style
         return style
 
     def notify_style_update(self) -> None:
         """Drop the cached styles, because the theme may have changed."""
         super().notify_style_update()
-        self._inks.clear()
+        self._styles_by_ink.clear()
         self._strips.clear()
-        self._base = None
+        self._base_style = None
 
     def on_resize(self) -> None:
         self.redraw()

@@ -57,7 +57,7 @@ class LogGrid(StreamPane):
         self._voters: tuple[str, ...] = ()
         self._responding: tuple[str, ...] = ()
         self._leader = ""
-        self._first = 0  # the index at position 0
+        self._first_index = 0  # the index at position 0
         self._conflicts: dict[int, LogRow] = {}  # by position, ascending
         self._matches: list[LogRow] = []
         self._rows: dict[int, LogRow] = {}
@@ -127,7 +127,7 @@ class LogGrid(StreamPane):
         # A live log can grow faster than it is fetched, so stop at the last fetched entry.
         end = view.log.last_index_to_show(self._responding) if self.following and view.held_at is None else last
         count = max(0, end - first + 1) if last else 0
-        self._first = first
+        self._first_index = first
         self._conflicts = {}
         for conflicts_before, row in enumerate(conflicts):
             if row.index <= end or end == last:
@@ -142,7 +142,7 @@ class LogGrid(StreamPane):
         row = self._listed_row(position)
         if row is not None:
             return row_key(row)
-        return self._first + position - bisect_left(list(self._conflicts), position), 0
+        return self._first_index + position - bisect_left(list(self._conflicts), position), 0
 
     def position_of(self, key: object) -> int | None:
         if self.filter or not isinstance(key, tuple):
@@ -166,7 +166,7 @@ class LogGrid(StreamPane):
     @property
     def _bottom_index(self) -> int:
         bottom = min(self.count, self.top + self.window)
-        return self._first + bottom - 1 - bisect_left(list(self._conflicts), bottom)
+        return self._first_index + bottom - 1 - bisect_left(list(self._conflicts), bottom)
 
     def _clamp_position(self) -> None:
         super()._clamp_position()

@@ -30,7 +30,7 @@ NO_NODE = ""  # takes the place of a node's name for the tasks that wait for a n
 INLINE_TASKS_WIDTH_MIN = 3
 TABLE_EDGES = 3  # the frame and the header
 TABLE_ROWS_MIN = 3
-USUAL = (NodeCondition.FOLLOWER, NodeCondition.REACHABLE, NodeCondition.WORKER)
+USUAL_CONDITIONS = (NodeCondition.FOLLOWER, NodeCondition.REACHABLE, NodeCondition.WORKER)
 
 
 class NodeStrip(FramedPane, can_focus=True):
@@ -47,15 +47,15 @@ class NodeStrip(FramedPane, can_focus=True):
         self.is_full = False  # whether it may fill the screen
         self.top = 0  # the position of the table's first visible node
         self._selects_leader = True  # whether to select the leader once one is known
-        self._shows_chosen = True  # whether the table scrolls to the selection, rather than staying at its top
-        self._noteworthy: frozenset[str] = frozenset()
+        self._scrolls_to_chosen = True  # whether the table scrolls to the selection, rather than staying at its top
+        self._noteworthy_nodes: frozenset[str] = frozenset()
         self._names: tuple[str, ...] = ()  # in display order
-        self._places: dict[str, Region] = {}
+        self._node_regions: dict[str, Region] = {}
         self._cursor_line: int | None = None
         self._is_table = False
         self._has_timers = False
         self._task_rows: list[tuple[int, int, Row]] = []  # each with its x and y
-        self._with_tasks: set[str] = set()  # the nodes whose tasks are drawn
+        self._nodes_with_drawn_tasks: set[str] = set()  # the nodes whose tasks are drawn
         self._waiting_rows = WaitingRows()
         self._cached_tasks: tuple[object, NodeTasks] | None = None
 
@@ -75,10 +75,12 @@ class NodeStrip(FramedPane, can_focus=True):
     def show(self, view: View) -> None:
         self._names = tuple(node.name for node in view.snapshot.nodes)
         noteworthy = changed_nodes(view.snapshot).union(node.name for node in view.snapshot.nodes if is_broken(node))
-        if noteworthy != self._noteworthy:
-            self._shows_chosen = not noteworthy or (self._shows_chosen and noteworthy < self._noteworthy)
-            self._noteworthy = noteworthy
-            if not self._shows_chosen:
+        if noteworthy != self._noteworthy_nodes:
+            self._scrolls_to_chosen = not noteworthy or (
+                self._scrolls_to_chosen and noteworthy < self._noteworthy_nodes
+            )
+            self._noteworthy_nodes = noteworthy
+            if not self._scrolls_to_chosen:
                 self.top = 0
         if self._selects_leader and view.snapshot.leadership.name:
             self.chosen = view.snapshot.leadership.name
@@ -111,10 +113,10 @@ class NodeStrip(FramedPane, can_focus=True):
 
     def draw(self, view: View, width: int, height: int) -> list[Line]:
         snapshot = view.snapshot
-        self._places = {}
+        self._node_regions = {}
         self._cursor_line = None
         self._task_rows = []
-        self._with_tasks = set()
+        self._nodes_with_drawn_tasks = set()
         sides = nodes_with_cards(snapshot, width, self.screen_height)
         if self.is_full and 2 * sum(map(len, sides)) < len(snapshot.nodes):
             sides = []  # most nodes would have to share one line
@@ -139,10 +141,10 @@ class NodeStrip(FramedPane, can_focus=True):
         self._task_rows.append((x, y, row))
         return line_of(row)
 
-    def _notes(self, snapshot: ClusterSnapshot, width: int, height: int) -> list[Row]:
+    def _waiting_task_rows(self, snapshot: ClusterSnapshot, width: int, height: int) -> list[Row]:
         """Return up to `height` rows about the tasks that wait for a node."""
         if height:
-            self._with_tasks.add(NO_NODE)
+            self._nodes_with_drawn_tasks.add(NO_NODE)
         return self._waiting_rows.rows(snapshot, self._highlighted_task, width, height)
 
     def _draw_note(self, note: Row, width: int, x: int, y: int) -> Line:
@@ -163,12 +165,12 @@ class NodeStrip(FramedPane, can_focus=True):
         rows = divide_rows(height - CARD_ROWS - 1 - worker_rows, wanted_strip_rows)
         card_width, columns = place_cards(list(map(len, sides)), width)
         for name, x in zip(names, columns, strict=True):
-            self._places[name] = Region(x, rows.above, card_width, CARD_ROWS + rows.tasks)
+            self._node_regions[name] = Region(x, rows.above, card_width, CARD_ROWS + rows.tasks)
 
-        notes = self._notes(snapshot, width, rows.above)
+        notes = self._waiting_task_rows(snapshot, width, rows.above)
         lines = [self._draw_note(note, width, 0, y) for y, note in enumerate(notes)]
         lines += [()] * (rows.above - len(notes))
-        arrow, targets = move_arrow(self._tasks(snapshot).arrivals, self._places)
+        arrow, targets = move_arrow(self._tasks(snapshot).arrivals, self._node_regions)
         heads = {}
         if arrow is not None and len(notes) < rows.above:
             lines[-1] = arrow_row(arrow, width)
@@ -184,11 +186,11 @@ class NodeStrip(FramedPane, can_focus=True):
         return lines
 
     def _card(self, node: NodeRow, snapshot: ClusterSnapshot, arrow_ink: str) -> Card:
-        place = self._places[node.name]
+        place = self._node_regions[node.name]
         width = text_width(place.width)
         rows: list[Row] = [(Piece(*span),) for span in availability_spans(node)]
         if (height := place.height - CARD_ROWS - len(rows)) > 0:
-            self._with_tasks.add(node.name)
+            self._nodes_with_drawn_tasks.add(node.name)
             rows += boxes_on_card(self._tasks(snapshot).boxes(node), width, height)
         x = place.x + (place.width - width) // 2
         body = tuple([self._place_row(row, x, y) for y, row in enumerate(rows, place.y + CARD_ROWS - 1)])
@@ -197,7 +199,7 @@ class NodeStrip(FramedPane, can_focus=True):
     def _draw_inline_tasks(self, node: NodeRow, snapshot: ClusterSnapshot, place: Region) -> Line:
         if place.width < INLINE_TASKS_WIDTH_MIN:
             return ()
-        self._with_tasks.add(node.name)
+        self._nodes_with_drawn_tasks.add(node.name)
         return self._place_row(boxes_on_line(self._tasks(snapshot).boxes(node), place.width), place.x, place.y)
 
     def _order_nodes(self, snapshot: ClusterSnapshot, *, is_crowded: bool) -> Sequence[NodeRow]:
@@ -210,13 +212,13 @@ class NodeStrip(FramedPane, can_focus=True):
         rows = max(1, height - TABLE_EDGES)
         count = len(self._names)
         nodes = self._order_nodes(snapshot, is_crowded=count > rows)
-        if self.chosen and self._shows_chosen:
+        if self.chosen and self._scrolls_to_chosen:
             position = self._names.index(self.chosen)
             self.top = max(min(self.top, position), position - rows + 1)
         self.top = max(0, min(self.top, count - rows))
         shown = nodes[self.top : self.top + rows]
-        self._places = {node.name: Region(0, y, width, 1) for y, node in enumerate(shown, 2)}
-        self._cursor_line = self._places[self.chosen].y if self.chosen in self._places else None
+        self._node_regions = {node.name: Region(0, y, width, 1) for y, node in enumerate(shown, 2)}
+        self._cursor_line = self._node_regions[self.chosen].y if self.chosen in self._node_regions else None
         detail = []
         if count > rows:
             if summary := ", ".join(broken_counts(nodes).values()):
@@ -228,7 +230,7 @@ class NodeStrip(FramedPane, can_focus=True):
 
         lines = node_table(shown, snapshot, width - 3, self._highlighted_name, draw_tasks)
         footer: Line = ()
-        for note in self._notes(snapshot, width - 5, 1):
+        for note in self._waiting_task_rows(snapshot, width - 5, 1):
             footer = *self._draw_note(note, width - 5, 2, height - 1), (" ", "")
         return self.draw_framed(lines, (width, height), "Nodes", 0, detail, footer)
 
@@ -245,7 +247,7 @@ class NodeStrip(FramedPane, can_focus=True):
             tasks_width = (pen.room - sum(map(line_width, entries))) // max(1, len(nodes)) - 1
         chosen = next((position for position, node in enumerate(nodes) if node.name == self.chosen), 0)
         first = 0
-        if self._shows_chosen and sum(map(line_width, entries[: chosen + 1])) > pen.room - len(" +99"):
+        if self._scrolls_to_chosen and sum(map(line_width, entries[: chosen + 1])) > pen.room - len(" +99"):
             first = chosen
         for position in range(first, len(nodes)):
             remaining = len(nodes) - position
@@ -253,7 +255,7 @@ class NodeStrip(FramedPane, can_focus=True):
             count_width = len(f" +{remaining}") if remaining > 1 else 0
             if position > first and length + count_width > pen.room:
                 return pen.write(f" +{remaining}", "quiet").line()
-            self._places[nodes[position].name] = Region(pen.column, y, length, 1)
+            self._node_regions[nodes[position].name] = Region(pen.column, y, length, 1)
             pen.write_spans(entries[position])
             if tasks := self._draw_inline_tasks(nodes[position], snapshot, Region(pen.column + 1, y, tasks_width, 1)):
                 pen.skip().write_spans(tasks)
@@ -279,7 +281,7 @@ class NodeStrip(FramedPane, can_focus=True):
     def choose(self, name: str, task_id: str = "") -> None:
         """Select a node or one of its tasks, and stop selecting the leader automatically."""
         self._selects_leader = False
-        self._shows_chosen = True
+        self._scrolls_to_chosen = True
         if (task_id or name in self._names) and (name, task_id) != (self.chosen, self.chosen_task):
             self.chosen = name
             self.chosen_task = task_id
@@ -315,10 +317,10 @@ class NodeStrip(FramedPane, can_focus=True):
         stops = []
         for name in self._names:
             stops.append((name, ""))
-            node = snapshot.node(name) if name in self._with_tasks else None
+            node = snapshot.node(name) if name in self._nodes_with_drawn_tasks else None
             if node is not None:
                 stops += [(name, box.id) for box in self._tasks(snapshot).boxes(node) if box.id]
-        if NO_NODE in self._with_tasks:
+        if NO_NODE in self._nodes_with_drawn_tasks:
             stops += [(NO_NODE, task.id) for task in waiting_tasks(snapshot)]
         return stops
 
@@ -339,7 +341,7 @@ class NodeStrip(FramedPane, can_focus=True):
             if task := self.view.snapshot.task(task_at(row, event.x - x)):
                 self.choose(task.node, task.id)
                 return
-        self.choose(next((name for name, place in self._places.items() if place.contains(event.x, event.y)), ""))
+        self.choose(next((name for name, place in self._node_regions.items() if place.contains(event.x, event.y)), ""))
 
 
 def _line_hides_trouble(nodes: Sequence[NodeRow], width: int) -> bool:
@@ -372,7 +374,7 @@ def _node_spans(node: NodeRow, *, is_selected: bool) -> list[Span]:
     look = LOOKS[node.condition]
     name = one_line(node.name)
     spans = [(" ", ""), (f" ▸ {name} ", "title-focus") if is_selected else (f" {name}", "strong")]
-    if node.condition not in USUAL:
+    if node.condition not in USUAL_CONDITIONS:
         spans.append((f" {look.glyph} {look.word}", look.ink))
     if node.condition.is_responding and node.cut_off:
         spans.append((" ╳ cut off", "bad"))

@@ -47,7 +47,7 @@ class OutputView(StreamPane):
     """The Output pane. It follows the newest line until the user scrolls up."""
 
     HAS_HEADER: ClassVar[bool] = False
-    CHOOSES: ClassVar[bool] = False
+    ALWAYS_HAS_CURSOR: ClassVar[bool] = False
     NUMBER: ClassVar[int] = 4
     TITLE: ClassVar[str] = "Output"
 
@@ -57,10 +57,10 @@ class OutputView(StreamPane):
         self.wraps = True
         self.key_hints: list[Span] = []  # shown in the frame while it has nothing else to say
         self._target = ""
-        self._left_out = 0
+        self._unfollowed_task_count = 0
         self._label_width = 0
         self._line_count = 0
-        self._is_full = False  # whether older lines may have been dropped
+        self._is_buffer_full = False  # whether older lines may have been dropped
         self._missing: list[str] = []
         self._utc = False
         self._now = 0.0
@@ -69,13 +69,13 @@ class OutputView(StreamPane):
     def load(self, view: View) -> int:
         output = view.output
         self._target = output.target
-        self._left_out = output.left_out
+        self._unfollowed_task_count = output.left_out
         self._utc = view.utc
         self._missing = [f"{label}: {why}" for label, why in output.missing.items()]
         self._label_width = min(LABEL_WIDTH_MAX, output.label_width, self.size.width // LABEL_SHARE)
         matching = row_filter(self.filter).select(output.rows, _filtered_texts)
         self._line_count = len(matching)
-        self._is_full = len(output.rows) == OUTPUT_LINES_MAX
+        self._is_buffer_full = len(output.rows) == OUTPUT_LINES_MAX
         newest = matching
         if self.following and not self.filter:
             newest = matching[max(0, len(matching) - self.size.height) :]
@@ -156,11 +156,15 @@ class OutputView(StreamPane):
             super().action_move_sideways(steps)
 
     def title_detail(self) -> list[Span]:
-        left_out = [(f" {counted(self._left_out, 'task')} not shown ", "warn")] if self._left_out else []
+        left_out = (
+            [(f" {counted(self._unfollowed_task_count, 'task')} not shown ", "warn")]
+            if self._unfollowed_task_count
+            else []
+        )
         detail = super().title_detail()
         query_count = len([text for text in (self.filter, self.search) if text])
         is_at_oldest = not self.following and self.top == 0
-        if self._is_full and (query_count or is_at_oldest):
+        if self._is_buffer_full and (query_count or is_at_oldest):
             detail.insert(query_count, (" older: swarmtui logs ", "warn"))  # a narrow frame drops the last spans
         return [*left_out, *detail] or self.key_hints
 

@@ -171,10 +171,10 @@ class ServiceList(ListPane):
         self.services: list[ServiceRow] = []
         self.offers_all = False
         self._rows: list[ServiceRow | None] = []  # None is the row for all services
-        self._crashed: set[str] = set()
+        self._crashed_ids: set[str] = set()
         self._selected_for_crash = ""  # the ID of the service that was selected because it crashed
         self._layout = ColumnLayout(COLUMNS)
-        self._loaded: object = None
+        self._loaded_inputs: object = None
         self._longest_stack = 0
         self._longest_name = 0
 
@@ -193,8 +193,8 @@ class ServiceList(ListPane):
     def load(self, view: View) -> int:
         snapshot = view.snapshot
         inputs = (snapshot.services, snapshot.usage, self.filter, self.sorting.order, self.offers_all)
-        if inputs != self._loaded:
-            self._loaded = inputs
+        if inputs != self._loaded_inputs:
+            self._loaded_inputs = inputs
             matching = row_filter(self.filter).select(snapshot.services, _filtered_texts)
             self.services = sorted(matching, key=attrgetter("stack"))
             self.sorting.sort(self.services, SORT_VALUES, snapshot)
@@ -237,10 +237,12 @@ class ServiceList(ListPane):
     def select_new_crash(self, view: View, *, may_move: bool) -> None:
         """Select a service that has just crashed, unless the user has chosen one or an earlier crash is selected."""
         crashed = [service.id for service in view.snapshot.services if has_crashed(service, view.snapshot)]
-        newly_crashed = [id for id in crashed if id not in self._crashed]
-        self._crashed = set(crashed)
-        is_free = self.chosen_id in ("", EVERYTHING.name, self._selected_for_crash) and self.chosen_id not in crashed
-        if newly_crashed and is_free and may_move:
+        newly_crashed = [id for id in crashed if id not in self._crashed_ids]
+        self._crashed_ids = set(crashed)
+        is_selection_replaceable = (
+            self.chosen_id in ("", EVERYTHING.name, self._selected_for_crash) and self.chosen_id not in crashed
+        )
+        if newly_crashed and is_selection_replaceable and may_move:
             self.count = self.load(view)
             if (position := self.position_of(newly_crashed[0])) is not None:
                 self._choose(position)

@@ -15,7 +15,7 @@ class StreamPane(ListPane):
     While it follows, nothing is selected and `load` only needs the visible rows.
     """
 
-    CHOOSES: ClassVar[bool] = True  # whether the pane always has a cursor; without one, the arrow keys scroll
+    ALWAYS_HAS_CURSOR: ClassVar[bool] = True  # whether the pane always has a cursor; without one, the arrow keys scroll
 
     def __init__(self, *, id: str | None = None) -> None:
         super().__init__(id=id)
@@ -26,7 +26,7 @@ class StreamPane(ListPane):
 
     @property
     def _has_cursor(self) -> bool:
-        return self.CHOOSES or self._wants_cursor or bool(self.filter)
+        return self.ALWAYS_HAS_CURSOR or self._wants_cursor or bool(self.filter)
 
     @property
     def chosen_row(self) -> int | None:

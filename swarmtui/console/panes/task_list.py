@@ -111,13 +111,13 @@ class TaskList(ListPane):
         super().__init__(id=id)
         self.tasks: list[TaskRow] = []
         self.with_past = True
-        self._shows_all = False
-        self._left_out = 0
+        self._shows_all_past = False
+        self._hidden_count = 0
         self._pinned_id = ""  # the ID of the selected task, unless it had already ended when it was selected
         self._now = 0.0
         self._layout = ColumnLayout(COLUMNS)
-        self._loaded: object = None
-        self._longest: dict[str, int] = {}
+        self._loaded_inputs: object = None
+        self._longest_by_field: dict[str, int] = {}
         self._is_swarm = False
 
     def load(self, view: View) -> int:
@@ -128,9 +128,9 @@ class TaskList(ListPane):
         if chosen is not None and chosen.id != self._pinned_id:
             self._pinned_id = "" if chosen.past else chosen.id
         ended_id = chosen.id if self.is_current_pane and chosen is not None and chosen.past else ""
-        settings = (self.filter, self.sorting.order, self.with_past, self._shows_all, self.window, ended_id)
-        if (inputs := (snapshot.tasks, snapshot.usage, settings)) != self._loaded:
-            self._loaded = inputs
+        settings = (self.filter, self.sorting.order, self.with_past, self._shows_all_past, self.window, ended_id)
+        if (inputs := (snapshot.tasks, snapshot.usage, settings)) != self._loaded_inputs:
+            self._loaded_inputs = inputs
             self._filter_and_sort(snapshot)
         return len(self.tasks)
 
@@ -145,13 +145,13 @@ class TaskList(ListPane):
         tasks = (task for task in snapshot.tasks if self.with_past or not task.past)
         self.tasks = row_filter(self.filter).select(tasks, self._filter_columns)
         hidden_ids = self._tasks_to_hide()
-        self._left_out = len(hidden_ids)
+        self._hidden_count = len(hidden_ids)
         if hidden_ids:
             self.tasks = [task for task in self.tasks if task.id not in hidden_ids]
         self.tasks.sort(key=lambda task: task.past and task.id != self._pinned_id)
         self.sorting.sort(self.tasks, SORT_VALUES, snapshot)
         self._layout.measure(self.tasks)
-        self._longest = {
+        self._longest_by_field = {
             field: max(map(len, map(attrgetter(field), self.tasks)), default=0)
             for field in ("name", "node", "generation")
         }
@@ -159,7 +159,7 @@ class TaskList(ListPane):
     def _tasks_to_hide(self) -> set[str]:
         """Return the IDs of the oldest finished tasks, as many as must go for the others to fit."""
         too_many = len(self.tasks) - self.window
-        if self._shows_all or self.filter or not self.window or too_many <= 0:
+        if self._shows_all_past or self.filter or not self.window or too_many <= 0:
             return set()
         selected_id = self.chosen_id if self.is_current_pane else ""
         newest = {task.name: task for task in reversed(self.tasks)}
@@ -181,8 +181,8 @@ class TaskList(ListPane):
         spans = super().title_detail()
         if not self.with_past:
             spans.append((" current only ", "quiet"))
-        elif self._left_out:
-            spans += [(" a", "key"), (f" {self._left_out:,} more exited ", "quiet")]
+        elif self._hidden_count:
+            spans += [(" a", "key"), (f" {self._hidden_count:,} more exited ", "quiet")]
         return spans
 
     def empty_text(self) -> str:
@@ -223,11 +223,11 @@ class TaskList(ListPane):
         return pen.write_padded(self.scrolled_text(reason), pen.room, why_ink).line()
 
     def _name_width(self, width: int) -> int:
-        longest = max(8, self._longest["name"] + max(2, self._longest["generation"] + 1))
+        longest = max(8, self._longest_by_field["name"] + max(2, self._longest_by_field["generation"] + 1))
         return min(longest, max(12, width // 3))
 
     def _node_width(self, width: int) -> int:
-        return max(6, min(self._longest["node"], width // 6))
+        return max(6, min(self._longest_by_field["node"], width // 6))
 
     def scroll_to_service(self, service: str) -> None:
         first = next((position for position, task in enumerate(self.tasks) if task.service == service), None)
@@ -248,8 +248,8 @@ class TaskList(ListPane):
 
     def toggle_past_attempts(self) -> None:
         """Show all past attempts if some are hidden. Otherwise hide them all."""
-        self._shows_all = bool(self._left_out)
-        self.with_past = self._shows_all or not self.with_past
+        self._shows_all_past = bool(self._hidden_count)
+        self.with_past = self._shows_all_past or not self.with_past
         self.redraw()
 
 
