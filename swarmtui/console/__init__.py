@@ -8,6 +8,14 @@ only by running the same commands as the command line (`actions/`).
 `state` holds all of this data, `app` is the Textual application and `cluster_screen` its main screen, which `painter`
 repaints. `modals/` has the dialogs, `share/` shows the screen in browsers, and `terminal/` has the low-level code.
 
+These words recur:
+- the *host* is the process that runs the nodes of a local cluster and injects the faults;
+- a *mark* (`Mark`) is the brief status update that each node streams;
+- a node's *power* is the state of its process according to the host, such as running, paused or killed;
+- a *banner* is a row of the pane "What happened", and a *card* is the box that shows one node;
+- an *ink* is the name of a style or, if it is an integer, the number of a service's colour;
+- a *held* view is frozen at one moment, while the cluster keeps running.
+
 Throughout the console:
 - every state has a symbol, a label and a colour, and all colours come from the theme;
 - an unresponsive node is shown as `?`, and as dead only after a report from the host or a refused connection;

@@ -198,7 +198,7 @@ class ConsoleApp(ShareableApp):
         self.action_redraw()
 
     def _leave_on_signal(self, number: int) -> None:
-        self.exit(return_code=128 + number)
+        self.exit(return_code=128 + number)  # as a shell reports a process that a signal has ended
 
     async def on_unmount(self) -> None:
         self.state.drain_buffer()
@@ -261,6 +261,7 @@ class ConsoleApp(ShareableApp):
     async def run_action(self, action: str | ActionParseResult, *args: Any, **options: Any) -> bool:
         """Run an action, or refuse it if this kind of cluster lacks it. Aliases and custom keys also pass here."""
         await wait_until_mounted(self.main_screen)  # mounting sets the focus
+        # `check_action("submit")` is false while a dialog or the input line is open, which then gets the key.
         if action in unavailable_actions(self.state.model.capabilities) and self.check_action("submit", ()):
             self.notify(
                 "this key is not available on a Docker swarm" + self.key_hint("app.help", "; {} lists the keys")
@@ -306,6 +307,7 @@ class ConsoleApp(ShareableApp):
         self.show_output(self.main_screen.selected_output or self.main_screen.target)
 
     def show_output(self, target: KeyTarget | None, *more: KeyTarget) -> None:
+        """Show and focus the output of these targets. If `target` is None, tell the user to select something."""
         if target is None:
             self.notify(self.main_screen.why_no_target)
             return
@@ -314,6 +316,7 @@ class ConsoleApp(ShareableApp):
         self.main_screen.show_pane(OUTPUT)
 
     def open_output(self, target: KeyTarget, *more: KeyTarget) -> None:
+        """Start following the output of these targets from its newest line, without moving the focus."""
         # If the output of several targets is shown, keys such as K have no target.
         self.main_screen.output_target = None if more or target == EVERYTHING else target
         snapshot = self.view().snapshot if self.state.held_view else self.state.live_snapshot()
@@ -369,6 +372,7 @@ class ConsoleApp(ShareableApp):
         self.exit(0)
 
     def action_interrupt(self) -> None:
+        """Handle Ctrl-C: copy the selection, offer to stop the project, or else say how to quit."""
         if self.screen is self.main_screen and self.main_screen.active_pane.selection():
             self._text_keys.copy()
         elif self.offers_stop and self._may_be_running:

@@ -14,6 +14,7 @@ NODES = 0
 WRITES = 6
 WHAT_HAPPENED = 7
 
+HEADER_AND_KEY_ROWS = 2  # the rows of the screen that the panes cannot use
 WIDE = 116  # minimum width for panes side by side
 # The widths of "What happened" and of the services when they are side by side on a narrower screen.
 WHAT_HAPPENED_WIDTH_MIN = 64
@@ -43,6 +44,8 @@ class PaneNeeds:
     `active` is the pane selected last, and `lower` is Output or Events, whichever was selected last. `nodes` is the
     range of heights that suit the node strip, and `notice` the height of the current notice. `services` is the number
     of services, or None to hide their pane.
+
+    A notice is "What happened" in its brief form, which appears only while there is something to report.
     """
 
     layout: ScreenLayout
@@ -50,12 +53,12 @@ class PaneNeeds:
     height: int
     active: int
     lower: int
-    is_full: bool
+    is_full: bool  # whether the current pane fills the screen
     nodes: range
-    shows_nodes: bool
-    is_at_nodes: bool
-    managers: int
-    lists_entries: bool
+    shows_nodes: bool  # whether the services layout has a line for the nodes even while they lack the focus
+    is_at_nodes: bool  # whether the node strip has the focus
+    managers: int  # the number of managers
+    lists_entries: bool  # whether the log is shown as a list instead of a diagram
     services: int | None
     program_list_width: int
     notice: int
@@ -120,7 +123,7 @@ def _arrange_narrow_raft(needs: PaneNeeds, area: Region) -> Regions:
         extra_list_rows = min(LIST_EXTRA_ROWS, max(0, spare - 1))  # the first spare row is for the note on the tasks
         node_rows += rows_for_tasks(needs, node_rows, spare - extra_list_rows)
         return stack_panes(area, [(NODES, node_rows), (WHAT_HAPPENED, banner_rows), (needs.active, area.height)])[0]
-    banner_rows = WHAT_HAPPENED_ROWS + 2 if needs.height + 2 >= TALL else WHAT_HAPPENED_ROWS - 1
+    banner_rows = WHAT_HAPPENED_ROWS + 2 if needs.height + HEADER_AND_KEY_ROWS >= TALL else WHAT_HAPPENED_ROWS - 1
     node_rows += rows_for_tasks(needs, node_rows, spare - max(banner_rows, needs.notice) - _rows_kept_for_chart(needs))
     spare = area.height - node_rows - pane_rows
     shows_services = (
@@ -215,6 +218,7 @@ def _arrange_services(needs: PaneNeeds, area: Region) -> Regions:
 
 
 def _arrange_swarm(needs: PaneNeeds, area: Region) -> Regions:
+    """Stack the nodes, any notice and the services. Tasks and the lower pane share the rest, or one gets it all."""
     service_rows = min(area.height // 5, max(1, needs.services or 0)) + TABLE_EDGES
     node_rows = needs.nodes[-1] if area.height - needs.nodes[-1] - service_rows - needs.notice > TABLE_EDGES + 1 else 1
     node_rows += rows_for_tasks(
@@ -223,6 +227,6 @@ def _arrange_swarm(needs: PaneNeeds, area: Region) -> Regions:
     regions, area = stack_panes(area, [(NODES, node_rows), (WHAT_HAPPENED, needs.notice), (SERVICES, service_rows)])
     # If the cards name the tasks, their pane is shown beside the lower one only if both get enough rows.
     has_room_for_both = not needs.task_rows or area.height + needs.notice >= 2 * LIST_ROWS_MIN
-    if needs.height + 2 >= TALL and has_room_for_both:
+    if needs.height + HEADER_AND_KEY_ROWS >= TALL and has_room_for_both:
         return regions | stack_panes(area, [(TASKS, area.height // 2), (needs.lower, area.height)])[0]
     return regions | {TASKS if needs.active == TASKS else needs.lower: area}

@@ -48,6 +48,7 @@ class Backend(Protocol):
 
 
 NOT_CONNECTED = "not connected yet"
+EXIT_UNAVAILABLE = 4  # the command line's exit code for a cluster that cannot be reached
 
 
 class LazyBackend:
@@ -79,7 +80,7 @@ class LazyBackend:
 
     async def run(self, words: Sequence[str]) -> Answer:
         if self._backend is None:
-            return Answer(4, error=NOT_CONNECTED)
+            return Answer(EXIT_UNAVAILABLE, error=NOT_CONNECTED)
         return await self._backend.run(words)
 
     async def fetch_journals(self) -> Mapping[str, Journal]:

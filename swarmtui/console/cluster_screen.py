@@ -77,11 +77,11 @@ class ClusterScreen(Screen[None]):
         self.hides_services = False  # the Raft layout hides the Services pane until the user opens it
         self._place_panes: Callable[[PaneNeeds], Regions] = arrange
         self._shows_tabs = True
-        self.active = RAFT
+        self.active = RAFT  # the number of the list pane that was selected last
         self._scrolled_to_service = ""  # the service that the task list was last scrolled to
         self._banner_since = opened_at  # an earlier banner must not clear the warnings shown at startup
         self.is_too_small = False
-        self.shows_hint = False
+        self.shows_hint = False  # whether to suggest keys to a newcomer
         self.key_hint = DEFAULT_HINTS
         self._hints = Hints()
         self.status = StatusLine(id="status")
@@ -112,7 +112,7 @@ class ClusterScreen(Screen[None]):
         self._view: View | None = None
         self._is_repaint_scheduled = False
         self._is_focus_on_nodes = False  # whether the user moved the focus to the nodes
-        self._arranged_for: PaneNeeds | None = None
+        self._arranged_for: PaneNeeds | None = None  # the input of the current placement
         self._all_panes: dict[int, FramedPane] = {
             NODES: self.nodes,
             **self.panes,
@@ -258,6 +258,7 @@ class ClusterScreen(Screen[None]):
         regions = self._place_panes(needs)
         self._arranged_for = needs
         tabs = self._tabs_for_hidden_panes(regions)
+        # The lowest pane that has a frame shows the tabs and the last command in its bottom edge.
         framed = [number for number, region in regions.items() if region.height > NOTICE_ROWS_MAX + 1]
         bottom_pane = max(framed, key=lambda number: (regions[number].bottom, regions[number].width), default=None)
         for number, pane in self._all_panes.items():

@@ -17,6 +17,8 @@ APPLIED_PER_TICK_MAX = 4_000  # observations applied per tick, so that a flood n
 
 
 class Buffer:
+    """The observations that await the next repaint, each with the time of its arrival."""
+
     def __init__(self) -> None:
         self._waiting: deque[tuple[float, Observation]] = deque()
         self.dropped = 0
@@ -30,6 +32,7 @@ class Buffer:
         self._waiting.append((now, observation))
 
     def _drop_excess(self) -> None:
+        """Keep only each node's newest status update, and at most half a buffer of the newest observations."""
         before = len(self._waiting)
         newest: dict[str, int] = {}
         for position, (_, observation) in enumerate(self._waiting):

@@ -86,6 +86,7 @@ def help_lines(
     shows_raft: bool = True,
     custom_keys: Sequence[CustomKey] = (),
 ) -> list[str]:
+    """Return the help page. `replay` and `lesson` adapt it to those applications; `shows_raft` adds Raft's legend."""
     is_swarm = not capabilities.is_local
     lines: list[str] = []
     reworded: dict[str, str] = {}

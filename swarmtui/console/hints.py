@@ -40,10 +40,12 @@ class Hints:
 
 
 def _is_untouched_leader(target: KeyTarget | None, snapshot: ClusterSnapshot) -> bool:
+    """Whether the leader is selected, nothing has happened yet, and the cluster would survive its death."""
     if snapshot.faults or snapshot.earlier_banners or not snapshot.quorum.held or not snapshot.quorum.may_fail:
         return False
     return target == KeyTarget("node", snapshot.leadership.name)
 
 
 def _sentence(before: str, key: str, after: str) -> Line:
+    """Return a sentence with the key highlighted, or no text if the action has no key."""
     return ((before, ""), (key, "key"), (after, "")) if key else ()

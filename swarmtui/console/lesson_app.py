@@ -64,7 +64,10 @@ class LessonLink(ClusterLink):
 
 
 class LessonApp(ConsoleApp):
-    """The console with a lesson's pages. `play` runs one step on the cluster, and raises CommandFailed."""
+    """The console with a lesson's pages. `play` runs one step on the cluster, and raises CommandFailed.
+
+    With `notes`, each page also shows its notes for the presenter.
+    """
 
     IS_LESSON: ClassVar[bool] = True
     CSS_PATH = ["console.tcss", "lesson.tcss"]  # type: ignore[assignment]  # noqa: RUF012
@@ -130,6 +133,7 @@ class LessonApp(ConsoleApp):
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
         if action in ("turn_page", "escape") and self.focused is self.panel.answer:
             return True
+        # Turning a page is allowed whenever `show_pane` is: not while a dialog or the input line is open.
         return super().check_action("show_pane" if action == "turn_page" else action, parameters)
 
     def action_escape(self) -> None:
@@ -162,8 +166,10 @@ class LessonApp(ConsoleApp):
             pass
         elif course.page.is_failure:
             self.restart()
-        elif panel.is_busy or course.page.is_last or (self._expects_answer and self.focused is not panel.answer):
+        elif panel.is_busy or course.page.is_last:
             pass
+        elif self._expects_answer and self.focused is not panel.answer:
+            pass  # this key press only returns the focus to the answer field, below
         elif not course.page.steps:
             self._turn_page()
         else:

@@ -17,7 +17,7 @@ from swarmtui.console.panes.line_widget import LineWidget
 MODAL_TICKS = 10  # ticks between repaints while a dialog is open
 FLOOD = 50  # above this many observations per tick, repaint only once every FLOOD_TICKS ticks
 FLOOD_TICKS = 5
-LOG_END_TICKS = 3
+LOG_END_TICKS = 3  # ticks between requests for the newest entries of the logs
 ACTIVE_TICKS = 10  # for how long each tick repaints after a key, a click or a moving timer
 TIMER_VISIBLE_S = 0.15  # an election timer that is reset sooner, as by the default heartbeat, would only flicker
 
@@ -121,6 +121,7 @@ class Painter:
         return int(now), [node.condition(now) for node in self._state.model.nodes.values()]
 
     def _paint_raft_panes(self) -> None:
+        """Repaint only the election timers and the log, if they have changed."""
         dirty = self._state.dirty
         log_grid = self._screen.log_grid
         panes: list[LineWidget] = []

@@ -65,6 +65,7 @@ class ReplayApp(ConsoleApp):
         return ReplayDispatcher(context)
 
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
+        # Changing the speed is allowed whenever `step_to_event` is: not while a dialog or the input line is open.
         return super().check_action("step_to_event" if action == "speed" else action, parameters)
 
     def paint(self) -> None:

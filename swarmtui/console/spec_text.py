@@ -32,6 +32,7 @@ def change_lines(before: ServiceSpec, after: ServiceSpec, *, hides_values: bool)
 
 
 def _fields(spec: ServiceSpec) -> dict[Field, Any]:
+    """Return the spec's values by their path in the JSON of `service inspect`."""
     fields = {field: value for field, value in leaf_fields(service_spec_json(spec)) if not _is_duplicate_option(field)}
     for entry in spec.task_template.container_spec.env:
         if "=" not in entry:  # a read-only console or a recording has only the name

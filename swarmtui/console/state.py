@@ -25,7 +25,10 @@ ECHO_SECONDS = 8.0
 
 
 class ConsoleState:
-    """Turns the backend's observations into views. The application and its key handlers share one instance."""
+    """Turns the backend's observations into views. The application and its key handlers share one instance.
+
+    `watch` makes the console read-only. If `ascii_only` is None, the terminal's abilities decide.
+    """
 
     def __init__(
         self,

@@ -126,7 +126,7 @@ TEXTUAL_VARIABLES = (
 def theme_files() -> Iterator[tuple[str, str | OSError]]:
     """Yield the name and text (or read error) of each built-in theme file, then of each user theme file."""
     packaged = resources.files("swarmtui.console").joinpath("themes")
-    checkout = Path(__file__).resolve().parents[2] / "themes"
+    checkout = Path(__file__).resolve().parents[2] / "themes"  # in the repository's root
     built_in = packaged if packaged.is_dir() else checkout
     for folder in (built_in, platformdirs.user_config_path("swarmtui") / "themes"):
         if folder.is_dir():

@@ -64,12 +64,12 @@ class View:
     output: OutputBuffer
     now: float
     held_at: float | None = None
-    time: TimeView | None = None
+    time: TimeView | None = None  # None while live
     is_recording: bool = False
     events_behind: int = 0
     dropped: int = 0
     any_node_responds: bool = True
-    watch: bool = False
+    watch: bool = False  # whether the console is read-only
     ascii: bool = False
     utc: bool = False
     echo: str = ""

@@ -23,7 +23,7 @@ class ChangeKeys:
         self._hint = context.hint
         self._wanted_pace = 1.0
         self._is_sending = False
-        self._answered_at = 0.0
+        self._answered_at = 0.0  # when the last `pace` command ended
 
     def run_key_command(self, action: str, open_output: Callable[[KeyTarget], None]) -> None:
         if self._dispatcher.refuse_if_read_only(action):
@@ -61,9 +61,10 @@ class ChangeKeys:
             self._app.run_worker(work, group="commands", exit_on_error=False)
 
     async def _partition_and_offer(self, partition: Invocation, offer: Invocation) -> None:
-        """Run both commands while the timers are stopped, because the leader steps down within an election timeout.
+        """Partition the network, and then offer a write to the leader that is cut off.
 
-        If the console ends meanwhile, the host starts the timers again.
+        That leader would step down within an election timeout, and then refuse the write. So the timers are stopped
+        until both commands have run. If the console ends meanwhile, the host starts them again.
         """
         run = self._dispatcher.run_and_wait
         before = self._state.model.assessment(self._state.now())

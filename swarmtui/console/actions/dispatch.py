@@ -54,7 +54,10 @@ class CommandDispatcher:
         self.up_arguments: tuple[str, ...] = ()  # the project arguments of the `up` that opened the console
 
     def submit(self, invocation: Invocation, *, typed: bool = False) -> None:
-        """Run the command in a background worker: confirm it if necessary, echo it, run it and show the result."""
+        """Run the command in a background worker: confirm it if necessary, echo it, run it and show the result.
+
+        `typed` means that the command comes from the `:` line rather than from a key.
+        """
         if self.up_arguments and invocation.words[0] in ("up", "run"):
             from swarmtui.console.actions.up_arguments import with_up_arguments  # keeps start-up fast
 
@@ -174,6 +177,11 @@ class CommandDispatcher:
         )
 
     def _show_result(self, invocation: Invocation, answer: Answer, typed: bool, began: float) -> None:
+        """Show an error or a short result as a notification, and a typed command's longer output as a page.
+
+        `began` is when the command started. Success is usually not announced for a key, or if a banner has appeared
+        since then.
+        """
         has_failed = answer.exit_code != 0
         self._context.echo(invocation.line, "bad" if has_failed else "good")
         if has_failed:

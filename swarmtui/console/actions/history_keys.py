@@ -120,7 +120,7 @@ class HistoryKeys:
     async def _read_journals(self) -> None:
         journals = await self._state.backend.fetch_journals()
         for _ in prepend_journals(self._state.travel.timeline, self._state.model.manifest, journals, self._state.now()):
-            await asyncio.sleep(0.001)
+            await asyncio.sleep(0.001)  # let Textual handle keys between the batches
         self._is_reading_journals = False
         self._needs_journals = not journals  # retry next time if the host did not respond
         if self._waiting_move is not None and self._state.held_view is not None:

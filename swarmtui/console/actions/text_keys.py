@@ -71,11 +71,13 @@ class TextKeys:
             self._copy(list(self._summary_by_node().values()))
 
     def _focus_active_pane(self) -> ListPane:
+        """Give the focus to the active list pane, and return it."""
         pane = self._screen.active_pane
         self._screen.set_focus(pane)
         return pane
 
     def _jump_to_match(self, pane: ListPane, direction: int, *, include_cursor: bool = False) -> None:
+        """Go to the next (1) or previous (-1) hit. With `include_cursor`, the cursor's own line can be that hit."""
         if not pane.search:
             self._app.notify("no search yet" + self._hint("text.search", ": {} starts one"))
             return

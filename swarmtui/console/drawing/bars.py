@@ -31,7 +31,10 @@ def header_row(left: Sequence[Span], clauses: Sequence[Clause], right: Sequence[
 def key_row(
     hints: Sequence[KeyHint], right_hints: Sequence[KeyHint], width: int, suggested: KeyHint | None = None
 ) -> Line:
-    """Return as many `hints` as fit, then all of `right_hints` at the right edge."""
+    """Return as many `hints` as fit, then all of `right_hints` at the right edge.
+
+    The hint that equals `suggested` is highlighted.
+    """
     hints = list(hints)
 
     def fits(gap: int) -> bool:

@@ -22,6 +22,7 @@ def place_cards(sides: Sequence[int], width: int) -> tuple[int, list[int]]:
     """
     count = max(1, sum(sides))
     walls = len(sides) - 1
+    # Try ever tighter spacings. `gap` cells separate two cards, and `wall` cells the sides of a partition.
     for gap, wall, card_width_min in ((2, 6, ROOMY_CARD_WIDTH), (1, 3, CARD_WIDTH_MIN + 1), (0, 1, 0)):
         between = gap * (count - 1 - walls) + wall * walls
         card_width = min(CARD_WIDTH_MAX, (width - between) // count)

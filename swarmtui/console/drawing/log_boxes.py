@@ -35,6 +35,8 @@ MEANINGS = {EntryState.COMPACTED: "in a snapshot", EntryState.MISSING: "missing"
 
 @attrs.frozen
 class Box:
+    """One entry of one log. `is_changed` puts a `*` before it, and `is_pale` gives it a paler background."""
+
     entry: EntryState
     term: int = 0
     is_changed: bool = False

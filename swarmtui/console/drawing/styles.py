@@ -24,7 +24,7 @@ GLOBAL_TASK_STRENGTH = 0.7
 
 @attrs.frozen
 class Ink:
-    """A style whose `text` and `background` (background) colours are names of theme variables.
+    """A style whose `text` and `background` colours are names of theme variables.
 
     `strength` is the opacity of the background colour. If there is none, it is the opacity of the text.
     """

@@ -133,6 +133,7 @@ def _join_with_spaces(pieces: Iterable[Piece]) -> Row:
 
 
 def _named_rows(boxes: Sequence[TaskBox], width: int, height: int) -> tuple[Row, ...]:
+    """Give each task a row. Spare rows go to the tags of the most important tasks, and then above the global tasks."""
     spare = height - len(boxes)
     texts = {}
     for box in sorted(boxes, key=lambda box: box.rank):

@@ -15,7 +15,7 @@ RECORD_BYTES = 2_000  # the approximate memory size of a task record
 
 
 class Chunk:
-    """A checkpoint of the model and the observations that follow it. A sealed chunk is compressed and read-only.
+    """A checkpoint of the model and the observations that follow it. After `compress`, nothing can be added.
 
     If the wall clock was set back, `shift` is how many seconds the chunk's times are ahead of it. `weight` estimates
     how many objects must be unpacked to show a time in this chunk.
@@ -26,7 +26,7 @@ class Chunk:
         self.start = start
         self.shift = shift
         self.weight = 0
-        self.size = self.state.size
+        self.size = self.state.size  # the estimated memory use in bytes
         self._items: list[TimedObservation] = []
         self._moments = array("d")
         self._texts: list[str] = []
@@ -36,7 +36,7 @@ class Chunk:
         self._items.append((moment, observation))
         self.weight += 1
         if isinstance(observation, LogSeen):
-            self.weight += len(observation.lines.lines) // 4
+            self.weight += len(observation.lines.lines) // 4  # four log entries count as one observation
         elif isinstance(observation, RecordsSeen):
             self.size += RECORD_BYTES * len(observation.change.records)
 

@@ -33,12 +33,11 @@ class ReorderBuffer:
     def __init__(self) -> None:
         self._waiting: list[tuple[float, int, Observation]] = []
         self._arrival_numbers = count()
-        self._opened_at = 0.0
+        self._opened_at = 0.0  # when the recording's initial state ended
         self._faults: dict[int, float] | None = None  # the start of each fault in the host's last report, by ID
         self._fault_events: dict[int, Event] = {}  # the latest event of each fault, while it is recent
-        self._earliest_time_by_stream: dict[
-            Hashable, float
-        ] = {}  # per stream, the time before which nothing more may be placed
+        # A stream's next observation must not be placed before this time.
+        self._earliest_time_by_stream: dict[Hashable, float] = {}
 
     def add(self, observation: Observation, now: float) -> None:
         happened = now

@@ -36,8 +36,8 @@ class Replay(Travel):
         super().__init__(Model(reader.manifest), now, utc=utc)
         self.reader = reader
         self.speed = 1.0
-        self.is_read = False
-        self._played_at: float | None = None
+        self.is_read = False  # whether the whole file has been read
+        self._played_at: float | None = None  # when playback last advanced; None while it is paused
         self._observations = read_observations(reader)
         while not self.is_read and not self.timeline.is_complete:
             self._read_batch()
@@ -81,6 +81,7 @@ class Replay(Travel):
                     self.timeline.drop_old_chunks()
 
     def continue_reading(self, seconds: float) -> None:
+        """Read more of the file for at most `seconds`, or until the timeline is full."""
         until = time.monotonic() + seconds
         self.timeline.drop_old_chunks(keep_from=self.hold().moment)
         while not self.is_read and not self.timeline.is_full and time.monotonic() < until:
@@ -119,6 +120,7 @@ class Replay(Travel):
             raise NoSuchMoment(f"{error}; only that range is loaded; use replay --at to open another") from None
 
     def _search(self, words: str, moment: float, direction: int = 1) -> None:
+        """Search forwards by default, whereas a live console searches backwards from the present."""
         super()._search(words, moment, direction)
 
     def time_view(self) -> TimeView:

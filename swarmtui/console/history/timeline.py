@@ -24,8 +24,8 @@ from swarmtui.objects.manifest import Manifest
 
 TIMELINE_BYTES_MAX = 12_000_000  # a full timeline costs two to three times this much process memory
 REWOUND_BYTES_FACTOR = 5  # the limit is this much higher while the user looks at the past, to fit the journals
-CHUNK_WEIGHT = 2_000
-CHUNK_APPLY_MAX_S = 0.03  # a chunk is sealed once it takes this long to apply, so that a jump takes under 0.1 s
+CHUNK_WEIGHT = 2_000  # a chunk also ends once its `weight` reaches this
+CHUNK_APPLY_MAX_S = 0.03  # a chunk ends once it takes this long to apply, so that a jump takes under 0.1 s
 COMPLETE_AFTER_S = 5.0  # the snapshot counts as complete after this long, even if some nodes have not responded
 LANDMARKS_MAX = 5_000
 MARKER = "marker"  # the event kind of the user's markers
@@ -62,7 +62,7 @@ class Timeline:
         self.ends = 0.0
         self.is_complete = False
         self.has_dropped_chunks = False
-        self.is_rewound = False
+        self.is_rewound = False  # whether the user is looking at the past, which raises the memory limit
         self.landmarks: list[Landmark] = []
         self._chunk_weight = chunk_weight or CHUNK_WEIGHT
         self._model = Model(manifest)
@@ -70,7 +70,7 @@ class Timeline:
         self._reorder_buffer = ReorderBuffer()
         self._first_arrival_at = math.inf
         self._last_arrival_at = 0.0
-        self._shift = 0.0
+        self._shift = 0.0  # how far moments are ahead of the wall clock, because that was set back
         self._chunk_apply_s = 0.0
         self._leading_nodes: set[str] = set()
         self._cursor: _Cursor | None = None
@@ -83,6 +83,7 @@ class Timeline:
             return
         if self._first_arrival_at == math.inf:
             self._first_arrival_at = self.begins = self.ends = now
+        # If the clock was set back, shift all later times, so that moments never decrease.
         if now < self._last_arrival_at - LATE_MAX_S:
             self.flush()
             self._shift += self._last_arrival_at - now + LATE_MAX_S
@@ -236,6 +237,7 @@ def _has_all_reports(model: Model, now: float) -> bool:
     leader = assessment.leader.mark if assessment.leader is not None else None
     if leader is not None:
         marks = (node.mark for node in assessment.nodes.values() if node.mark is not None)
+        # No log of the leader's term can be longer than its own, so a longer one means that its report is outdated.
         if any(mark.term == leader.term and mark.last > leader.last for mark in marks):
             return False
     logs = (log for name, log in model.log.nodes.items() if name in assessment.responding_nodes)

@@ -54,6 +54,7 @@ class Travel:
             self.held = None
 
     def hold(self) -> HeldView:
+        """Freeze the view at the present, unless it is held already. Return the held view."""
         if self.held is not None:
             return self.held
         self.timeline.flush()
@@ -62,6 +63,7 @@ class Travel:
         return self.show(self.ends, is_past=False)
 
     def show(self, moment: float, *, is_past: bool = True) -> HeldView:
+        """Hold the view at `moment`. `is_past` is false only when the present is frozen."""
         with gc_suspended():  # the old model is freed as the new one is allocated, so no collection is needed
             model, event = self.timeline.state_at(moment)
             model.reuse_rows_of(self.held.model if self.held else self._live)

@@ -209,9 +209,12 @@ def confirmation_for(
     """Return the confirmation question for a command, or None if it needs none.
 
     A command needs confirmation if it would lose the quorum or a last replica, or if the view is held. `held_at` is the
-    time of day that a held view shows. `roles` has the node that an argument such as `leader` selects. A question
-    that `is_open` stays, even if the risk has passed. A command that `may_end_tasks` also needs confirmation until
-    the tasks are known.
+    time of day that a held view shows. `roles` has the node that an argument such as `leader` selects. `typed` means
+    that the command comes from the `:` line.
+
+    `is_open` means that the dialog is already on the screen, so a question is returned even if the risk has passed.
+    Until the tasks have been received, the loss of a last replica cannot be predicted, so a command that
+    `may_end_tasks` needs confirmation too.
     """
     is_unknown = may_end_tasks and not snapshot.has_records
     if not (effect.needs_confirmation or held_at or is_open or is_unknown):

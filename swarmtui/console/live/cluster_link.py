@@ -26,7 +26,7 @@ from swarmtui.client.discovery import find_cluster, read_manifest
 from swarmtui.client.errors import ClientError, NoCluster, NotReached
 from swarmtui.client.journals import FetchedJournal, fetch_journals
 from swarmtui.commands.machine.machine import ThisMachine
-from swarmtui.console.backend import Sink
+from swarmtui.console.backend import EXIT_UNAVAILABLE, Sink
 from swarmtui.console.live.log_requests import LogRequests
 from swarmtui.console.live.output_streams import OutputStreams
 from swarmtui.console.live.trio_host import TrioHost, TrioStopped
@@ -63,7 +63,7 @@ HOST_POLL_S = 0.5
 HOST_IDLE_POLL_S = 2.0  # while the report stays the same and has no faults, whose counters change without an event
 HOST_POLL_MAX_S = 3.0  # the longest backoff while the host does not respond
 SOURCE_CHECK_S = 0.25  # the minimum time between two checks for a better source of records
-SOURCE_SILENT_S = 2.5
+SOURCE_SILENT_S = 2.5  # a manager that has been silent for this long is not used as the source
 
 Failure = (ClientError, CallFailed)
 
@@ -84,8 +84,8 @@ class ClusterLink:
         self._trio = TrioHost(self._on_trio_exit)
         self._sink: Sink | None = None
         self._cluster: Cluster | None = None
-        self._failure = ""
-        self._marks: dict[str, tuple[Mark, float]] = {}
+        self._failure = ""  # why the trio run has crashed
+        self._marks: dict[str, tuple[Mark, float]] = {}  # each node's latest status update, and when it arrived
         self._log_requests: LogRequests | None = None
         self._outputs: OutputStreams | None = None
         self._host_changed = trio.Event()
@@ -114,11 +114,11 @@ class ClusterLink:
     async def run(self, words: Sequence[str]) -> Answer:
         cluster = self._cluster
         if cluster is None:
-            return Answer(4, error=self._failure or "not connected yet")
+            return Answer(EXIT_UNAVAILABLE, error=self._failure or "not connected yet")
         try:
             answer = await self._trio.call(partial(self._run_command, cluster, words))
         except TrioStopped as error:
-            return Answer(4, error=str(error))
+            return Answer(EXIT_UNAVAILABLE, error=str(error))
         self._host_changed.set()
         return answer
 
@@ -360,7 +360,7 @@ def _describe_error(error: BaseException) -> str:
 
 def best_records_source(marks: Mapping[str, Mark]) -> str:
     """Choose the manager to read records from, based on the nodes' status updates. Return "" if there is none."""
-    managers = {node: mark for node, mark in marks.items() if mark.last}
+    managers = {node: mark for node, mark in marks.items() if mark.last}  # a worker has no log
     return max(managers, key=lambda node: (managers[node].holds_quorum, managers[node].applied, node), default="")
 
 

@@ -55,6 +55,8 @@ class OutputStreams:
         stream_count = max(1, len(self._wanted_tasks))
         with scope:
             while True:
+                # The first request shares the limit with the other tasks. After a reconnection, ask for as many of the
+                # missed lines as possible.
                 tail = OUTPUT_TAIL_MAX if position.count else max(OUTPUT_TAIL, OUTPUT_TAIL_MAX // stream_count)
                 call = TaskOutput(task_id, follow=True, tail=tail, since=position.time)
                 try:

@@ -9,7 +9,7 @@ from functools import partial
 import attrs
 import trio
 
-from swarmtui.console.backend import Sink
+from swarmtui.console.backend import EXIT_UNAVAILABLE, Sink
 from swarmtui.console.history.journals import Journal
 from swarmtui.console.live.swarm_output import SwarmOutput
 from swarmtui.console.live.trio_host import TrioHost, TrioStopped
@@ -51,11 +51,11 @@ class SwarmLink:
     async def run(self, words: Sequence[str], agreed: str = "") -> Answer:
         """Run a command. If it changes the swarm, return a confirmation question; pass that as `agreed` to proceed."""
         if self._last_poll.state is not PollState.LIVE and not {"help", "--help"}.intersection(words):
-            return Answer(4, error=self._last_poll.reason)  # fail at once; Docker would take 20 s
+            return Answer(EXIT_UNAVAILABLE, error=self._last_poll.reason)  # fail at once; Docker would take 20 s
         try:
             answer = await self._trio.call(partial(run_captured_on_docker, self.swarm, words, confirmed=agreed))
         except TrioStopped as error:
-            return Answer(4, error=str(error))
+            return Answer(EXIT_UNAVAILABLE, error=str(error))
         self.poller.poll_soon()
         return answer
 
@@ -90,6 +90,7 @@ class SwarmLink:
 
 
 def _observations(before: PollResult, update: PollResult, context: str) -> Iterator[Observation]:
+    """Convert a poll into observations. An event of the kind `gap` reports a change in the connection's state."""
     seen = SwarmSeen(failure=update.reason, is_leaderless=update.state is PollState.NO_LEADER)
     if update.snapshot is not None:
         seen = attrs.evolve(seen, managers=update.snapshot.quorum.managers, read_at=update.snapshot.time)

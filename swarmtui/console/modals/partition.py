@@ -22,6 +22,7 @@ TASK_PARTITION_SENTENCES = [
     "Connections between the sides stop. The tasks keep running.",
     "For one pair, type :cut A B or :link A B delay=100ms.",
 ]
+# The key and value of the write that `w` offers to a leader that is cut off. Healing overwrites that entry.
 STRAY_KEY = "stray-write"
 STRAY_VALUE = "1"
 

@@ -1,4 +1,7 @@
-"""Keeps the rows of "What happened". A row keeps its time, and once it is settled it is never written again."""
+"""Keeps the rows of "What happened".
+
+A row is *settled* once its measurements are final. Until then it can be written again, but it keeps its time.
+"""
 
 from __future__ import annotations
 
@@ -28,7 +31,11 @@ class BannerHistory:
             del self._rows[min(self._rows, key=lambda key: self._rows[key].since)]
 
     def take_in_progress(self) -> set[float]:
-        """Return the times of the unsettled rows written since the last call. This leaves out abandoned rows."""
+        """Return the times of the unsettled rows that were written since the last call.
+
+        A row that is still being measured is written again and again. One whose measuring was cut short stays unsettled
+        but is no longer written, so its time is not returned.
+        """
         times = self._in_progress_times
         self._in_progress_times = set()
         return times

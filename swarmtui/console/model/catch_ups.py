@@ -1,4 +1,4 @@
-"""Follows the managers that were away until they have caught up, and says whether by log or by snapshot."""
+"""Follows the managers that were dead, paused or cut off until they have caught up, by log or by snapshot."""
 
 from __future__ import annotations
 
@@ -23,12 +23,16 @@ class ManagerCatchUp:
     commit_before: int
     goal: int = 0
     snapshot: int = 0  # the last index of the snapshot that it was sent
-    overwritten: tuple[str, ...] = ()
+    overwritten: tuple[str, ...] = ()  # the texts of its entries that the leader's entries replaced
     reached_at: float | None = None  # when it was first seen at the goal
     done_at: float | None = None
 
     def record_arrival(self, now: float) -> None:
-        """Record that the manager has reached its goal. It is done once the events that say how have arrived."""
+        """Record that the manager has reached its goal.
+
+        The events that say whether it used a snapshot arrive slightly later. So if it had any entries to catch up on,
+        it counts as done only after EVENT_LAG_S.
+        """
         self.reached_at = self.reached_at or now
         if self.goal <= self.commit_before or now - self.reached_at >= EVENT_LAG_S:
             self.done_at = now
@@ -76,8 +80,8 @@ class CatchUps:
 
     def update(self, assessment: ClusterAssessment) -> None:
         """Note which managers are away, and how far those that have returned have come."""
-        away = _absent_nodes(assessment)
-        for name in away.intersection(assessment.voters):
+        absent_nodes = _absent_nodes(assessment)
+        for name in absent_nodes.intersection(assessment.voters):
             mark = assessment.nodes[name].mark
             self.expect(name, mark.commit if mark else 0)
             self._latest[name].goal = 0

@@ -117,9 +117,8 @@ class Changes:
         self._services: dict[str, Service] = {}
         self._nodes: dict[str, Node] = {}
         self._tasks: tuple[Task, ...] = ()
-        self._has_cluster_record = (
-            False  # whether the cluster's record was seen; the nodes that come with it get no row
-        )
+        # The nodes and services that arrive with the cluster's record are its initial state, and get no row.
+        self._has_cluster_record = False
         self._unsettled_changes: dict[int, Change] = {}
         self._last_change_number = 0
 
@@ -148,6 +147,7 @@ class Changes:
 
     def _report_services(self, services: dict[str, Service], clusters: Sequence[Cluster], now: float) -> None:
         """Write a row for the services that were created, and one for those that were removed."""
+        # The first `up` creates the services of the file right after the cluster, which is not worth a row.
         first_up_ends = max((cluster.created_at + FIRST_UP_S for cluster in clusters), default=0.0)
         new_services = (service for service in services.values() if service.id not in self._services)
         created = [
@@ -215,6 +215,7 @@ def _service_names(services: Sequence[Service]) -> str:
 
 
 def _replicas(service: Service) -> int:
+    """Return the desired number of replicas, or 0 if the service is not replicated."""
     return service.mode.replicas if isinstance(service.mode, ReplicatedMode) else 0
 
 

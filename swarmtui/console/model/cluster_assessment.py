@@ -64,6 +64,9 @@ class ClusterAssessment:
 
     `nodes` is keyed by name. `names` (including removed nodes) and the host's `links` are keyed by node ID. `is_down`
     means that the whole cluster was stopped.
+
+    `timers_run` is false while a fault has stopped the election timers. `pace` is how many times slower than normal the
+    cluster runs.
     """
 
     def __init__(
@@ -116,7 +119,11 @@ class ClusterAssessment:
 
     @cached_property
     def excluded_managers(self) -> tuple[str, ...]:
-        """The managers that `--force-new-cluster` has left out: the term has jumped, and they cannot vote or start."""
+        """The old managers that are not part of a cluster made by `--force-new-cluster`.
+
+        That option raises the term by TERMS_SKIPPED. So once a node reports such a term, a manager whose start was
+        refused and which is no voter counts as excluded.
+        """
         refused = [name for name, condition in self.direct_conditions.items() if condition is NodeCondition.REFUSED]
         if not refused or all(node.term < TERMS_SKIPPED for node in self.nodes.values()):
             return ()
@@ -178,6 +185,7 @@ class ClusterAssessment:
         return frozenset((name, leader.name)) in self.cut_pairs and not is_regained
 
     def _has_started_election(self, name: str, leader: NodeKnowledge) -> bool:
+        """Whether the node `name` has reported a candidacy or a higher term since the leader's last status update."""
         other = self.nodes.get(name)
         if other is None or other.mark is None or leader.mark is None or other.mark_at <= leader.mark_at:
             return False
@@ -204,7 +212,10 @@ class ClusterAssessment:
 
     @cached_property
     def awaited_voters(self) -> frozenset[str]:
-        """The voters whose first answer may still be on its way, because a leader wins with the first majority."""
+        """The voters that respond to the console, but have not answered a new leader yet.
+
+        A candidate wins as soon as a majority has voted, so the others are not counted as lost for FIRST_REPLY_S.
+        """
         leader = self.leader
         if leader is None or self.now - (leader.leader_since or 0.0) > FIRST_REPLY_S * self.pace:
             return frozenset()
@@ -275,18 +286,18 @@ class ClusterAssessment:
                 awaited=len(self.awaited_voters),
             )
         needed = majority(len(self.voters))
-        answering = partitions.largest_side_size(
+        responding_count = partitions.largest_side_size(
             [name for name in self.voters if name in self.responding_nodes], self.cut_pairs
         )
-        living = partitions.largest_side_size(
+        living_count = partitions.largest_side_size(
             [name for name in self.voters if name not in self.dead_or_paused_nodes], self.cut_pairs
         )
         # Report "no quorum" or "no leader" only with evidence: a node that the console cannot reach may be working.
-        is_known = living < needed or (answering >= needed and not self.unobserved_leader)
+        is_known = living_count < needed or (responding_count >= needed and not self.unobserved_leader)
         campaigning = (NodeCondition.PRE_CANDIDATE, NodeCondition.CANDIDATE)
         has_candidate = any(condition in campaigning for condition in self.direct_conditions.values())
-        is_known = is_known and (answering > 0 or self._host_reports_all_voters_off())
-        return QuorumState(len(self.voters), answering, held=False, known=is_known, has_candidate=has_candidate)
+        is_known = is_known and (responding_count > 0 or self._host_reports_all_voters_off())
+        return QuorumState(len(self.voters), responding_count, held=False, known=is_known, has_candidate=has_candidate)
 
     def _host_reports_all_voters_off(self) -> bool:
         """Whether faults have hit every voter. Nodes that await their start, or that `down` stopped, do not count."""
@@ -338,6 +349,7 @@ class ClusterAssessment:
         return tuple(partitions.main_side_first(sides, self.voters))
 
     def _reachable_from(self, name: str) -> tuple[str, ...]:
+        """Return the nodes whose direct link to this node is not cut, including the node itself."""
         return tuple(other for other in self.nodes if frozenset((name, other)) not in self.cut_pairs)
 
     @cached_property

@@ -34,6 +34,9 @@ class NodeRow:
     `reached` has the voters that it is in contact with, and `votes` those that voted for it in its term. `cut_off`
     means that link faults separate it from the leader's side. `since` is when its death, pause or silence began.
     `timer` is the election timer's (remaining, total) seconds.
+
+    `commit`, `applied`, `first` and `last` are indexes in its Raft log. `reason` describes a problem with its disk, or
+    says why it is dead or does not respond.
     """
 
     id: str

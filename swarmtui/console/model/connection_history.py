@@ -104,6 +104,7 @@ class ConnectionHistory:
 
 
 def _connections_of(count: PortCount, generations: Mapping[str, Generation]) -> ConnectionTotals:
+    """Convert one port's counts, dividing its accepted connections between old and new tasks."""
     by_generation = Counter[Generation]()
     for task_id, accepted in count.accepted.items():
         by_generation[generations.get(task_id, Generation.NONE)] += accepted

@@ -30,8 +30,8 @@ STEPS_BEFORE_COST = 2  # the later steps of a row are the first to be left out f
 class Cost:
     """The connections of one row, by service, from the reports up to `counted_until`. Reports after `ends` are ignored.
 
-    The services in `ignored_services` are not counted: their ports were closed before the row or by a `stop`, or a later row
-    counts them.
+    The services in `ignored_services` are not counted: their ports were closed before the row or by a `stop`, or a
+    later row counts them.
     """
 
     counted_until: float
@@ -40,7 +40,11 @@ class Cost:
     services: dict[str, ConnectionTotals] = attrs.field(factory=dict)
 
     def count(self, connections: ConnectionHistory, next_row_at: float) -> None:
-        """Add the new reports. After the time `next_row_at`, count only the services whose port is still closed."""
+        """Add the reports that have not been counted yet.
+
+        Trouble after `next_row_at` belongs to the next row. From then on, a service is counted only as long as its port
+        stays closed.
+        """
         for second, report in connections.reports.items():
             if not self.counted_until < report.time <= self.ends:
                 continue
@@ -61,6 +65,7 @@ class Cost:
         return service in self.services and self.services[service].is_closed
 
     def steps(self) -> list[str]:
+        """Describe the cost of each service, as steps of a banner."""
         names = sorted(self.services, key=lambda name: (not self.services[name].has_trouble, name))
         return [f"{name}: {describe_cost(self.services[name])}" for name in names[:SERVICES_MAX]]
 

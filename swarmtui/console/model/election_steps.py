@@ -21,7 +21,7 @@ STEPS_MAX = 12  # split votes can repeat any number of times
 LATER_FAULTS_MAX = 3
 BEFORE_S = 0.001  # subtracted from a step's time to place another step just before it
 TIMER_END_S = 0.02  # a timer is shown this long before it runs out, because it then starts again
-KILL_REPORT_DELAY_S = 1.0
+KILL_REPORT_DELAY_S = 1.0  # how long after a node has found the leader's port closed the kill may be reported
 AGE_MAX_S = 30.0  # an older fault or attempt is not counted as a cause of the election
 
 
@@ -98,6 +98,7 @@ def election_steps(events: Iterable[Event]) -> list[ElectionStep]:
         steps[position] = attrs.evolve(
             steps[position], text=f"{steps[position].text}; {join_names(redundant_askers)} asked too"
         )
+    # An election with many split votes would take too long to watch.
     del steps[1 : 1 - STEPS_MAX]  # keep the first step and the last ones
     steps = sorted([*steps, *later_faults[-LATER_FAULTS_MAX:]], key=lambda step: step.time)
     if cause is not None:
@@ -123,7 +124,10 @@ def began_with_closed_port(events: Iterable[Event]) -> bool:
 
 
 def _redundant_askers(campaign: Sequence[Event]) -> set[str]:
-    """Return the nodes whose pre-votes only repeat that of the first node, and led to nothing."""
+    """Return the nodes whose pre-votes only repeat that of the first node, and led to nothing.
+
+    A node is not redundant if it became a candidate, or if it was refused because its log is behind.
+    """
     askers = [event.node for event in campaign if starts_pre_vote(event)]
     candidates = {event.node for event in campaign if new_role(event) in ("candidate", "leader")}
     outdated = {event.data.get("to") for event in campaign if event.data.get("rule") == "log-behind"}
@@ -243,7 +247,10 @@ def _targets(event: Event, answers: Sequence[Event]) -> set[str]:
 
 
 def _describe_late_votes(event: Event, answers: Sequence[Event]) -> str:
-    """Name the votes that were cast for the winner but arrived after it had won. Its card counts them too."""
+    """Name the voters whose votes reached the winner only after it had won, or return "".
+
+    The winner's card counts these votes too, so it would otherwise seem to contradict the step.
+    """
     if new_role(event) != "leader" or not event.data.get("votes"):
         return ""
     cast = (answer for answer in answers if answer.data.get("what") == "vote granted" and answer.time <= event.time)

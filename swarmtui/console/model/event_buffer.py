@@ -16,6 +16,7 @@ from swarmtui.util.screen_text import one_line
 EVENTS_MAX = 5000
 MERGED_EVENTS_MAX = 500  # the number of recent events that are searched for repetitions
 
+REORDERED_EVENTS_MAX = 200  # a late event is moved ahead of at most this many others
 T = TypeVar("T")
 
 
@@ -24,7 +25,7 @@ class EventBuffer:
 
     def __init__(self) -> None:
         self.events: deque[Event] = deque(maxlen=EVENTS_MAX)
-        self.count = 0
+        self.count = 0  # the number of events ever added, including those that were dropped
 
     def add(self, event: Event) -> None:
         self.count += 1
@@ -32,7 +33,7 @@ class EventBuffer:
         # Each node has its own connection, so an event can arrive slightly late. Insert it at its position in time.
         if events and event.time < events[-1].time:
             position = len(events)
-            while position and events[position - 1].time > event.time and len(events) - position < 200:
+            while position and events[position - 1].time > event.time and len(events) - position < REORDERED_EVENTS_MAX:
                 position -= 1
             if len(events) == events.maxlen:
                 events.popleft()
@@ -83,6 +84,7 @@ def merge_repeats(events: Reversible[Event], limit: int) -> tuple[list[Event], d
 
 
 def _is_task_step(event: Event) -> bool:
+    """Whether the event reports a task's new state, as seen by its agent or as recorded by the leader."""
     return event.kind == "task" and ("state" in event.data or "recorded" in event.data)
 
 

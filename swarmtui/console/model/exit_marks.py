@@ -1,4 +1,7 @@
-"""Builds the lines that mark each exit and restart of a task in its output."""
+"""Builds the lines that mark each exit and restart of a task in its output.
+
+An `ExitMark` is such a line. It is unrelated to `Mark`, a node's status update.
+"""
 
 from __future__ import annotations
 

@@ -70,23 +70,24 @@ class Model:
         self.costs = Costs()
         self.service_inks = ServiceColours()
         self.host: HostReport | None = None
-        self.host_reason = ""
-        self.gone_reason = ""
+        self.host_reason = ""  # why the host does not respond
+        self.gone_reason = ""  # why the cluster is permanently gone
         self.down_host_pid = 0  # the PID of the host that received `swarmtui down`
         self.records = RecordCache()
         self.reported_ends = ReportedEnds()
         self.moves = MoveTracker()
         self.usage: dict[str, observations.TaskUsage] = {}
-        self._state_paths: dict[str, str] = {}
+        self._state_paths: dict[str, str] = {}  # by task ID: a letter for each state that the task was seen in
         self.swarm = observations.SwarmSeen() if manifest.profile == SWARM_PROFILE else None
         self.capabilities = LOCAL_CLUSTER if self.swarm is None else DOCKER_SWARM
         self._table: ServiceRows | None = None
         self._is_table_current = False
         self._state_recorded_at = 0.0
         self._records_changed_at = 0.0
-        self._recorded_banner: observations.RecordedBanner | None = None
+        self._recorded_banner: observations.RecordedBanner | None = None  # the banner with which a recording begins
 
     def __getstate__(self) -> dict[str, object]:
+        """Omit the service rows from the timeline's checkpoints, because they can be computed again."""
         return {**vars(self), "_table": None}
 
     def reuse_rows_of(self, other: Model) -> None:
@@ -112,6 +113,7 @@ class Model:
             condition = assessment.history_condition(name)
             node.role_history.record(node.condition_began_at(condition, now), condition, node.term)
         self.incident_tracker.update(assessment)
+        # The state is passed as a function, so that it is computed only if a change is being followed.
         self.changes.update(lambda: self.state(now))
         self.costs.update(self.incident_tracker, self.host, self.records.records_of(Service), self.connections, now)
 
@@ -153,7 +155,8 @@ class Model:
     def _apply_mark(self, node: NodeKnowledge, mark: Mark, now: float) -> None:
         before = node.mark
         quiet_for = now - node.mark_at
-        is_back = quiet_for > QUIET_S or node.link_since > node.mark_at - RECORD_STATE_INTERVAL_S
+        is_new_connection = node.link_since > node.mark_at - RECORD_STATE_INTERVAL_S
+        is_back = quiet_for > QUIET_S or is_new_connection
         node.apply_mark(mark, now)
         self.incident_tracker.record_response(node.name, mark.time, is_back=is_back)
         self.write_rate.apply_mark(mark, now)
@@ -301,6 +304,7 @@ class Model:
 
         Call this before applying the change, which may already shut down the drained node's tasks.
         """
+        # The first records are the initial state, and a change with a lower index is outdated.
         if not 0 < self.records.index <= change.index:
             return
         for node in change.records:
@@ -345,7 +349,10 @@ class Model:
 
     @property
     def is_down(self) -> bool:
-        """Whether `swarmtui down` was run, according to the cluster record or the host's event."""
+        """Whether `swarmtui down` was run, according to the cluster record or the host's event.
+
+        The event counts only until a host with another PID reports, which means that the cluster was started again.
+        """
         is_recorded = any(cluster.shutting_down for cluster in self.records.records_of(Cluster))
         return is_recorded or bool(self.down_host_pid and (self.host is None or self.host.pid == self.down_host_pid))
 
@@ -360,6 +367,7 @@ class Model:
         )
 
     def state(self, now: float) -> ClusterState:
+        """Return the nodes, tasks and moves at `now`, from which the rows of "What happened" are measured."""
         assessment = self.assessment(now)
         return ClusterState(assessment, self._service_table(assessment).tasks, self.moves.moves)
 

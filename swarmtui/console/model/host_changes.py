@@ -49,6 +49,8 @@ class FaultEnded(FaultChange):
 
 @attrs.frozen
 class NodeReturned:
+    """A node's process runs again: it was resumed if it `was_paused`, and otherwise started."""
+
     time: float
     node: str
     was_paused: bool
@@ -72,8 +74,9 @@ class HostChanges:
     def __init__(self) -> None:
         self.in_force: dict[int, FaultChange] = {}
         self._last_event: tuple[int, float] | None = None  # its number and time
+        # The (class, fault ID) of each change that was taken from a report. Its event is skipped when it arrives.
         self._changes_awaiting_event: set[tuple[type, int]] = set()
-        self._powers: dict[str, Power] = {}
+        self._powers: dict[str, Power] = {}  # the last known state of each node's process, by name
         self._reported_power_since: dict[str, float] = {}  # when each power that was taken from a report began
 
     def from_event(self, event: Event) -> list[HostChange]:
@@ -133,6 +136,7 @@ class HostChanges:
         return change
 
     def _change_power(self, node: str, power: Power, time: float) -> Iterator[HostChange]:
+        """Record the new state of a node's process, and yield the failure or return that it means, if any."""
         before = self._powers.get(node)
         if power is before:
             return

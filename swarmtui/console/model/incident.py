@@ -50,11 +50,12 @@ class Incident:
     earlier: tuple[str, ...] = ()
     shown_at: float = attrs.Factory(lambda self: self.began, takes_self=True)  # the time of its row
     last_fault_at: float = attrs.Factory(lambda self: self.began, takes_self=True)
+    # whether the host lists the network fault, or the last of `nodes` is seen to be dead or paused
     has_taken_effect: bool = False
     stopped_writes: bool = False
     kept_leader: tuple[str, int] | None = None  # the leader and term, once they are known to have survived the fault
     leader_after_s: float | None = None
-    leader_after: str = ""
+    leader_after: str = ""  # the leader that was elected because of the fault; `term_after` is its term
     term_after: int = 0
     writes_after_s: float | None = None
     replaced_after_s: dict[str, float] = attrs.field(factory=dict)  # the seconds until it ran elsewhere, by slot name
@@ -63,6 +64,7 @@ class Incident:
 
     @property
     def loses_tasks(self) -> bool:
+        """Whether the fault takes whole nodes away, and with them their tasks. A fault on one link has no `verb`."""
         return bool(self.verb)
 
     @property
@@ -71,11 +73,11 @@ class Incident:
         return self.verb not in ("", CUT_OFF, PAUSED)
 
     def should_merge_with(self, later: Incident) -> bool:
+        """Whether the later fault shares this row: it has the same verb, and the same command or a close time."""
         is_one_command = bool(self.command_id) and self.command_id == later.command_id
         is_one_step = is_one_command or abs(later.began - self.last_fault_at) < SAME_STEP_S
-        return (
-            self._has_same_verb(later) and is_one_step and self.verb != CUT_OFF
-        )  # each partition is a command of its own
+        # Each partition is a command of its own, so two of them never share a row.
+        return self._has_same_verb(later) and is_one_step and self.verb != CUT_OFF
 
     def _has_same_verb(self, other: Incident) -> bool:
         return bool(self.verb) and self.verb == other.verb
@@ -226,6 +228,7 @@ class Incident:
         return ", ".join(parts)
 
     def _is_settled(self, assessment: ClusterAssessment) -> bool:
+        """Whether the numbers are final: writes work, it is known who leads, and all lost tasks run elsewhere."""
         has_outcome = bool(self.kept_leader) or self.writes_after_s is not None
         return (
             self.has_taken_effect
@@ -272,5 +275,6 @@ def _task_count_text(tasks: int) -> str:
 def slots_and_global_tasks_on(tasks: Sequence[TaskRow], nodes: Sequence[str]) -> tuple[dict[str, str], tuple[str, ...]]:
     """Return the tasks on these nodes as a pair: replicated tasks' IDs by slot name, and global tasks' names."""
     affected = [task for task in tasks if task.node in nodes and (task.is_lost or not task.past)]
+    # The name of a global task ends with its node's name instead of a slot number.
     slots = {task.name: task.id for task in affected if not task.name.endswith(f".{task.node}")}
     return slots, tuple(task.name for task in affected if task.name not in slots)

@@ -73,17 +73,15 @@ class IncidentTracker:
         self._leaderships = leaderships
         self.catch_ups = CatchUps()
         self._other_moves = OtherMoves()
-        self._unreported_downs: dict[
-            str, tuple[float, str]
-        ] = {}  # (time, reason) by node that was marked down and has no row yet
+        # The time and the reason for each node that was marked down and has no row yet.
+        self._unreported_downs: dict[str, tuple[float, str]] = {}
         self._reported_downs: set[str] = set()  # the nodes that have a "marked down" row and are not ready again
-        self._refusal_row_keys: dict[
-            str, tuple[float, str]
-        ] = {}  # the key of each node's last row about a refused start
+        # The key of each node's last row about a refused start.
+        self._refusal_row_keys: dict[str, tuple[float, str]] = {}
         self._excluded_managers: frozenset[str] = frozenset()  # the managers that the row of a forced cluster names
         self._host_changes = HostChanges()
         self._row_key = 0  # the key of the current row in the history
-        self._host_fault_ids: frozenset[int] = frozenset()
+        self._host_fault_ids: frozenset[int] = frozenset()  # the faults in the host's latest report
         self._returned_at: dict[str, float] = {}  # when each node last began to respond again
         self._no_quorum_at = 0.0  # when the cluster last lacked a quorum
         self._outage_incident: Incident | None = None  # the incident that stopped writes, until they resume
@@ -118,9 +116,11 @@ class IncidentTracker:
         self._other_moves.write_rows(moves, reported_ids, self.banners)
 
     def record_down(self, node: str, reason: str, moment: float) -> None:
+        """Note that the leader has marked a node down. `update` decides later whether that needs a row of its own."""
         self._unreported_downs[node] = moment, reason
 
     def record_ready(self, node: str, moment: float) -> None:
+        """Write a row for a node that is ready again, if there was a row when it was marked down."""
         if node in self._reported_downs:
             self._reported_downs.remove(node)
             self.write_note(moment, f"{node} is ready again", "good")
@@ -171,7 +171,9 @@ class IncidentTracker:
             case FaultBegan() if change.nodes:
                 self.open_incident(_incident_of(change, state.assessment), state)
             case FaultChange() if change.kind in POWER_STATES and change.nodes:
-                pass  # only NodeReturned begins a recovery: another fault, a removal or a shutdown also end this fault
+                # A kill, stop or pause also ends when another fault replaces it, when the node is removed, or when the
+                # cluster shuts down. Its end therefore does not prove a recovery; only NodeReturned does.
+                pass
             case FaultEnded() if change.nodes:
                 is_any_fault_left = any(fault.is_between_nodes for fault in self._host_changes.in_force.values())
                 healed = change.text if is_any_fault_left else Recovery.NETWORK
@@ -211,6 +213,7 @@ class IncidentTracker:
         self._measure(opened, state, is_same_row=is_same_row)
 
     def _open_recovery(self, opened: Recovery, state: ClusterState) -> None:
+        """Start measuring a recovery. Nodes that return, or faults that heal, in quick succession share a row."""
         current = self.current
         is_same_row = isinstance(current, Recovery) and opened.began - current.last_change_at < SAME_STEP_S
         if isinstance(current, Recovery) and is_same_row:
@@ -258,11 +261,8 @@ class IncidentTracker:
         if self._outage_incident is None or moment < self._outage_incident.began:
             return None
         spans = self._leaderships.started_since(self._outage_incident.began)
-        return (
-            None
-            if any(span.wrote_at is not None and span.wrote_at <= moment for span in spans)
-            else self._outage_incident
-        )
+        have_writes_resumed = any(span.wrote_at is not None and span.wrote_at <= moment for span in spans)
+        return None if have_writes_resumed else self._outage_incident
 
     # ------------------------------------------------------------------------------------------------- consequences
 
@@ -279,6 +279,7 @@ class IncidentTracker:
             self._unreported_wins = [win for win in self._unreported_wins if not self._report_election(win, assessment)]
 
     def _update_outages(self, assessment: ClusterAssessment) -> None:
+        """End the open outage if there is a quorum again, or begin one if writes have stopped."""
         current = self.current
         now = assessment.now
         if assessment.quorum.held:
@@ -298,6 +299,7 @@ class IncidentTracker:
             del self.outages[min(self.outages)]
 
     def _update_row(self, current: Measured, assessment: ClusterAssessment) -> None:
+        """Measure and write the current row. Once known, its exact duration replaces the estimate in `outages`."""
         if isinstance(current, Drain):  # a drain stays open longer, as new tasks may be slow to become healthy
             is_overdue = assessment.now - current.began > SHOWN_FOR_S
         else:
@@ -322,6 +324,7 @@ class IncidentTracker:
         return current.banner(assessment)
 
     def _report_snapshot(self, event: Event, assessment: ClusterAssessment) -> None:
+        """Write a row for a Raft snapshot, unless the cluster has only one voter."""
         if len(assessment.voters) > 1 and self._is_after_opening(event.time):
             steps = [f"it keeps its log from entry {event.data['first']} on"] if "first" in event.data else []
             self.write_note(event.time, f"{event.node} took a snapshot up to entry {event.index}", "good", *steps)
@@ -370,7 +373,9 @@ class IncidentTracker:
         if not self._is_after_opening(win.time):
             leadership = assessment.leadership
             if (win.node, win.term) != (leadership.name, leadership.term):
-                return win.term < leadership.term  # of the earlier elections, only the last is of interest
+                # This election took place before the console opened, so it gets a row only if its winner still leads.
+                # Drop it if a later term has begun; otherwise the winner's status may be yet to arrive.
+                return win.term < leadership.term
         self._reported_terms.append(win.term)
         text = f"election → {win.node} leads term {win.term}"
         row = Banner((text,), settled=True, ink="good", since=win.time, term=win.term)

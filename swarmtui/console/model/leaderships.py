@@ -69,6 +69,7 @@ class Leaderships:
             del self._votes[min(self._votes)]
 
     def votes_for(self, name: str, term: int) -> tuple[str, ...]:
+        """Return the known voters for `name` in `term`, possibly repeated, or () unless it won that term."""
         span = self._leaderships.get(term)
         granted = (voter for voter, (candidate, _) in self._votes.get(term, {}).items() if candidate == name)
         return (*span.votes, *granted) if span is not None and span.name == name else ()
@@ -84,6 +85,7 @@ class Leaderships:
         return () if span is None else span.voters
 
     def last_before(self, moment: float) -> LeadershipSpan | None:
+        """Return the leadership with the highest term among those that began before `moment`."""
         earlier = [span for span in self._leaderships.values() if span.led_at < moment]
         return max(earlier, key=lambda span: span.term, default=None)
 

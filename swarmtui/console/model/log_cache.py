@@ -118,9 +118,8 @@ class LogCache:
     def __init__(self) -> None:
         self.nodes: dict[str, NodeLog] = {}
         self.version = 0  # incremented on every change, so that an unchanged log is not redrawn
-        self._overwritten_entries: dict[
-            tuple[int, int], tuple[str, frozenset[str]]
-        ] = {}  # (text, deleting nodes) by (index, term)
+        # The text of each entry and the nodes that deleted it, by (index, term).
+        self._overwritten_entries: dict[tuple[int, int], tuple[str, frozenset[str]]] = {}
         self.term_starts: dict[int, int] = {}  # the index of each term's first committed entry, if known
 
     def copy(self) -> LogCache:
@@ -141,6 +140,8 @@ class LogCache:
         """Update the bounds of a node's log, and discard the cached entries that may have been overwritten.
 
         A non-zero `truncated_from` is the first index that the node is known to have overwritten.
+
+        `follows` means that the node knows of another leader, which may overwrite its log.
         """
         log = self._log_of(node)
         has_changed = (log.first, log.last, log.commit, log.term, log.follows) != (first, last, commit, term, follows)
@@ -153,6 +154,7 @@ class LogCache:
             # No leader of the new term has written to this log yet, so the previous leader's entries are intact.
             log.forget([index for index in log.uncommitted if index > commit and log.lines[index][0] != log.term])
         elif term != log.term or (follows and not log.follows):
+            # A new leader may have overwritten any entry that was not committed.
             log.forget([index for index in log.uncommitted if index > log.commit])
         elif commit > log.commit:  # an earlier leader's entry may have been overwritten before the commit
             log.forget([index for index in log.uncommitted if index <= commit and log.lines[index][0] != term])
@@ -215,11 +217,11 @@ class LogCache:
         Nodes that lag by more than READABLE_LAG_MAX are ignored.
         """
         logs = (self.nodes[name] for name in nodes if name in self.nodes)
-        behind = [
+        fetched_ends = [
             log.last_fetched for log in logs if log.last_fetched and 0 < log.last - log.last_fetched <= READABLE_LAG_MAX
         ]
         newest = self.last_index
-        lagging = min(behind, default=newest)
+        lagging = min(fetched_ends, default=newest)
         return lagging if newest - lagging <= READABLE_LAG_MAX else newest
 
     @property

@@ -43,22 +43,22 @@ class NodeKnowledge:
     name: str
     role: NodeRole
     address: str = ""
-    link: LinkState = LinkState.NEVER
-    link_reason: str = ""
+    link: LinkState = LinkState.NEVER  # the state of the console's connection to the node
+    link_reason: str = ""  # why that connection was lost
     link_since: float = 0.0
     heard_at: float | None = None
-    mark: Mark | None = None
+    mark: Mark | None = None  # the latest status update, which arrived at `mark_at`
     mark_at: float = 0.0
     regained_at: Mapping[str, float] = attrs.field(factory=dict)  # when this leader regained contact, by member
     voters: tuple[tuple[str, str], ...] = ()
     voters_as_of: tuple[int, int] = (0, 0)  # the term and last index of the report that listed `voters`
     leader_since: float | None = None
     pid: int = 0
-    power: NodePower | None = None
+    power: NodePower | None = None  # the host's latest report on the node's process, which arrived at `power_at`
     power_at: float = 0.0
     availability: Availability = Availability.ACTIVE
     recorded_state: NodeState | None = None  # the state in the node's record
-    disk: str = ""
+    disk: str = ""  # why its disk refuses writes, if it does
     role_history: RoleHistory = attrs.field(factory=RoleHistory)
 
     @property
@@ -174,6 +174,7 @@ class NodeKnowledge:
         if condition is None:
             return None
         heard_later = self.link is LinkState.LINKED and self.heard_at is not None and self.heard_at > self.power_at
+        # A status update that was sent before the fault can arrive after the host's report, and proves nothing.
         was_in_flight = self.mark is not None and self.mark.time < self.power.since
         # A kill is reported before the signal arrives. Only a new connection shows that the node runs again.
         was_in_flight |= condition is NodeCondition.KILLED and self.link_since < self.power.since

@@ -39,7 +39,7 @@ class OutputBuffer:
         self.left_out = 0  # the number of the target's tasks that are not followed
         self.label_width = 0
         self.missing: dict[str, str] = {}  # why a task's output is unavailable, by label
-        self._labels: dict[str, tuple[str, int]] = {}
+        self._labels: dict[str, tuple[str, int]] = {}  # (label, colour number) by task ID
         self._partial_lines: dict[tuple[str, str], tuple[OutputRow, str]] = {}  # partial lines, by (task ID, stream)
         self._added_marks: set[tuple[str, bool]] = set()  # (task ID, whether the mark is its start)
         self._start_rows: dict[str, OutputRow] = {}  # the restart marks of tasks that have no line yet, by task ID
@@ -92,7 +92,10 @@ class OutputBuffer:
         return time <= self._cleared_until.get(task_id, -math.inf)
 
     def _keep_start_above(self, task_id: str, first_line_time: float) -> None:
-        """Move a restart mark up, because a task prints before it is reported as running."""
+        """Move a task's restart mark above its first line of output.
+
+        The mark has the time at which the task was reported as running, but a task can print before that.
+        """
         start = self._start_rows.pop(task_id, None)
         if start is None or start.time <= first_line_time:
             return

@@ -51,6 +51,7 @@ class Reasons:
             self._events.append(event)
 
     def with_reasons(self, banner: Banner, measured: Measured | None, facts: Facts) -> Banner:
+        """Return the banner with explanations in `why`. `measured` is the incident, recovery or drain that it shows."""
         facts = attrs.evolve(facts, events=self._events)
         win = find_win(self._events, banner.term) if banner.term else None
         reasons = _election_reasons(win, facts) if win is not None else []
@@ -68,6 +69,7 @@ def _election_reasons(win: Event, facts: Facts) -> list[str]:
 
 
 def _why_not_replaced(incident: Incident | Drain, facts: Facts) -> str:
+    """Explain why the first of the slots that still lack a new task has none, or return ""."""
     name = next((name for name in incident.slots if name not in incident.replaced_after_s), "")
     old = facts.tasks.get(incident.slots[name]) if name else None
     why = why_not_replaced(old, facts) if old is not None else ""

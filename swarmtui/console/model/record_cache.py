@@ -43,7 +43,10 @@ class RecordCache:
         return self._cached_records[EVERYTHING]
 
     def apply(self, change: RecordsChanged) -> None:
-        """Apply one change. When a multi-part reset ends, delete the records that it did not list."""
+        """Apply one change. When a multi-part reset ends, delete the records that it did not list.
+
+        A reset lists all records, and may be split into several changes. All but the last of them have `more` set.
+        """
         if change.reset:
             self._keys_in_reset = set() if change.index >= self.index else None
         if change.index < self.index:

@@ -31,15 +31,15 @@ class Recovery:
     healed: tuple[str, ...] = ()
     faults: tuple[int, ...] = ()
     last_change_at: float = attrs.Factory(lambda self: self.began, takes_self=True)
-    had_leader: bool = False
-    has_taken_effect: bool = False
+    had_leader: bool = False  # whether the cluster had a leader when the recovery began
+    has_taken_effect: bool = False  # whether the host no longer lists the healed faults
     outage_began: float | None = None
     outage_s: float | None = None
     back_after_s: dict[str, float] = attrs.field(factory=dict)
     leader_after: str = ""
     term_after: int = 0
     leader_after_s: float | None = None
-    reconnected_after_s: float | None = None
+    reconnected_after_s: float | None = None  # the seconds until all living voters were in contact again
     closed: bool = False  # whether measuring has ended
 
     @property

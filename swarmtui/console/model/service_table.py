@@ -88,6 +88,7 @@ class _ServiceEntry:
 
     @cached_property
     def _base_row(self) -> ServiceRow:
+        """The service's row, before any trouble or crash loop is added to it."""
         service = self._verdict.service
         tasks = self._verdict.tasks
         nodes = self.context.nodes
@@ -116,6 +117,8 @@ class _ServiceEntry:
     def row(self, host: HostReport | None, now: float) -> ServiceRow:
         if self.context.outages.is_down:
             return attrs.evolve(self._base_row, state=ServiceState.STOPPED, text="stopped with swarmtui down")
+        # The cached row ignores the host and the time. So it does not suit a service with ports, about which the host
+        # may report a problem, or one in a crash loop, which expires.
         if (host is not None and self._base_row.ports) or find_crash_loop(self._slots_with_failures, now):
             return self._diagnosed_row(host, now)
         return self._row_without_crash_loop

@@ -197,6 +197,7 @@ class TaskRow:
 
     @property
     def is_stopping(self) -> bool:
+        """Whether it is no longer desired, but has not ended yet on a node that may be alive."""
         is_gone = self.override in (Override.LOST, Override.STOPPED)
         return self.past and not is_gone and TaskState.ASSIGNED <= self.state <= TaskState.RUNNING
 

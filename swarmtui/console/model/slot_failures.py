@@ -43,6 +43,7 @@ def slot_failures(slots: Iterable[SlotAccount]) -> dict[str, SlotFailure]:
 
 
 def _failure_of(slot: SlotAccount) -> SlotFailure | None:
+    """Return the slot's failure if its latest attempt has failed, or follows failures and may still fail too."""
     latest = slot.attempts[-1]
     count = slot.streak.count if slot.streak is not None else 0
     if ended_by_itself(latest) and not has_completed(latest):

@@ -69,6 +69,7 @@ class MoveTracker:
     def __init__(self) -> None:
         self._moves: dict[str, TaskMove] = {}  # by the ID of the new task
         self._placed_task_ids: set[str] = set()  # the IDs of the tasks that were seen with a node
+        # whether a reset or a change in several parts is arriving, after which all tasks are compared
         self._is_reloading = False
 
     @property
@@ -100,6 +101,7 @@ class MoveTracker:
             self._moves.pop(task_id, None)
 
     def _settle(self, task: Task) -> None:
+        """Record the end of the task's move, once the task runs, has ended or is no longer desired."""
         move = self._moves.get(task.id)
         is_settled = task.status.state >= TaskState.RUNNING or task.desired_state > TaskState.RUNNING
         if move is not None and move.settled_at is None and is_settled:

@@ -24,6 +24,7 @@ class TrafficMark:
 def traffic_marks(faults: Iterable[FaultReport], tasks: Sequence[TaskRow]) -> Mapping[str, TrafficMark]:
     """Return the labels by task ID. As in the proxy, a network cut overrides any delay, and the latest delay wins."""
     marks = {}
+    # A later label replaces an earlier one, so the `link` faults come first, oldest first, and the cuts last.
     for fault in sorted(faults, key=lambda fault: (fault.kind != "link", fault.id)):
         rule = fault.traffic
         if rule is None:
@@ -58,5 +59,6 @@ def _should_label_task(place: TaskPlace, rule: TrafficRule, *, is_partition: boo
     if side is None or not is_partition:
         return side is not None
     if rule.is_between_nodes:
+        # The largest side, or the last of several that are equally large, is the one that was not split off.
         return rule.sides[side] != max(reversed(rule.sides), key=len)
     return any(end in rule.sides[side] for end in place.ends)

@@ -41,6 +41,7 @@ class UpdateProgress(Struct, frozen=True):
         return f"{self.summary}: {self.cause}" if self.cause else self.summary
 
     def fitting_summary(self, width: int) -> str:
+        """Return the longest form of the summary that fits in `width`."""
         if self.state.is_paused and len(self.summary) > width:
             return WORDS[self.state][1]  # "paused 0/5" would read as no task running
         texts = (f"{word} {self.count}" for word in WORDS[self.state])
@@ -69,8 +70,10 @@ def task_generations(service: Service, tasks: Iterable[Task], nodes: Iterable[No
     generations = {}
     for task in tasks:
         matches_current_spec = matches_spec(task, service, nodes_by_id.get(task.node_id))
+        # The specs cannot be told apart, so a task from before the update is taken to have the replaced one.
         if uses_task_age and task.spec_version <= status.since:
             matches_current_spec = False
+        # The current spec is the new version during an update, and the old version during a rollback.
         generations[task.id] = Generation.OLD if matches_current_spec == status.state.is_rollback else Generation.NEW
     return generations
 

@@ -16,6 +16,7 @@ NEW_ROLE_S = 30.0  # how long a node's role counts as new
 
 
 def is_broken(node: NodeRow) -> bool:
+    """Whether the node is cut off or does not respond. A node whose state is not known yet is not broken."""
     return node.cut_off or not (node.condition.is_responding or node.condition in NOT_KNOWN_YET)
 
 

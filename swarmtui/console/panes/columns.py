@@ -159,6 +159,6 @@ def _memory_cell(memory_bytes: float) -> Span:
     if memory_bytes == NOT_MEASURED:
         return EMPTY_CELL
     megabytes = memory_bytes / 2**20
-    if megabytes < 999.5:
+    if megabytes < 999.5:  # anything larger would be rounded to four digits
         return f"{max(1, megabytes):.0f} MB", ""
     return f"{megabytes / 1024:.1f} GB", ""

@@ -110,7 +110,12 @@ def fold_pre_votes(timed_rows: Iterable[tuple[float, DiagramRow]]) -> list[tuple
 
 
 def _match_answers(events: Sequence[Event]) -> tuple[set[int], set[int]]:
-    """Return the positions of the answers that the candidate reported, and of its reports that repeat a voter's."""
+    """Return two sets of positions in `events`: the answers known to have arrived, and the duplicates.
+
+    Both ends can report one answer. The voter's event has the field `to`, and the candidate's has `by`. If both exist,
+    the voter's event counts as arrived and the candidate's is the duplicate. A vote has also arrived if the winner
+    lists its voter.
+    """
     wins = (event for event in events if new_role(event) == "leader")
     counted = {(voter, win.node) for win in wins for voter in win.data.get("votes", ())}
     unconfirmed: defaultdict[tuple[str, str, str], list[int]] = defaultdict(list)

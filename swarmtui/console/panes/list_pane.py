@@ -54,7 +54,7 @@ class ListPane(FramedPane, can_focus=True):
         self.hit_text = ""  # the position among the search hits, such as `2 of 5`
         self.hit_key: object = None  # the `row_key` of the row that the last jump found
         self.selection_start: object = None  # the `row_key` where the selection starts; it ends at the cursor
-        self._pressed_key: object = None
+        self._pressed_key: object = None  # the `row_key` of the row on which a drag began
         self.sorting = Sorting()
         self._head = 0  # the number of lines above the rows
         self.count = 0
@@ -191,6 +191,7 @@ class ListPane(FramedPane, can_focus=True):
         if not self.chosen_id:
             self._choose(self.cursor)
             return
+        # the object has usually not moved, so look there first
         likeliest = [self.cursor] if self.cursor < self.count else []
         chosen_position = next(
             (
@@ -293,6 +294,7 @@ class ListPane(FramedPane, can_focus=True):
     # -------------------------------------------------------------------------------------------------- selecting
 
     def ensure_cursor(self) -> None:
+        """Select a row if none is selected."""
         if self.view is not None:
             self.activate(self.view)
 
@@ -310,6 +312,7 @@ class ListPane(FramedPane, can_focus=True):
         self.redraw()
 
     def selection(self) -> range:
+        """Return the positions from the start of the selection to the cursor, or an empty range if there is none."""
         start = None if self.selection_start is None else self.position_of(self.selection_start)
         if start is None:
             return range(0)

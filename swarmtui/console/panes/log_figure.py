@@ -130,6 +130,7 @@ def shown_indexes(log_cache: LogCache, managers: Sequence[NodeRow], end: int, wi
 
 
 def _is_reported(log_cache: LogCache, index: int) -> bool:
+    """Whether the entry at this index has been fetched from any node."""
     return any(index in log.lines for log in log_cache.nodes.values())
 
 
@@ -162,7 +163,10 @@ def _boxes_at_index(log_cache: LogCache, snapshot: ClusterSnapshot, index: int) 
 
 
 def _pale_where_uneventful(columns: Sequence[list[Box]]) -> list[list[Box]]:
-    """Make the columns pale, except where the logs begin to differ or differ otherwise than in the column before."""
+    """Make a column pale if all its entries are committed, or if it looks like the column before it.
+
+    The columns that stand out are then those at which a difference between the logs begins or changes.
+    """
     result = []
     for before, column in pairwise([[], *columns]):
         is_uneventful = column == before or all(box.entry is EntryState.COMMITTED for box in column)

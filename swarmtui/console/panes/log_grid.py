@@ -29,6 +29,7 @@ INDEX_WIDTH = 8
 STATE_WIDTH = 13
 TERM_DIGITS_MAX = 4  # only the last digits are shown, because --force-new-cluster makes terms long
 FOLLOWED_MARGIN = 60  # extra entries to fetch, so that the ranges fetched from different nodes overlap
+FILTER_FETCHED_MAX = 200  # the number of newest entries that are fetched for a filter
 FILTER_DEPTH = 1000  # the number of newest rows that a filter searches
 
 
@@ -165,6 +166,7 @@ class LogGrid(StreamPane):
 
     @property
     def _bottom_index(self) -> int:
+        """The log index of the lowest visible row. The rows of conflicting entries have no index of their own."""
         bottom = min(self.count, self.top + self.window)
         return self._first_index + bottom - 1 - bisect_left(list(self._conflicts), bottom)
 
@@ -182,7 +184,9 @@ class LogGrid(StreamPane):
         if self._log_cache is None or not self.window or not (self.count or self.filter):
             return []
         if self.filter:
-            return self._log_cache.missing_ranges(self._responding, self._log_cache.last_index, min(FILTER_DEPTH, 200))
+            return self._log_cache.missing_ranges(
+                self._responding, self._log_cache.last_index, min(FILTER_DEPTH, FILTER_FETCHED_MAX)
+            )
         if self.following:
             return self._log_cache.tail_ranges(self._responding, self.window + FOLLOWED_MARGIN)
         return self._log_cache.missing_ranges(self._responding, self._bottom_index, self.window)

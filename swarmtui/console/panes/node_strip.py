@@ -41,7 +41,7 @@ class NodeStrip(FramedPane, can_focus=True):
 
     def __init__(self, *, id: str | None = None) -> None:
         super().__init__(id=id)
-        self.chosen = ""
+        self.chosen = ""  # the name of the selected node
         self.chosen_task = ""  # the ID of the selected task, or "" if the node itself is selected
         self.screen_height = TALL
         self.is_full = False  # whether it may fill the screen
@@ -76,6 +76,8 @@ class NodeStrip(FramedPane, can_focus=True):
         self._names = tuple(node.name for node in view.snapshot.nodes)
         noteworthy = changed_nodes(view.snapshot).union(node.name for node in view.snapshot.nodes if is_broken(node))
         if noteworthy != self._noteworthy_nodes:
+            # A crowded table lists the broken and changed nodes first. When another node joins them, scroll to the top
+            # to show it, even if that hides the selection. When none is left, follow the selection again.
             self._scrolls_to_chosen = not noteworthy or (
                 self._scrolls_to_chosen and noteworthy < self._noteworthy_nodes
             )

@@ -156,11 +156,9 @@ class OutputView(StreamPane):
             super().action_move_sideways(steps)
 
     def title_detail(self) -> list[Span]:
-        left_out = (
-            [(f" {counted(self._unfollowed_task_count, 'task')} not shown ", "warn")]
-            if self._unfollowed_task_count
-            else []
-        )
+        left_out: list[Span] = []
+        if self._unfollowed_task_count:
+            left_out.append((f" {counted(self._unfollowed_task_count, 'task')} not shown ", "warn"))
         detail = super().title_detail()
         query_count = len([text for text in (self.filter, self.search) if text])
         is_at_oldest = not self.following and self.top == 0

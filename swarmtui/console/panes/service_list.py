@@ -235,7 +235,10 @@ class ServiceList(ListPane):
         self.cursor = 0
 
     def select_new_crash(self, view: View, *, may_move: bool) -> None:
-        """Select a service that has just crashed, unless the user has chosen one or an earlier crash is selected."""
+        """Select a service that has just crashed, unless the user has chosen one or an earlier crash is selected.
+
+        Without `may_move`, the crashes are only noted, so that they do not move the selection later.
+        """
         crashed = [service.id for service in view.snapshot.services if has_crashed(service, view.snapshot)]
         newly_crashed = [id for id in crashed if id not in self._crashed_ids]
         self._crashed_ids = set(crashed)

@@ -115,6 +115,7 @@ def _corner_spans(view: View, *, shows_live: bool) -> list[Span]:
         spans.append((" ? host silent ", "warn"))
     if view.dropped:
         spans.append((f" {view.dropped:,} dropped ", "warn"))
+    # Only a replay has a speed. It can change nothing, so it needs neither of these labels.
     if view.time is None or view.time.speed is None:
         if view.watch:
             spans.append((" read-only ", "quiet-fill"))

@@ -15,7 +15,7 @@ class StreamPane(ListPane):
     While it follows, nothing is selected and `load` only needs the visible rows.
     """
 
-    ALWAYS_HAS_CURSOR: ClassVar[bool] = True  # whether the pane always has a cursor; without one, the arrow keys scroll
+    ALWAYS_HAS_CURSOR: ClassVar[bool] = True  # without a cursor, the arrow keys scroll
 
     def __init__(self, *, id: str | None = None) -> None:
         super().__init__(id=id)

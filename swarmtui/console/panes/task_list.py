@@ -110,8 +110,8 @@ class TaskList(ListPane):
     def __init__(self, *, id: str | None = None) -> None:
         super().__init__(id=id)
         self.tasks: list[TaskRow] = []
-        self.with_past = True
-        self._shows_all_past = False
+        self.with_past = True  # whether finished tasks are listed at all
+        self._shows_all_past = False  # whether they are listed even if they do not fit
         self._hidden_count = 0
         self._pinned_id = ""  # the ID of the selected task, unless it had already ended when it was selected
         self._now = 0.0

@@ -105,6 +105,7 @@ class WhatHappenedPane(FramedPane):
         return len(self.rows(view, width, NOTICE_ROWS_MAX, is_notice=True))
 
     def _is_shown(self, banner: Banner, view: View) -> bool:
+        """Whether the banner has not been dismissed with Esc. A view of the past also shows dismissed ones."""
         return banner.since > self._dismissed_since or (view.time is not None and view.time.is_past)
 
     def _trouble_rows(self, snapshot: ClusterSnapshot, banner: Banner | None, width: int, room: int) -> list[Line]:
@@ -218,6 +219,7 @@ def _active_faults(snapshot: ClusterSnapshot, banner: Banner | None, faults_belo
     reported_ids = (*banner.faults, *faults_below)
 
     def needs_row(fault: ActiveFault) -> bool:
+        # Neither a card nor a banner shows a countdown, a warning, held connections or a fault between services.
         if fault.until or fault.warnings or not fault.nodes:
             return True
         return fault.kind in ("cut", "link") and (bool(fault.held) or fault.id not in reported_ids)
@@ -266,7 +268,10 @@ def _fault_row(fault: ActiveFault, view: View, width: int, unshown_warnings: int
 
 
 def _banner_rows(banner: Banner, view: View, width: int, room: int, *, is_over: bool = False) -> list[Line]:
-    """Draw a banner's cause and first step, followed by as many of the other steps as fit."""
+    """Draw a banner's cause and first step, followed by as many of the other steps as fit.
+
+    `is_over` marks an earlier banner, which is drawn dim and without its explanations.
+    """
     ink = "quiet" if is_over else BANNER_INKS[banner.ink]
     text_width = width - TIME_WIDTH - 1
     cause = one_line(banner.cause)

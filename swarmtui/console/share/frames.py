@@ -37,6 +37,7 @@ def encode_screen(columns: int, lines: Iterable[Iterable[Segment]]) -> ScreenFra
 
 
 def change_event(old: ScreenFrame, new: ScreenFrame) -> bytes:
+    """Return the server-sent event that turns `old` into `new`. It contains only the rows that differ."""
     rows = ",".join(f"[{y},{row}]" for y, row in enumerate(new.rows) if y >= len(old.rows) or row != old.rows[y])
     size = f'"columns":{new.columns},"height":{len(new.rows)}'
     return f'data: {{{size},"notice":{json.dumps(new.notice)},"rows":[{rows}]}}\n\n'.encode()

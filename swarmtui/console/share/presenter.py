@@ -15,6 +15,11 @@ FRAME_INTERVAL_S = 0.2
 
 @attrs.define
 class Share:
+    """The application's handle on the server, which runs in another thread.
+
+    While `is_hidden` is set, viewers get a notice instead of the screen.
+    """
+
     url: str
     _server: ShareServer
     _token: trio.lowlevel.TrioToken

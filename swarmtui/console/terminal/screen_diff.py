@@ -53,6 +53,7 @@ class ScreenDiff:
         return sent + self._switch_style("0")
 
     def _diff_piece(self, row: int, start: int, text: str) -> str:
+        """Return the output that writes the changed cells of `text`, which begins at the 0-based column `start`."""
         parts = ["0", *_STYLE.split(text)]
         if not all(letter.isprintable() and cell_len(letter) == 1 for letter in set("".join(parts[1::2]))):
             self._rows.pop(row, None)  # terminals disagree on where wide and combining characters end
