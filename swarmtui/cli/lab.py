@@ -27,7 +27,7 @@ def run_lab(context: Context, request: ListLab | OpenLab, share: Share | None) -
     if isinstance(request, ListLab):
         context.out.show(_scene_listing(request))
         return DONE
-    script = Script() if request.scene is None else find_script(request.scene, context.place.start)
+    script = Script() if request.scene is None else find_script(request.scene, context.place.working_directory)
     # The options --without RULE and --nodes N override the script's own settings.
     for key, value in (("without", request.disabled_rule), ("nodes", request.node_count)):
         if value is not None:

@@ -36,7 +36,7 @@ def open_lesson(context: Context, request: OpenLesson, share: Share | None) -> i
     if request.is_tour:
         lesson = load_tour(check_command)
     else:
-        lesson = find_lesson(request.lesson, context.place.start, check_command)
+        lesson = find_lesson(request.lesson, context.place.working_directory, check_command)
     if request.only_validates:
         steps = counted(len(lesson.steps), "step")
         advice = f"test it with: swarmtui lesson run --check {request.lesson}"

@@ -65,7 +65,7 @@ def run(
     """
     place = Place(
         selector=os.environ.get(CLUSTER_VARIABLE) or None,
-        start=working_directory(),
+        working_directory=working_directory(),
         environment=os.environ,
         is_terminal=sys.stdin.isatty() and sys.stdout.isatty(),
         docker=DockerTarget(parsed.docker, parsed.may_write) if parsed.docker else None,

@@ -22,7 +22,7 @@ from swarmtui.host.late_directory import FROM_INPUT, disconnect_from_command, re
 from swarmtui.platforms import IS_LINUX
 from swarmtui.program import command as program_command
 from swarmtui.util.descriptors import raise_limit
-from swarmtui.util.imports import slow_imports
+from swarmtui.util.imports import without_garbage_collection
 
 PRIVATE_FILE = 0o600
 PYTHON_IGNORES = {signal.SIGPIPE, signal.SIGXFSZ}  # Python ignores these itself, and resets them for child processes
@@ -105,7 +105,7 @@ def _serve(directory: Path, command: Command, prepared: Prepared | None) -> int:
         early_nodes.start(directory, command)
     raise_limit()  # after the fork, so that nodes start with the user's original limit
 
-    with slow_imports():
+    with without_garbage_collection():
         from swarmtui.host.process import serve_directory
 
     return serve_directory(directory, command, fork_server, early_nodes)

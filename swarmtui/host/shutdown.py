@@ -14,7 +14,7 @@ from swarmtui.agent.task.sweep import kill_marked
 from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.markers.left_out import (
     are_holds_pending,
-    record_holds_pending,
+    set_holds_pending,
     transactions_to_hold,
     transactions_to_stop,
 )
@@ -170,7 +170,7 @@ class Shutdown:
             # The feed cannot be used here: until there is a leader, it may show only a part of the log.
             services = await self._node_client.read_services(self._powered_managers())
             if services is not None and await self._propose_in_order(transactions_to_hold(directory, services)):
-                record_holds_pending(directory, False)
+                set_holds_pending(directory, False)
                 return
             await trio.sleep(HOLD_RETRY_S)
 

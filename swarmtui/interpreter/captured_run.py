@@ -86,7 +86,7 @@ async def run_captured(
         return refusal
 
     async def run(command: Command, arguments: Arguments, out: Output) -> None:
-        place = Place(selector=None, start=cluster.directory.parent, environment=os.environ)
+        place = Place(selector=None, working_directory=cluster.directory.parent, environment=os.environ)
         context = Context(
             out=out, place=place, machine=ThisMachine(), connected_cluster=cluster, stays_connected=stays_connected
         )

@@ -17,7 +17,7 @@ from pathlib import Path
 
 from swarmtui.agent.launcher.client import start_launcher
 from swarmtui.util.descriptors import raise_limit
-from swarmtui.util.imports import slow_imports
+from swarmtui.util.imports import without_garbage_collection
 
 EXIT_FAILED = 1
 
@@ -34,7 +34,7 @@ def main(arguments: list[str]) -> int:
         return EXIT_FAILED
     raise_limit()  # after starting the launcher, so that tasks inherit the user's descriptor limit
 
-    with slow_imports():
+    with without_garbage_collection():
         from swarmtui.node.run import CannotStart, run
         from swarmtui.storage.errors import DISK_FAILED_STATUS, UNUSABLE_STATUS, DiskFailure
         from swarmtui.util.exception_groups import primary_error

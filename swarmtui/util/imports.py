@@ -8,7 +8,7 @@ from contextlib import contextmanager
 
 
 @contextmanager
-def slow_imports() -> Iterator[None]:
+def without_garbage_collection() -> Iterator[None]:
     """Turn off garbage collection for a block of imports, and exempt the objects that it creates from later ones.
 
     Imported modules live as long as the process, so scanning them would take time and free little.

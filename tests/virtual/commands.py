@@ -70,7 +70,7 @@ class RunningCommand:
             self.process.on_send = self._count_writes
 
     async def _main(self) -> int:
-        os.chdir(self._place.start)
+        os.chdir(self._place.working_directory)
         place, arguments = with_global_options(self._parsed, self._place)
         context = Context(out=self._terminal, place=place, machine=self._machine, wall=time.time)
         try:

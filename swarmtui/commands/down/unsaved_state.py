@@ -69,7 +69,7 @@ def _is_readable(source: ValueSource) -> bool:
 def _project_file(context: Context, directory: Path) -> ClusterFile | None:
     """Return the cluster's project as a plain `up` would read it, or None if it has none or that is invalid."""
     try:
-        place = Place(str(directory), context.place.start, context.place.environment)
+        place = Place(str(directory), context.place.working_directory, context.place.environment)
         project = load_project(attrs.evolve(context, place=place), UpOptions())
     except ExpectedError:
         return None

@@ -248,7 +248,7 @@ class Place:
     """Where and how a command was invoked: its working directory, environment, terminal and global options."""
 
     selector: str | None  # the value of --cluster
-    start: Path
+    working_directory: Path
     environment: Mapping[str, str]
     is_terminal: bool = False
     docker: DockerTarget | None = None  # set if --docker is given

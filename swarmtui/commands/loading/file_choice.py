@@ -32,7 +32,7 @@ def load_with_chosen_files(context: Context, options: UpOptions) -> LoadedProjec
     project = load_project(context, options)
     refuse_project_files(project.existing_cluster)
     selection = project.selection
-    start = context.place.start
+    start = context.place.working_directory
     if selection is None or selection.is_named or selection.defaults in ((), selection.files):
         return project
     names_other_project = project.identity is not None and project.identity.other_name is not None
@@ -60,7 +60,7 @@ def load_with_chosen_files(context: Context, options: UpOptions) -> LoadedProjec
 def refuse_unused_compose_file(context: Context, project: LoadedProject) -> None:
     """Raise CommandFailed if `.env` names other files than the cluster keeps, which may mount other volumes."""
     selection = project.selection
-    start = context.place.start
+    start = context.place.working_directory
     if selection is not None and selection.are_defaults_listed and selection.defaults not in ((), selection.files):
         kept_files = describe_files(selection.files, start)
         listed_files = describe_files(selection.defaults, start)
@@ -74,7 +74,7 @@ def refuse_unused_compose_file(context: Context, project: LoadedProject) -> None
 
 def _switch_flags(context: Context, paths: Sequence[Path]) -> str:
     """Return the options of the `up` that switches the cluster to these files."""
-    start = context.place.start
+    start = context.place.working_directory
     words = []
     for path in paths:
         words += ["-f", short_path(path, start)]

@@ -168,7 +168,7 @@ def _load_cluster_from_copy(context: Context, project: LoadedProject) -> LoadedP
 
 def _load_restore(context: Context, options: UpOptions, backup_path: str) -> LoadedProject:
     """Describe a new cluster from a backup. Raises CommandFailed if the directory already has a cluster."""
-    start = context.place.start
+    start = context.place.working_directory
     if context.place.selector is not None:
         raise WrongUsage("--cluster selects an existing cluster and cannot be combined with --restore")
     has_files = bool(select(context, Scope.FILES).files)
@@ -216,7 +216,7 @@ def _load_selected_project(context: Context, options: UpOptions) -> LoadedProjec
             raise to_command_error(error, "") from None
         return attrs.evolve(project, file=file)
     if unused_file := project_file_in(base):
-        file_argument = shlex.quote(os.path.relpath(unused_file, context.place.start))
+        file_argument = shlex.quote(os.path.relpath(unused_file, context.place.working_directory))
         introduction = f"using the cluster in {base}, which was created without a file"
         return attrs.evolve(
             project, introduction=f"{introduction}; to use {unused_file}: swarmtui up -f {file_argument}"
@@ -271,7 +271,7 @@ def _with_files(
     resolved = resolve_project(context, selection, options.profile)
     file = read_project_files(resolved, choice, name, options.managers, options.workers, cluster)
     is_resumed = place.selector is not None and not selection.is_named
-    introduction = "" if is_resumed else f"using {describe_files(selection.files, place.start)}"
+    introduction = "" if is_resumed else f"using {describe_files(selection.files, place.working_directory)}"
     return attrs.evolve(project, file=file, paths=selection.files, introduction=introduction)
 
 

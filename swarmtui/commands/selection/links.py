@@ -18,7 +18,11 @@ from swarmtui.datadir.layout import DIRECTORY_NAME
 def entered_directory(place: Place) -> Path:
     """Return the working directory as the shell shows it."""
     shown = Path(os.path.normpath(place.environment.get("PWD", "")))
-    return shown if shown.is_absolute() and is_same_directory(shown, place.start) else place.start.resolve()
+    return (
+        shown
+        if shown.is_absolute() and is_same_directory(shown, place.working_directory)
+        else place.working_directory.resolve()
+    )
 
 
 def entered_path(name: str, start: Path) -> Path:

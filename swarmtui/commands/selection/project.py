@@ -100,7 +100,7 @@ def explicit_selector(context: Context) -> str | None:
     selector = context.place.selector
     if not selector:
         return selector
-    layout = Layout(context.place.start / selector)
+    layout = Layout(context.place.working_directory / selector)
     if layout.directory.name == DIRECTORY_NAME:
         return selector
     holds_credentials = os.path.isfile(layout.manifest) and not os.path.isdir(layout.nodes)

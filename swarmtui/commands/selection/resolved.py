@@ -35,7 +35,7 @@ def resolve_project(
     profiles = tuple(dict.fromkeys((*options.profiles, *more_profiles)))
     first = selection.files[0]
     outer = () if is_standalone else outer_dot_envs(context, first)
-    variables = EnvFiles(options.env_files, place.start, place.environment, outer)
+    variables = EnvFiles(options.env_files, place.working_directory, place.environment, outer)
     if is_standalone:
         return ResolvedProject(selection.files, variables, profiles, selection.piped)
     entered = entered_project(context, first.parent)

@@ -25,7 +25,7 @@ class Surroundings:
 
     def __init__(self, context: Context, env_files: Sequence[str]) -> None:
         self._context = context
-        self.start = context.place.start.resolve()  # the working directory, with its links resolved
+        self.start = context.place.working_directory.resolve()  # the working directory, with its links resolved
         self.entered = entered_directory(context.place)  # the same directory, as the shell shows it
         self._env_files = EnvFiles(env_files, self.entered, context.place.environment)
 
@@ -65,7 +65,7 @@ class Surroundings:
 
     def _project_from_here(self, base: Path) -> FoundFiles | None:
         """Return the files that a search from the working directory finds, if they are in `base`."""
-        if self._context.place.start == DELETED_DIRECTORY:
+        if self._context.place.working_directory == DELETED_DIRECTORY:
             return None
         project = self.try_find_files(self.upward_directories())
         return project if project and project.base == base else None
@@ -139,7 +139,10 @@ class Surroundings:
 
     def file_below(self, cluster: Path) -> Path | None:
         """Return the nearest project file between the working directory and this cluster, if there is one."""
-        if self._context.place.start == DELETED_DIRECTORY or cluster.parent not in self.working_directory().parents:
+        if (
+            self._context.place.working_directory == DELETED_DIRECTORY
+            or cluster.parent not in self.working_directory().parents
+        ):
             return None
         project = self.try_find_files(self.upward_directories(cluster))
         return project.paths[0] if project is not None and project.base != cluster.parent else None
@@ -166,7 +169,7 @@ class Surroundings:
 
     def working_directory(self) -> Path:
         """Like `search_start`, but raises TryLater if the working directory was deleted."""
-        if self._context.place.start == DELETED_DIRECTORY:
+        if self._context.place.working_directory == DELETED_DIRECTORY:
             raise TryLater(discovery.DIRECTORY_DELETED)
         return self.search_start()
 

@@ -151,7 +151,7 @@ def translate_project(context: Context, arguments: Arguments, *, to_deploy: bool
     except InvalidClusterFile as error:
         raise texts.to_command_error(error) from None
     first_files = arguments.get_texts("compose_file")[:1]
-    if not is_same_directory and any(os.path.islink(context.place.start / name) for name in first_files):
+    if not is_same_directory and any(os.path.islink(context.place.working_directory / name) for name in first_files):
         conversion = Conversion("", "directory", ConversionReason.LINKED_FILE, typed_directory, str(directory))
         converted = attrs.evolve(converted, conversions=(conversion, *converted.conversions))
     requested_files = [
@@ -191,7 +191,7 @@ def _volumes_without_project_name(file: SwarmFile, build_without: Callable[[], S
 
 def _directory_as_typed(context: Context, arguments: Arguments) -> str:
     """Return the directory of the first file as it was typed, because Docker keeps symbolic links in bind mounts."""
-    start = context.place.start
+    start = context.place.working_directory
     shell_directory = context.place.environment.get("PWD", "")
     is_current = os.path.isabs(shell_directory) and os.path.realpath(shell_directory) == os.path.realpath(start)
     first_file = next(iter(arguments.get_texts("compose_file")), "")
@@ -228,7 +228,7 @@ def _select_files(context: Context, arguments: Arguments) -> ResolvedProject:
     names = arguments.get_texts("compose_file") or options.paths
     if names and not any(names):
         raise CommandFailed("-c requires a file name")
-    files = tuple(_link_target(name, context.place.start) for name in names if name)
+    files = tuple(_link_target(name, context.place.working_directory) for name in names if name)
     selection = select(context, Scope.FILES, ProjectOptions(files=files, env_files=options.env_files))
     if not selection.files:
         raise CommandFailed(f"{NO_PROJECT}; specify one with -c")

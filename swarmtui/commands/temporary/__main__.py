@@ -3,11 +3,11 @@
 import os
 
 from swarmtui.commands.machine.early_host import early_host
-from swarmtui.util.imports import slow_imports
+from swarmtui.util.imports import without_garbage_collection
 
 if __name__ == "__main__":
     caller = os.getppid()
     with early_host():
-        with slow_imports():
+        with without_garbage_collection():
             from swarmtui.commands.temporary.owner import main
         main(caller)

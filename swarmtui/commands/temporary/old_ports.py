@@ -86,5 +86,5 @@ def _is_guarded(context: Context, port: int, project: Path) -> bool:
         return False
     manifest = context.machine.manifest(directory)
     return not manifest.is_temporary and is_test_of(
-        project_directory(directory, manifest), project, context.place.start
+        project_directory(directory, manifest), project, context.place.working_directory
     )

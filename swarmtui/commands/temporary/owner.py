@@ -68,7 +68,7 @@ async def _start_and_keep_cluster(
 ) -> None:
     try:
         create_use_file(base)
-        record_origin(base, context.place.start)
+        record_origin(base, context.place.working_directory)
     except OSError as error:
         raise CommandFailed(f"cannot create a temporary cluster in {base}: {error.strerror}") from None
 

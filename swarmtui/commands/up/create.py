@@ -20,7 +20,7 @@ from swarmtui.commands.resources.secrets import withhold_secret_variables
 from swarmtui.commands.up.plan import DirectoryState, Prepare
 from swarmtui.datadir.cluster_records import prune_records, remember_cluster
 from swarmtui.datadir.markers.for_run import update_run_marker
-from swarmtui.datadir.markers.left_out import record_holds_pending, record_left_out
+from swarmtui.datadir.markers.left_out import record_left_out, set_holds_pending
 from swarmtui.datadir.markers.shell_variables import save_shell_variables, with_saved_shell
 from swarmtui.engine.address import NoEngine, find_engine
 from swarmtui.objects.manifest import Manifest
@@ -117,7 +117,7 @@ def _record_services_for_next_start(
 
     # A stopped or copied cluster has services already. Their old versions must not start before `up` applies the file.
     has_stored_services = had_cluster or project.settings_of_copy is not None
-    record_holds_pending(project.directory, has_stored_services and not is_running)
+    set_holds_pending(project.directory, has_stored_services and not is_running)
 
 
 def _create_cluster(context: Context, project: LoadedProject) -> None:

@@ -21,7 +21,7 @@ SCRIPT_WIDTH = 78
 async def run_ls(context: Context, arguments: Arguments) -> None:
     from swarmtui.commands.teaching.catalogue import find_lesson, packaged_lessons  # loads the cluster file parser
 
-    lessons = [find_lesson(name, context.place.start) for name in packaged_lessons()]
+    lessons = [find_lesson(name, context.place.working_directory) for name in packaged_lessons()]
     rows = [
         Row({"Number": lesson.number, "Name": lesson.name, "Title": lesson.title, "Steps": len(lesson.steps)})
         for lesson in lessons
@@ -35,10 +35,10 @@ async def run_show(context: Context, arguments: Arguments) -> None:
     from swarmtui.commands.teaching.catalogue import find_lesson, lesson_text
 
     if arguments.get_flag("toml"):
-        _, _, toml = lesson_text(arguments.value(LESSON), context.place.start)
+        _, _, toml = lesson_text(arguments.value(LESSON), context.place.working_directory)
         text = toml.rstrip()
     else:
-        text = _format_lesson(find_lesson(arguments.value(LESSON), context.place.start))
+        text = _format_lesson(find_lesson(arguments.value(LESSON), context.place.working_directory))
     context.out.show(Document({"Text": text}, text))
 
 

@@ -46,7 +46,7 @@ def _abandoned_names(context: Context) -> list[str]:
     """
     other_manifests = [context.machine.manifest(cluster.directory) for cluster in context.machine.clusters()]
     abandoned = [record.manifest for record in abandoned_clusters()]
-    other_manifests += [record.manifest for record in former_clusters(context.place.start)]
+    other_manifests += [record.manifest for record in former_clusters(context.place.working_directory)]
     taken_names = {name for other in other_manifests for name in (other.name, other.compose_project)}
     return sorted({manifest.name for manifest in abandoned} - taken_names)
 

@@ -212,7 +212,7 @@ async def run_snapshot_save(context: Context, arguments: Arguments) -> None:
     node = ""
     if word := arguments.get_text("node"):
         node = resolve_node(word, await fetch_view(context)).name
-    path = (context.place.start / arguments.get_text("file")).expanduser()
+    path = (context.place.working_directory / arguments.get_text("file")).expanduser()
     stale = arguments.get_flag("stale")
     with_secrets = arguments.get_flag("with_secrets")
     saved = await context.cluster.save_backup(

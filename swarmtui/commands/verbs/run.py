@@ -91,7 +91,7 @@ async def _run_one_off(context: Context, arguments: Arguments, project: LoadedPr
     deployed: dict[str, Service] = {}
     if project.settings_of_copy is None:
         deployed = await _running_services(context, project.directory)
-    service = with_overrides(_effective_spec(name, file_specs, deployed), arguments, context.place.start)
+    service = with_overrides(_effective_spec(name, file_specs, deployed), arguments, context.place.working_directory)
     file = str(project.first_path.relative_to(project.base)) if project.first_path is not None else ""
     manifest = None
     if project.cluster_exists and project.settings_of_copy is None:

@@ -60,7 +60,7 @@ def _read_value(kind: str, context: Context, arguments: Arguments) -> Iterator[b
     if file == "-":
         yield _require_non_empty(kind, context.read_input(BYTES_MAX[kind] + 1))
         return
-    path = context.place.start / os.path.expanduser(file)
+    path = context.place.working_directory / os.path.expanduser(file)
     if not os.path.exists(path):  # do not print the argument, which may be the secret itself
         raise CommandFailed(f"no such file; specify the file that contains the {kind}, or - for standard input")
     with read_value(ValueSource(kind, name, name, file=str(path))) as value:

@@ -92,7 +92,7 @@ async def run_create(context: Context, arguments: Arguments) -> None:
 
 def _service_inputs(context: Context) -> ServiceInputs:
     def read_file(name: str) -> str:
-        return decode_text(read_user_file(context.place.start / name))
+        return decode_text(read_user_file(context.place.working_directory / name))
 
     return ServiceInputs(context.place.environment, read_file)
 

@@ -49,7 +49,7 @@ def transactions_to_stop(directory: Path, services: Collection[Service]) -> list
     return [Transaction((Update(mark_left_out(service), version=service.version),)) for service in running]
 
 
-def record_holds_pending(directory: Path, is_pending: bool) -> None:
+def set_holds_pending(directory: Path, is_pending: bool) -> None:
     """Ask the starting host to hold the services or, if `is_pending` is False, withdraw that request.
 
     The host withdraws it once it has held them. Only `up` may ask, because nothing else would release the services.

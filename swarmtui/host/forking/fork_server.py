@@ -35,7 +35,7 @@ from typing import Any, NamedTuple, NoReturn
 from swarmtui.host.forking.command_socket import CommandSocket
 from swarmtui.host.forking.forks import ENDING_SIGNALS, close_files, release_memory, reset_signals, set_title
 from swarmtui.util.descriptors import nonblocking_pipe
-from swarmtui.util.imports import slow_imports
+from swarmtui.util.imports import without_garbage_collection
 from swarmtui.util.local_sockets import installed_code_hash, is_warm_process_enabled, remove_abandoned
 
 MESSAGE_BYTES_MAX = 64 * 1024
@@ -58,7 +58,7 @@ class Prepared(NamedTuple):
 def prepare(program: str, preload: tuple[str, ...]) -> Prepared:
     """Import `program`, a module with `main(arguments) -> status`, and the `preload` modules that it will need."""
     code_hash = installed_code_hash() if is_warm_process_enabled() else ""  # first, to detect an upgrade during imports
-    with slow_imports():
+    with without_garbage_collection():
         run = importlib.import_module(program).main
         for name in preload:
             getattr(importlib.import_module(name), "warm_up", _do_nothing)()

@@ -247,7 +247,7 @@ def _build_report(
             conversions[plan.full_name(conversion.service)].append(conversion.text)
         else:
             changes.append(conversion.text)
-    files = [_file_name(context.place.start, path) for path in project.paths]
+    files = [_file_name(context.place.working_directory, path) for path in project.paths]
     return DeployReport(plan.stack, files, changes, diffs, conversions)
 
 
