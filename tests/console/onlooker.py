@@ -235,7 +235,9 @@ class Onlooker:
     def _entries(self) -> tuple[NodeEntry, ...]:
         """Return the nodes that have not been removed."""
         nodes = self.cluster.nodes.values()
-        return tuple(NodeEntry(id=n.id, name=n.id, role=NodeRole.MANAGER, address="") for n in nodes if not n.retired)
+        return tuple(
+            NodeEntry(id=n.id, name=n.id, role=NodeRole.MANAGER, address="") for n in nodes if not n.is_retired
+        )
 
     def _sync_nodes(self) -> None:
         """Open and close connections for nodes that joined or left."""

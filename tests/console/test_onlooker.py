@@ -60,10 +60,10 @@ def test_the_console_makes_no_false_claim_under_random_faults(seed: int) -> None
     onlooker.begin()
     cluster.run_until(cluster.parameters.duration_s)
     # Reporting "unknown" throughout would pass the checks, so the healed cluster must be fully known.
-    cluster.healing.heal()
+    cluster.healing.end_faults()
     onlooker.gaps = False
     cluster.run_until(cluster.now + 3 * cluster.parameters.options.election_timeout_s)  # the leader may still step down
-    cluster.healing.recover()
+    cluster.healing.run_until_recovered()
     while cluster.parameters.services and cluster.scheduling._why_not_converged() and cluster.now < CALM_S:
         cluster.run_until(cluster.now + 0.5)
     cluster.run_until(cluster.now + 2.0)

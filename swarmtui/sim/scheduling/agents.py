@@ -18,7 +18,6 @@ from swarmtui.objects.dispatch import (
     DispatchMessage,
     Register,
     Registered,
-    ReportReceived,
     SessionEnded,
     StatusReport,
 )
@@ -86,7 +85,6 @@ class SimulatedAgent:
         self.session_count = 0
         self.serial = 0  # the number of the last status report
         self.unreported: dict[str, None] = {}  # the IDs of the tasks whose status must be reported, as an ordered set
-        self.unacknowledged: dict[int, list[str]] = {}  # the task IDs of each unconfirmed report, by serial
         self.beat_s = 1.0
 
     def begin(self) -> None:
@@ -153,7 +151,6 @@ class SimulatedAgent:
             self._send(Beat(session.name))
         if session.is_open and self.unreported:
             self.serial += 1
-            self.unacknowledged[self.serial] = list(self.unreported)
             statuses = tuple((id, self.processes[id].status) for id in self.unreported if id in self.processes)
             self.unreported.clear()
             self._send(StatusReport(session.name, self.serial, statuses))
@@ -169,7 +166,6 @@ class SimulatedAgent:
         self.session_count += 1
         name = f"{self.id}-{self.session_count}"
         self.session = SimulatedSession(name, leader, self.cluster.now, self.cluster.now)
-        self.unacknowledged.clear()
         description = NodeDescription(hostname=self.id, os="sim", architecture="sim", resources=RESOURCES)
         self._send(Register(self.id, name, description, f"sim:{self.id}"))
 
@@ -190,8 +186,6 @@ class SimulatedAgent:
                 self.unreported = dict.fromkeys(self.processes)
             case SessionEnded():
                 self.session = None
-            case ReportReceived(serial=serial):
-                self.unacknowledged.pop(serial, None)
             case Assignment():
                 self._apply_assignment(message)
 

@@ -20,8 +20,8 @@ from swarmtui.interpreter.grammar import parse, split_line
 from swarmtui.objects.operations import Update
 from swarmtui.objects.records import Cluster, Service, UpdateStatus
 from swarmtui.objects.run_state import RunState
-from swarmtui.objects.specs import ContainerSpec, Runtime, ServiceSpec, TaskSpec
-from swarmtui.objects.states import UpdateState
+from swarmtui.objects.specs import ContainerSpec, ServiceSpec, TaskSpec
+from swarmtui.objects.states import Runtime, UpdateState
 from swarmtui.objects.updates import with_hold
 from swarmtui.version import __version__, rank
 from tests.commands.fake_answers import NOW

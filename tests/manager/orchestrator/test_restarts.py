@@ -234,5 +234,5 @@ def test_reviving_one_slot_leaves_the_others_ended(cluster: MiniCluster, replica
     cluster.programs["web"] = Program()
     names = sorted(task.name for task in cluster.tasks())
     for count, name in enumerate(names, start=1):
-        change_service(cluster, partial(with_slots_revived, service_tasks=cluster.tasks(), only=name), 5.0)
+        change_service(cluster, partial(with_slots_revived, service_tasks=cluster.tasks(), only_slot=name), 5.0)
         assert sorted(task.name for task in cluster.running()) == names[:count]
