@@ -234,7 +234,7 @@ class Onlooker:
 
     def _entries(self) -> tuple[NodeEntry, ...]:
         """Return the nodes that have not been removed."""
-        nodes = self.cluster.nodes.values()
+        members = [node for node in self.cluster.nodes.values() if not node.is_retired]
         return tuple(
             NodeEntry(id=n.id, name=n.id, role=NodeRole.MANAGER, address="") for n in nodes if not n.is_retired
         )
