@@ -235,9 +235,7 @@ class Onlooker:
     def _entries(self) -> tuple[NodeEntry, ...]:
         """Return the nodes that have not been removed."""
         members = [node for node in self.cluster.nodes.values() if not node.is_retired]
-        return tuple(
-            NodeEntry(id=n.id, name=n.id, role=NodeRole.MANAGER, address="") for n in nodes if not n.is_retired
-        )
+        return tuple(NodeEntry(id=node.id, name=node.id, role=NodeRole.MANAGER, address="") for node in members)
 
     def _sync_nodes(self) -> None:
         """Open and close connections for nodes that joined or left."""
