@@ -64,8 +64,8 @@ class Progress:
         self.paused = False
         self._clear_in_flight()
 
-    def may_restart_probe(self, now: float, interval_s: float) -> bool:
-        """Return whether a rejection may restart probing, which is allowed once per `interval_s`."""
+    def take_probe_restart(self, now: float, interval_s: float) -> bool:
+        """A rejection may restart probing once per `interval_s`. Use up that restart, or return False if it is used."""
         if now < self.went_back_at + interval_s:
             return False
         self.went_back_at = now

@@ -164,7 +164,9 @@ class Replication:
         if at <= progress.match:
             self._reset_progress(progress, message)
             return
-        if progress.state is REPLICATE and not progress.may_restart_probe(self.core.now, self.core.options.heartbeat_s):
+        if progress.state is REPLICATE and not progress.take_probe_restart(
+            self.core.now, self.core.options.heartbeat_s
+        ):
             return  # probing for every reordered message would resend too much; the next heartbeat retries
         progress.probe(log.last_possible_match(min(message.conflict_index, at), message.conflict_term) + 1)
 

@@ -51,7 +51,7 @@ class Parameters:
     payload_bytes_max: int = 64
     reads_rate: float = 0.0
     transfers_rate: float = 0.0
-    crashes_rate: float = 0.0
+    crashes_rate: float = 0.0  # rate of one machine losing power, and with it its unsynced writes
     partitions_rate: float = 0.0
     one_way_rate: float = 0.0  # rate of network cuts in one direction
     pauses_rate: float = 0.0
@@ -59,11 +59,11 @@ class Parameters:
     stale_leaders_rate: float = 0.0
     disk_failures_rate: float = 0.0
     power_cuts_rate: float = 0.0
-    kills_rate: float = 0.0
+    kills_rate: float = 0.0  # rate of killed processes, whose unsynced writes survive
     midway_crashes_rate: float = 0.0  # rate of crashes between two effects of one step
     clogs_rate: float = 0.0  # rate of congestions, which hold messages back
     resets_rate: float = 0.0  # rate of broken connections
-    tick_bursts_rate: float = 0.0
+    tick_bursts_rate: float = 0.0  # rate of several ticks at once, before any deadline needs them
     damages_rate: float = 0.0  # rate of flipped bits and deleted directories
     copies_rate: float = 0.0  # rate of backups and restores of a node's directory
     changes_rate: float = 0.0  # rate of membership changes

@@ -13,10 +13,13 @@ DIRECTORY_NAME = "shared-volumes"  # has one file for the project, and one for e
 
 @attrs.frozen
 class SharedVolumes:
-    """The data that other runs may write to. Paths are absolute, or relative to the project's directory."""
+    """The data that may have a second writer, such as Docker Compose or a test's cluster of the same project.
+
+    Paths are absolute, or relative to the project's directory.
+    """
 
     allowed: tuple[str, ...] = ()  # the volumes and paths in `allow_volumes`
-    build_contexts: tuple[str, ...] = ()
+    build_contexts: tuple[str, ...] = ()  # these hold source code, which is always shared
 
 
 def record_shared_volumes(directory: Path, shared: SharedVolumes, stack: str = "") -> None:

@@ -54,7 +54,8 @@ class _AppliedFault:
     affects_containers: bool = False
     # A warning that the fault seems meant for callers outside the cluster. It is dropped once the fault has an effect.
     outside_warning: str = ""
-    has_unidentified: bool = False  # such a connection does not bypass the fault, so it gets an event but no warning
+    # Whether the fault was applied to a connection whose caller is unknown. That gets an event but no warning.
+    has_unidentified: bool = False
 
     @property
     def warnings(self) -> list[str]:
@@ -103,7 +104,11 @@ class TaskNetwork:
         return {service.name for service in self._view().services.values()}
 
     async def prepare(self, rule: TrafficRule) -> None:
-        """Validate a traffic fault, and apply it to the traffic between containers. Raises InvalidFault on failure."""
+        """Check a new fault's rule before the fault is recorded. Raises InvalidFault if it cannot be applied.
+
+        Applying a rule between containers can fail, so that part is put into force here. The rest follows in
+        `set_faults`, which must be called next.
+        """
         await trio.lowlevel.checkpoint()
         coverage = self._build_coverage(self._build_task_index())
         if refusal := coverage.why_refused(rule):
@@ -184,12 +189,14 @@ class TaskNetwork:
         is then returned only if it shows an effect on a connection that had data to send.
         """
         fault = self._faults[id]
-        direct = self._containers.count_affected(fault.rule, fault.began or -math.inf)
-        is_complete = direct is not None and fault.began is not None
-        direct = direct or Count()
+        between_containers = self._containers.count_affected(fault.rule, fault.began or -math.inf)
+        is_complete = between_containers is not None and fault.began is not None
+        between_containers = between_containers or Count()
         effects = self.proxy.count_effects(id)
         idle = effects[FaultEffect.IDLE]
-        count = Count(effects[FaultEffect.APPLIED] + idle + direct.connections, idle + direct.idle)
+        count = Count(
+            effects[FaultEffect.APPLIED] + idle + between_containers.connections, idle + between_containers.idle
+        )
         return count if is_complete or count.connections > count.idle else None
 
     # -------------------------------------------------------------------------------------------------- background work

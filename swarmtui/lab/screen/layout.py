@@ -18,8 +18,8 @@ from swarmtui.lab.screen.messages import draw_messages, request_line
 from swarmtui.lab.screen.state import Changes, node_changes, shown_leader
 from swarmtui.lab.screen.view import Block, LabView
 
-WIDTH_MIN = 80  # the body of an 80x24 window, less one row that a shared screen needs
-HEIGHT_MIN = 21
+WIDTH_MIN = 80
+HEIGHT_MIN = 21  # the body of an 80x24 window, less the row that `--share` adds
 NAME_LETTERS_MAX = 23
 MESSAGE_TEXT_WIDTH = 24
 REQUESTS_SHOWN_MAX = 10

@@ -64,8 +64,8 @@ ReadFile = Callable[[str], str]
 class ServiceInputs:
     """The variables, files, secrets and configs that a service may refer to.
 
-    `for_all` is None unless the project's `.env` was replaced. It then holds the variables that every process service
-    receives instead of those of `.env`. `notes` collects warnings, as an ordered set.
+    `for_all` is None unless an option such as `--env-file` replaces the project's `.env`. It then holds the variables
+    that every process service receives instead. `notes` collects warnings, as an ordered set.
     """
 
     environment: Mapping[str, str]
