@@ -38,6 +38,7 @@ from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.project.stated_name import compose_name
 from swarmtui.util.errors import ExpectedError
 from swarmtui.util.git import in_main_worktree
+from swarmtui.version import __version__, rank
 
 HOST_ANSWER_TIMEOUT_S = 5.0
 
@@ -81,7 +82,8 @@ async def read_up_facts(context: Context, project: LoadedProject) -> tuple[UpFac
         hints.append(hosts_hint(services))
     hints.append(inactive_venv_note(project.base, project.services, context.place.environment))
     if is_running:
-        hints.append(changed_shell_note(project, context.place.environment))
+        is_host_older = host_version is not None and rank(host_version) < rank(__version__)
+        hints.append(changed_shell_note(project, context.place.environment, is_host_older=is_host_older))
     if permission_problem:
         hints.append(f"{permission_problem}; otherwise its managers will eventually fail")
     return facts, attrs.evolve(survey, notes=(*survey.notes, *filter(None, hints)))

@@ -28,8 +28,11 @@ _NOT_FOR_TASKS = re.compile(
 )
 
 
-def changed_shell_note(project: LoadedProject, shell: Mapping[str, str]) -> str:
-    """Return a warning if the project's processes would get other values from `shell` than from the host, or ""."""
+def changed_shell_note(project: LoadedProject, shell: Mapping[str, str], *, is_host_older: bool) -> str:
+    """Return a warning if the project's processes would get other values from `shell` than from the host, or "".
+
+    An older host is about to be upgraded, and the new one inherits from `shell`.
+    """
     templates = (spec.task_template for spec in project.services.values())
     processes = [template.container_spec for template in templates if not template.is_container]
     if project.file is None or not processes:
@@ -49,6 +52,11 @@ def changed_shell_note(project: LoadedProject, shell: Mapping[str, str]) -> str:
     shown = ", ".join(sorted(names)[:NAMES_SHOWN_MAX])
     if len(names) > NAMES_SHOWN_MAX:
         shown += ", …"
+    if is_host_older:
+        return (
+            "an upgrade gives processes this shell's variables, "
+            f"which differ from those of the shell that started the cluster ({shown})"
+        )
     problem = (
         f"processes keep the variables of the shell that started the cluster, which differ from this one's ({shown})"
     )

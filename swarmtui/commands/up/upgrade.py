@@ -12,6 +12,7 @@ from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.machine.shutdown import shut_down
 from swarmtui.commands.query.views import fetch
 from swarmtui.commands.up.plan import version_refusal
+from swarmtui.datadir.markers.left_out import spare_running_services
 from swarmtui.objects.records import Service
 from swarmtui.objects.updates import Phase, phase_of
 from swarmtui.util.errors import ExpectedError
@@ -35,6 +36,7 @@ async def upgrade_if_older(context: Context, directory: Path, name: str, timeout
         context.out.show(Note(f"{runs} and was not upgraded"))
         return
     context.out.show(Line(f"{runs}, and this is {__version__}: restarting it with its data"))
+    spare_running_services(directory, services)  # `up db` must not stop the other services
     await shut_down(context, directory, name)
     await context.machine.ensure_host(directory, timeout_s)
 

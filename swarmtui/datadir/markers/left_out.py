@@ -43,6 +43,14 @@ def record_left_out(directory: Path, names: Collection[str], in_project: Collect
     _write(directory / IN_PROJECT_NAME, in_project)
 
 
+def spare_running_services(directory: Path, services: Collection[Service]) -> None:
+    """Let the services that are not stopped now come back at the next start, even if `up` did not select them."""
+    running_names = {service.name for service in services if not service.stopped}
+    left_out = lines_marker(directory / LEFT_OUT_NAME).read() or ()
+    remaining_names = [name for name in left_out if name not in running_names]
+    _write(directory / LEFT_OUT_NAME, remaining_names or None)
+
+
 def transactions_to_stop(directory: Path, services: Collection[Service]) -> list[Transaction]:
     """Return the writes that mark each unwanted service as left out, unless it is stopped already."""
     running = (service for service in _unwanted_services(directory, services) if not service.stopped)

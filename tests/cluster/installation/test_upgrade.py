@@ -56,6 +56,17 @@ def test_up_takes_over_a_running_cluster_with_its_data(cluster, start_release, v
 
 
 @pytest.mark.soak
+def test_an_upgrade_by_up_of_one_service_leaves_the_others_as_they_were(cluster, start_release):
+    start_release(RELEASES["0.9.0"], FILE + WRITER + '[services.idle]\ncommand = ["sleep", "1001"]\n')
+    cluster.run("stop", "idle")
+    assert "restarting it with its data" in cluster.run("up", "-d", "db").stdout
+    status = cluster.run("status").stdout
+    assert "idle stopped" in status
+    assert "web stopped" not in status
+    cluster.wait_running("web", 1)
+
+
+@pytest.mark.soak
 def test_up_warns_that_a_paused_update_reaches_every_replica(cluster, start_release):
     start_release(RELEASES["0.9.0"], FILE + "deploy = { replicas = 2 }\n")
     cluster.run("service", "update", "--args", "false", "web", expect=1)

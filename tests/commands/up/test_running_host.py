@@ -16,6 +16,7 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import CollectedOutput, Line, Note
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.up.bring_up import bring_up
+from swarmtui.datadir.markers.left_out import transactions_to_stop
 from swarmtui.interpreter.grammar import parse, split_line
 from swarmtui.objects.operations import Update
 from swarmtui.objects.records import Cluster, Service, UpdateStatus
@@ -95,6 +96,26 @@ async def test_up_warns_of_containers_and_paused_updates_before_it_asks(up, host
         "an upgrade replaces the containers of db, and deletes their files outside volumes",
         "the update of api is paused, and an upgrade gives all its replicas the failing version; "
         "to return to the working one, run: swarmtui service rollback api",
+    ]
+
+
+async def test_an_upgrade_stops_no_running_service_that_up_does_not_name(up, host, context, tmp_path, autojump_clock):
+    (tmp_path / "cluster.toml").write_text(FILE + '[services.db]\ncommand = "sleep 100"\n')
+    await up()
+    host().version = "0.0.9"
+    await bring_up(context, UpOptions.from_arguments(parse(split_line("up -d db")).arguments))
+    assert "shut down" in host().orders
+    web = Service(id="web", spec=ServiceSpec("web"))
+    assert transactions_to_stop(tmp_path / ".swarmtui", [web]) == []
+
+
+async def test_up_says_that_an_upgrade_changes_the_variables_of_processes(up, host, monkeypatch, autojump_clock):
+    await up()
+    host().version = "0.0.9"
+    monkeypatch.setattr("swarmtui.commands.up.shell_changes._host_environment", lambda project: {"TOKEN": "a"})
+    assert [line for line in await up() if "TOKEN" in line] == [
+        "an upgrade gives processes this shell's variables, "
+        "which differ from those of the shell that started the cluster (TOKEN)"
     ]
 
 
