@@ -85,7 +85,8 @@ def service_line(
         return ProgressLine(name, SlotMark.RUNNING, "completed")
     if not convergence.wanted:
         return ProgressLine(name, SlotMark.RUNNING, "no tasks")
-    if convergence.running and convergence.is_settled:
+    has_all_replicas = convergence.running >= convergence.wanted  # `up` does not wait for extra tasks to stop
+    if has_all_replicas or (convergence.running and convergence.is_settled):
         if must_complete:
             return ProgressLine(name, SlotMark.MOVING, "running", "waiting for it to complete")
         is_checked = enabled_health_check(service.spec.task_template.container_spec) is not None

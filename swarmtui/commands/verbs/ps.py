@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Sequence
 
 from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, flag, positional
 from swarmtui.commands.framework.concurrently import gather
@@ -24,7 +24,8 @@ from swarmtui.commands.query.listing_options import (
 from swarmtui.commands.query.targets import resolve, tasks_of
 from swarmtui.commands.query.views import TableSnapshot, fetch_for_listing
 from swarmtui.commands.waiting.stop_start import report_stopped
-from swarmtui.health.verdict import find_troubles, judge_services
+from swarmtui.health.verdict import ServiceVerdict, find_troubles, judge_services
+from swarmtui.objects.records import Task
 from swarmtui.objects.states import TaskState
 
 
@@ -43,32 +44,45 @@ async def run_ps(context: Context, arguments: Arguments) -> None:
     else:
         tables = await fetch_tables()
         tasks = list(tables.tasks)
-    hidden_service_ids: set[str] = set()
+    hidden_tasks: list[Task] = []
     shows_history = arguments.get_flag("all") or has_filter(filters, "desired-state")
     if not shows_history and has_filter(filters, "status"):
         current_ids = {task.id for task in without_replaced_tasks(tables.tasks)}
         tasks = [task for task in tasks if task.id in current_ids]
     elif not shows_history:
-        shown_tasks = [
-            task for task in tasks if task.desired_state <= TaskState.RUNNING or not task.status.state.is_terminal
-        ]
-        hidden_service_ids = {task.service_id for task in tasks} - {task.service_id for task in shown_tasks}
-        tasks = shown_tasks
+        hidden_tasks = [task for task in tasks if _is_history(task)]
+        tasks = [task for task in tasks if not _is_history(task)]
     if arguments.get_flag("services"):
         for name in sorted({task.service_name for task in filter_tasks(arguments, tables, tasks)}):
             context.out.show(Line(name))
         return
     show_tasks(context, arguments, tables, tasks)
     if not arguments.get(QUIET):
-        _explain_hidden_services(context, tables, hidden_service_ids)
+        _explain_hidden_tasks(context, tables, hidden_tasks, tasks)
         if not words:
             report_stopped(context, tables.services)
 
 
-def _explain_hidden_services(context: Context, tables: TableSnapshot, service_ids: Collection[str]) -> None:
-    """Print the problem, if any, of each service whose tasks are hidden because they have all exited."""
-    services = [service for service in tables.services if service.id in service_ids]
-    for trouble in find_troubles(judge_services(services, tables.tasks, tables.nodes), None, context.wall()):
+def _is_history(task: Task) -> bool:
+    return task.desired_state > TaskState.RUNNING and task.status.state.is_terminal
+
+
+def _explain_hidden_tasks(
+    context: Context, tables: TableSnapshot, hidden_tasks: Sequence[Task], shown_tasks: Sequence[Task]
+) -> None:
+    """Print the problem, if any, of each service that has no task shown, or a hidden one that has failed for good."""
+    hidden_task_ids = {task.id for task in hidden_tasks}
+    hidden_service_ids = {task.service_id for task in hidden_tasks}
+    shown_service_ids = {task.service_id for task in shown_tasks}
+
+    def needs_note(verdict: ServiceVerdict) -> bool:
+        if verdict.service.id not in shown_service_ids:
+            return True
+        return any(slot.failure and slot.final and slot.final.id in hidden_task_ids for slot in verdict.slots)
+
+    services = [service for service in tables.services if service.id in hidden_service_ids]
+    verdicts = list(filter(needs_note, judge_services(services, tables.tasks, tables.nodes)))
+    for trouble in find_troubles(verdicts, None, context.wall()):
         context.out.show(Note(str(trouble)))
 
 
