@@ -1,4 +1,8 @@
-"""Decides which panes are shown and where. These are pure functions."""
+"""Decides which panes are shown and where. These are pure functions.
+
+Heights are in rows, and include a pane's frame. `banner_rows` is the height of "What happened", and `spare` is the
+number of rows that no pane has been given yet.
+"""
 
 from __future__ import annotations
 
@@ -15,21 +19,29 @@ WRITES = 6
 WHAT_HAPPENED = 7
 
 HEADER_AND_KEY_ROWS = 2  # the rows of the screen that the panes cannot use
-WIDE = 116  # minimum width for panes side by side
+WIDE = 116  # minimum width for the wide Raft layout, and for the log or the tasks beside the list of services
 # The widths of "What happened" and of the services when they are side by side on a narrower screen.
 WHAT_HAPPENED_WIDTH_MIN = 64
 BRIEF_SERVICES_WIDTH = 34
 TASK_LIST_ROWS = 12
 LIST_EXTRA_ROWS = 2  # what a selected list gets before the cards grow
-SPACIOUS = 42  # minimum height for blank lines between the log's rows
+SPACIOUS = 42  # from this height, the wide layout may space the log's rows apart and enlarge "What happened"
 TABLE_EDGES = 3  # rows for the frame and the header
 LIST_ROWS_MIN = 8
+SELECTED_STREAM_ROWS = LIST_ROWS_MIN + 1  # what the wide layout keeps for Output or Events once it is selected
+LOWER_PANE_ROWS = 5  # what it keeps for them otherwise
+NODE_LINE_ROWS = 1  # the node strip at its smallest, with all nodes on one line
+SERVICES_SHARE = 5  # in the swarm layout, the services' rows take at most a fifth of the height
 CHART_ROWS = 5  # with its frame
 BRIEF_CHART_ROWS = 2  # one for writes and one for connections
+WRITES_ONLY_CHART_ROWS = 1
 CONNECTIONS_HEIGHT_MIN = 25  # from this height, the chart of connections has priority over the tasks on the cards
-WHAT_HAPPENED_ROWS_MIN = 2
+WHAT_HAPPENED_ROWS_MIN = 2  # a notice, which has no frame
+SHORT_WHAT_HAPPENED_ROWS = 4  # the least that has a frame
 WHAT_HAPPENED_ROWS = 5
-WIDE_LOWER_ROWS_MIN = 2 * WHAT_HAPPENED_ROWS + 1  # what the wide layout needs below the log
+TALL_WHAT_HAPPENED_ROWS = 7
+AMPLE_SPARE_ROWS = 2 * WHAT_HAPPENED_ROWS  # the narrow layout adds its larger extras only with more spare rows
+WIDE_LOWER_ROWS_MIN = WHAT_HAPPENED_ROWS + LOWER_PANE_ROWS + WRITES_ONLY_CHART_ROWS  # below the wide layout's log
 
 REPLAY_ROWS_MIN = 9
 REPLAY_ROWS_MAX = 16
@@ -94,7 +106,9 @@ def stack_panes(area: Region, heights: Sequence[tuple[int, int]]) -> tuple[Regio
 
 def rows_for_tasks(needs: PaneNeeds, nodes: int, spare: int) -> int:
     """Return how many of the `spare` rows go to the tasks on the cards, if the strip has `nodes` rows so far."""
-    return max(0, min(needs.task_rows, spare)) if nodes == needs.nodes[-1] else 0
+    if nodes != needs.nodes[-1]:  # the strip has already been made smaller, to leave room for the other panes
+        return 0
+    return max(0, min(needs.task_rows, spare))
 
 
 def _rows_kept_for_chart(needs: PaneNeeds) -> int:
@@ -113,34 +127,40 @@ def _arrange_narrow_raft(needs: PaneNeeds, area: Region) -> Regions:
     pane_rows = needs.managers + TABLE_EDGES if shows_log_diagram else LIST_ROWS_MIN
     node_rows = min(needs.nodes[-1], area.height - pane_rows - WHAT_HAPPENED_ROWS_MIN)
     if node_rows < needs.nodes[0]:
+        # The nodes fit only at the expense of "What happened". Unless they have priority, they shrink to a line.
         has_priority = shows_log_diagram or needs.is_at_nodes
-        node_rows = needs.nodes[0] if has_priority and area.height - needs.nodes[0] >= pane_rows else 1
+        fits_above_pane = area.height - needs.nodes[0] >= pane_rows
+        node_rows = needs.nodes[0] if has_priority and fits_above_pane else NODE_LINE_ROWS
     spare = area.height - node_rows - pane_rows
     if not shows_log_diagram:
-        wanted_rows = WHAT_HAPPENED_ROWS if spare > 2 * WHAT_HAPPENED_ROWS else WHAT_HAPPENED_ROWS_MIN
+        wanted_rows = WHAT_HAPPENED_ROWS if spare > AMPLE_SPARE_ROWS else WHAT_HAPPENED_ROWS_MIN
         banner_rows = max(0, min(spare, wanted_rows))
         spare -= banner_rows
-        extra_list_rows = min(LIST_EXTRA_ROWS, max(0, spare - 1))  # the first spare row is for the note on the tasks
+        spare_for_list = max(0, spare - 1)  # the first spare row is for the note on the tasks
+        extra_list_rows = min(LIST_EXTRA_ROWS, spare_for_list)
         node_rows += rows_for_tasks(needs, node_rows, spare - extra_list_rows)
         return stack_panes(area, [(NODES, node_rows), (WHAT_HAPPENED, banner_rows), (needs.active, area.height)])[0]
-    banner_rows = WHAT_HAPPENED_ROWS + 2 if needs.height + HEADER_AND_KEY_ROWS >= TALL else WHAT_HAPPENED_ROWS - 1
+    # "What happened" comes last and gets all the rows that remain. `banner_rows` is how many to keep free for it.
+    is_tall = needs.height + HEADER_AND_KEY_ROWS >= TALL
+    banner_rows = TALL_WHAT_HAPPENED_ROWS if is_tall else SHORT_WHAT_HAPPENED_ROWS
     node_rows += rows_for_tasks(needs, node_rows, spare - max(banner_rows, needs.notice) - _rows_kept_for_chart(needs))
     spare = area.height - node_rows - pane_rows
     shows_services = (
         needs.services and spare >= WHAT_HAPPENED_ROWS and area.width >= WHAT_HAPPENED_WIDTH_MIN + BRIEF_SERVICES_WIDTH
     )
     if shows_services:
-        banner_rows = WHAT_HAPPENED_ROWS + 2
-    if spare >= 2 * WHAT_HAPPENED_ROWS + 1:
+        banner_rows = TALL_WHAT_HAPPENED_ROWS
+    if spare > AMPLE_SPARE_ROWS:
         chart_rows = CHART_ROWS
     elif spare > max(banner_rows, needs.notice):
-        chart_rows = 1
+        chart_rows = WRITES_ONLY_CHART_ROWS
     else:
         chart_rows = 0
-    if spare - _rows_kept_for_chart(needs) >= WHAT_HAPPENED_ROWS_MIN:
+    if spare - _rows_kept_for_chart(needs) >= WHAT_HAPPENED_ROWS_MIN:  # the connections may reduce it to a notice
         chart_rows = max(chart_rows, _rows_kept_for_chart(needs))
-    if spare - chart_rows >= 2 * WHAT_HAPPENED_ROWS + needs.managers:
-        pane_rows += needs.managers - 1  # blank rows between the logs
+    blank_rows = needs.managers - 1  # between the managers' logs
+    if spare - chart_rows - blank_rows > AMPLE_SPARE_ROWS:
+        pane_rows += blank_rows
     regions = stack_panes(
         area, [(NODES, node_rows), (RAFT, pane_rows), (WRITES, chart_rows), (WHAT_HAPPENED, area.height)]
     )[0]
@@ -157,37 +177,45 @@ def _arrange_wide_raft(needs: PaneNeeds, area: Region) -> Regions:
     The graph is dropped if the user has selected Tasks, Output or Events, and the log if Tasks needs its room.
     """
     log_rows = needs.managers + TABLE_EDGES
-    banner_rows = WHAT_HAPPENED_ROWS + 2
-    rows_by_pane = {TASKS: TASK_LIST_ROWS, OUTPUT: LIST_ROWS_MIN + 1, EVENTS: LIST_ROWS_MIN + 1}
-    lower_rows = rows_by_pane.get(needs.active, WHAT_HAPPENED_ROWS)
+    banner_rows = TALL_WHAT_HAPPENED_ROWS
+    rows_by_pane = {TASKS: TASK_LIST_ROWS, OUTPUT: SELECTED_STREAM_ROWS, EVENTS: SELECTED_STREAM_ROWS}
+    lower_rows = rows_by_pane.get(needs.active, LOWER_PANE_ROWS)
     if needs.active == TASKS and _rows_below_log(needs) - needs.task_rows < banner_rows + lower_rows:
         log_rows = 0
     is_list_selected = needs.active in (TASKS, OUTPUT, EVENTS)
     reserved_for_chart = 0 if is_list_selected else _rows_kept_for_chart(needs)
+
+    # The spare rows go to the log if it is shown as a list, and otherwise to the tasks on the cards.
+    shows_log_list = needs.lists_entries and log_rows != 0
     node_rows = needs.nodes[-1]
-    if not (needs.lists_entries and log_rows):
-        node_rows += rows_for_tasks(
-            needs, node_rows, area.height - node_rows - log_rows - banner_rows - lower_rows - reserved_for_chart
-        )
-    banner_rows = max(banner_rows, min((needs.services or 0) + TABLE_EDGES, _rows_below_log(needs) // 2))
-    blank_rows = needs.managers - 1
-    is_spacious = (
-        area.height >= SPACIOUS
-        and area.height - node_rows - log_rows - blank_rows >= banner_rows + lower_rows + WHAT_HAPPENED_ROWS
-    )
+    if not shows_log_list:
+        spare = area.height - node_rows - log_rows - banner_rows - lower_rows - reserved_for_chart
+        node_rows += rows_for_tasks(needs, node_rows, spare)
+
+    # The services are beside "What happened", which grows with them to at most half of the rows below the log.
+    service_rows = (needs.services or 0) + TABLE_EDGES
+    half_below_log = _rows_below_log(needs) // 2
+    banner_rows = max(banner_rows, min(service_rows, half_below_log))
+    blank_rows = needs.managers - 1  # between the managers' logs
+    rows_below_spaced_log = area.height - node_rows - log_rows - blank_rows
+    is_spacious = area.height >= SPACIOUS and rows_below_spaced_log >= banner_rows + lower_rows + CHART_ROWS
     if log_rows and is_spacious:
         log_rows += blank_rows
-    if log_rows and needs.lists_entries:
-        log_rows = max(log_rows, area.height - node_rows - 2 * WHAT_HAPPENED_ROWS - 2)
+    if shows_log_list:
+        log_rows = max(log_rows, area.height - node_rows - TALL_WHAT_HAPPENED_ROWS - LOWER_PANE_ROWS)
     regions, area = stack_panes(area, [(NODES, node_rows), (RAFT, log_rows)])
-    rows_max = max(area.height // 2, min(banner_rows, area.height - lower_rows))
+
+    # Of the rows that remain, "What happened" takes more than half only if the lower pane still gets its own.
+    banner_rows_that_fit = min(banner_rows, area.height - lower_rows)
+    banner_rows_max = max(area.height // 2, banner_rows_that_fit)
     if is_spacious:
         banner_rows += WHAT_HAPPENED_ROWS
-    banner_rows = min(rows_max, max(banner_rows, (needs.services or 0) + TABLE_EDGES))
+    wanted_banner_rows = max(banner_rows, service_rows)
+    banner_rows = min(banner_rows_max, wanted_banner_rows)
     chart_rows = 0 if is_list_selected else CHART_ROWS
-    if area.height - banner_rows - chart_rows < WHAT_HAPPENED_ROWS:
-        has_spare_row = not is_list_selected and area.height - banner_rows > WHAT_HAPPENED_ROWS
-        chart_rows = reserved_for_chart or (1 if has_spare_row else 0)
+    if area.height - banner_rows - chart_rows < LOWER_PANE_ROWS:  # the framed chart would crowd out the lower pane
+        has_spare_row = not is_list_selected and area.height - banner_rows > LOWER_PANE_ROWS
+        chart_rows = reserved_for_chart or (WRITES_ONLY_CHART_ROWS if has_spare_row else 0)
     lower = TASKS if needs.active == TASKS else needs.lower
     regions |= stack_panes(area, [(WRITES, chart_rows), (WHAT_HAPPENED, banner_rows), (lower, area.height)])[0]
     if needs.services is not None or needs.active == SERVICES:
@@ -197,19 +225,20 @@ def _arrange_wide_raft(needs: PaneNeeds, area: Region) -> Regions:
 
 def _arrange_election_replay(needs: PaneNeeds, area: Region) -> Regions:
     """Place the steps of an election right below the cards that they are about, and the log if there is room."""
-    node_rows = max(1, min(needs.nodes[-1], area.height - WHAT_HAPPENED_ROWS_MIN))
+    node_rows = max(NODE_LINE_ROWS, min(needs.nodes[-1], area.height - WHAT_HAPPENED_ROWS_MIN))
     log_rows = needs.managers + TABLE_EDGES
-    banner_rows = area.height - node_rows - log_rows
-    banner_rows = min(banner_rows, REPLAY_ROWS_MAX) if banner_rows >= REPLAY_ROWS_MIN else area.height
-    if node_rows < needs.nodes[0]:
-        node_rows = 1
+    rows_above_log = area.height - node_rows - log_rows
+    has_room_for_log = rows_above_log >= REPLAY_ROWS_MIN
+    banner_rows = min(rows_above_log, REPLAY_ROWS_MAX) if has_room_for_log else area.height
+    if node_rows < needs.nodes[0]:  # too few rows for the cards or the table
+        node_rows = NODE_LINE_ROWS
     regions, _ = stack_panes(area, [(NODES, node_rows), (WHAT_HAPPENED, banner_rows), (RAFT, area.height)])
     return regions
 
 
 def _arrange_services(needs: PaneNeeds, area: Region) -> Regions:
     """Place the services on the left, and their output or the selected pane on the right."""
-    node_rows = 1 if needs.shows_nodes or needs.is_at_nodes else 0
+    node_rows = NODE_LINE_ROWS if needs.shows_nodes or needs.is_at_nodes else 0
     regions, area = stack_panes(area, [(NODES, node_rows), (WHAT_HAPPENED, needs.notice)])
     if needs.active in (RAFT, TASKS) and area.width < WIDE:
         return regions | {needs.active: area}
@@ -219,13 +248,15 @@ def _arrange_services(needs: PaneNeeds, area: Region) -> Regions:
 
 def _arrange_swarm(needs: PaneNeeds, area: Region) -> Regions:
     """Stack the nodes, any notice and the services. Tasks and the lower pane share the rest, or one gets it all."""
-    service_rows = min(area.height // 5, max(1, needs.services or 0)) + TABLE_EDGES
-    node_rows = needs.nodes[-1] if area.height - needs.nodes[-1] - service_rows - needs.notice > TABLE_EDGES + 1 else 1
-    node_rows += rows_for_tasks(
-        needs, node_rows, area.height - node_rows - service_rows - WHAT_HAPPENED_ROWS_MIN - LIST_ROWS_MIN
-    )
+    service_lines = max(1, needs.services or 0)  # without services, one line says that there are none
+    service_rows = min(area.height // SERVICES_SHARE, service_lines) + TABLE_EDGES
+    rows_below_services = area.height - needs.nodes[-1] - service_rows - needs.notice
+    # The nodes shrink to a line if the list at the bottom could otherwise show only one item, or none.
+    node_rows = needs.nodes[-1] if rows_below_services - TABLE_EDGES > 1 else NODE_LINE_ROWS
+    spare = area.height - node_rows - service_rows - WHAT_HAPPENED_ROWS_MIN - LIST_ROWS_MIN
+    node_rows += rows_for_tasks(needs, node_rows, spare)
     regions, area = stack_panes(area, [(NODES, node_rows), (WHAT_HAPPENED, needs.notice), (SERVICES, service_rows)])
-    # If the cards name the tasks, their pane is shown beside the lower one only if both get enough rows.
+    # If the cards name the tasks, their pane is shown above the lower one only if both get enough rows.
     has_room_for_both = not needs.task_rows or area.height + needs.notice >= 2 * LIST_ROWS_MIN
     if needs.height + HEADER_AND_KEY_ROWS >= TALL and has_room_for_both:
         return regions | stack_panes(area, [(TASKS, area.height // 2), (needs.lower, area.height)])[0]

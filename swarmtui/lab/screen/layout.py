@@ -24,6 +24,7 @@ NAME_LETTERS_MAX = 23
 MESSAGE_TEXT_WIDTH = 24
 REQUESTS_SHOWN_MAX = 10
 TABLE_EDGES = 3  # rows taken by a frame and a header
+LOGS_EXTRA_WIDTH = 4  # the logs get this many cells more than half of the width, unless the messages need them
 
 
 def draw_header(run: LabRun, width: int) -> Line:
@@ -51,7 +52,8 @@ def draw_body(view: LabView, width: int, height: int) -> Block:
     requests = [request_line(request) for request in cluster.client.requests[-REQUESTS_SHOWN_MAX:]]
     client = Block(width, [client_row(requests, width)] if requests else [])
     free_rows = height - cards.height - client.height
-    guide = draw_guide(view, width, free_rows - len(changes) - TABLE_EDGES - FRAME_CELLS)
+    log_rows_min = len(changes) + TABLE_EDGES  # `changes` has an item for each node
+    guide = draw_guide(view, width, free_rows - log_rows_min - FRAME_CELLS)
     return Block(width).append_below(guide, cards, _panes(view, changes, width, free_rows - guide.height), client)
 
 
@@ -59,12 +61,16 @@ def _panes(view: LabView, changes: Changes, width: int, height: int) -> Block:
     """Draw the logs beside the messages. A large window also shows the variables and the legend."""
     cluster = view.run.cluster
     node_count = len(changes)
-    right_width = max(width // 2 - 4, LANE_WIDTH_MIN * node_count + MESSAGE_TEXT_WIDTH)
+    messages_width_min = LANE_WIDTH_MIN * node_count + MESSAGE_TEXT_WIDTH
+    right_width = max(width // 2 - LOGS_EXTRA_WIDTH, messages_width_min)
     left_width = width - right_width
+    table_rows = node_count + TABLE_EDGES  # the logs and the variables each need a row for every node
     lower_panes = Block(left_width)
-    if left_width >= VARIABLES_WIDTH and height >= 2 * (node_count + TABLE_EDGES):
+    if left_width >= VARIABLES_WIDTH and height - table_rows >= table_rows:
         lower_panes.append_below(draw_variables(changes, shown_leader(cluster, view.selected_node), left_width))
-        if height - lower_panes.height - LEGEND_ROWS >= 2 * (node_count + TABLE_EDGES):
+        # The logs also describe their entries, so the legend must leave them twice their least height.
+        roomy_log_rows = 2 * table_rows
+        if height - lower_panes.height - LEGEND_ROWS >= roomy_log_rows:
             lower_panes.append_below(draw_legend(left_width))
     logs = draw_logs(cluster, changes, left_width, height - lower_panes.height)
     return logs.append_below(lower_panes).joined_with(draw_messages(view, right_width, height))
