@@ -1,7 +1,8 @@
 """Connects the console to a running cluster. One trio task observes each of these sources:
 
     each node   its status report, then a stream of marks (brief status updates) and events
-    records     a stream from the most up-to-date manager, switching if it falls behind or goes silent
+    records     a stream of the stored cluster, nodes, services and tasks from the most up-to-date manager,
+                switching if it falls behind or goes silent
     the host    its events, and its report of processes and faults: after each event, and twice a second during a fault
     ports       the host's counts of connections, for each second with traffic
     the log     the ranges that the screen needs, one request per node at a time
@@ -58,6 +59,7 @@ TABLES = ("cluster", "node", "service", "task")
 RETRY_S = 0.2
 STARTING_RETRY_S = 0.1
 RETRY_MAX_S = 1.0
+BACKOFF_FACTOR = 1.5
 REPORT_TIMEOUT_S = 2.0
 HOST_POLL_S = 0.5
 HOST_IDLE_POLL_S = 2.0  # while the report stays the same and has no faults, whose counters change without an event
@@ -248,7 +250,7 @@ class ClusterLink:
                 refused = isinstance(error, NotReached) and error.refused
                 self._emit(NodeLost(node, getattr(error, "reason", "") or str(error), refused))
             await trio.sleep(pause)
-            pause = min(RETRY_MAX_S, pause * 1.5)
+            pause = min(RETRY_MAX_S, pause * BACKOFF_FACTOR)
 
     # ------------------------------------------------------------------------------------------------------ records
 
@@ -309,7 +311,7 @@ class ClusterLink:
                 seq = -1  # the host may have restarted, so request all of its events again
             self._host_changed.set()  # the stream has ended, so the host may be gone
             await trio.sleep(pause)
-            pause = min(HOST_POLL_MAX_S, pause * 1.5)
+            pause = min(HOST_POLL_MAX_S, pause * BACKOFF_FACTOR)
 
     async def _follow_connections(self, cluster: Cluster) -> None:
         """Stream the host's counts of connections. An older host has none, but `up` may replace it."""
@@ -337,7 +339,7 @@ class ClusterLink:
                     continue
                 gone = self._why_cluster_is_gone(cluster)
                 self._emit(HostSeen(None, gone or str(error), final=bool(gone)))
-                pause = min(HOST_POLL_MAX_S, pause * 1.5)
+                pause = min(HOST_POLL_MAX_S, pause * BACKOFF_FACTOR)
             self._host_polled.set()
             with trio.move_on_after(pause):
                 await self._host_changed.wait()

@@ -15,7 +15,7 @@ from swarmtui.console.model.observations import OutputSeen
 from swarmtui.wire.rpc import CallFailed
 from swarmtui.wire.task_calls import OUTPUT_TAIL_MAX, OutputLines, TaskOutput
 
-OUTPUT_TAIL = 200  # earlier lines to fetch per task; more if there are few tasks
+OUTPUT_TAIL = 200  # earlier lines to fetch per task: at least this many here, and at most this many from a Docker swarm
 RETRY_S = 1.0
 
 

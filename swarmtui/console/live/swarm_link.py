@@ -60,9 +60,11 @@ class SwarmLink:
         return answer
 
     async def fetch_journals(self) -> Mapping[str, Journal]:
+        """Return no journals, because Docker keeps none."""
         return {}
 
     async def complete_names(self, kind: str, prefix: str) -> Sequence[str]:
+        """Return no candidates, as names that the snapshot lacks are not fetched from a swarm."""
         return ()
 
     def command_names(self) -> Sequence[str]:

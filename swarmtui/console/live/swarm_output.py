@@ -20,7 +20,10 @@ from swarmtui.wire.task_calls import OutputLine, OutputLines
 
 DELIVER_S = 0.1
 TAIL_MIN = 20  # earlier lines to fetch per task, even for a service with many tasks
-GAP_LABEL = "docker"
+# The Output pane labels the lines of an unknown task with the start of its ID. Docker's notices that some output is
+# missing belong to no task, so they are delivered under this ID, which then appears as their label.
+NOTICE_TASK_ID = "docker"
+NO_NODE = ""  # an `OutputSeen` names the node that it was read from, but Docker streams a whole service
 
 
 class SwarmOutput:
@@ -31,7 +34,7 @@ class SwarmOutput:
         self._streams: dict[str, trio.CancelScope] = {}  # by service ID
         self._task_ids: Collection[str] = ()
         self._lines_to_deliver: deque[SwarmLogLine] = deque(maxlen=OUTPUT_LINES_MAX)
-        # Buffers lines from tasks that are not followed yet, because a new task can print before a poll finds it.
+        # Holds lines from tasks that are not followed yet, because a new task can print before a poll finds it.
         self._unfollowed_lines: deque[SwarmLogLine] = deque(maxlen=OUTPUT_LINES_MAX)
         nursery.start_soon(self._deliver)
 
@@ -46,7 +49,7 @@ class SwarmOutput:
         for task in snapshot.tasks:
             reason = why_unreadable(task.spec) if task.id in task_ids else ""
             if reason:
-                self._sink(OutputSeen("", OutputLines(task.id, (), missing=reason)))
+                self._sink(OutputSeen(NO_NODE, OutputLines(task.id, (), missing=reason)))
         service_ids = {task.service_id for task in snapshot.tasks if task.id in task_ids}
         if restart:
             while self._streams:
@@ -59,7 +62,8 @@ class SwarmOutput:
         for service in snapshot.services:
             if service.id in service_ids and service.id not in self._streams:
                 scope = self._streams[service.id] = trio.CancelScope()
-                tail = min(OUTPUT_TAIL, max(TAIL_MIN, OUTPUT_LINES_MAX // task_counts[service.id]))
+                share_of_pane = OUTPUT_LINES_MAX // task_counts[service.id]  # of the lines that the Output pane keeps
+                tail = min(OUTPUT_TAIL, max(TAIL_MIN, share_of_pane))
                 self._nursery.start_soon(self._stream, service, tail, scope)
 
     async def _stream(self, service: Service, tail: int, scope: trio.CancelScope) -> None:
@@ -67,18 +71,24 @@ class SwarmOutput:
             await follow_logs(self._swarm, "service", service.id, self._on_line, tail=tail)
 
     async def _on_line(self, line: SwarmLogLine | LogGap) -> None:
+        """Queue a task's line. A `LogGap`, which says that some output is missing, is delivered at once."""
         await trio.lowlevel.checkpoint_if_cancelled()
         if isinstance(line, SwarmLogLine):
             self._queue(line)
             return
-        self._sink(OutputSeen("", OutputLines(GAP_LABEL, (OutputLine(time.time(), "stderr", line.text),))))
+        notice = OutputLine(time.time(), "stderr", line.text)
+        self._sink(OutputSeen(NO_NODE, OutputLines(NOTICE_TASK_ID, (notice,))))
 
     def _queue(self, line: SwarmLogLine) -> None:
         queue = self._lines_to_deliver if line.task_id in self._task_ids else self._unfollowed_lines
         queue.append(line)
 
     async def _deliver(self) -> None:
-        """Deliver lines in batches, so that a flood cannot push records out of the console's buffer."""
+        """Deliver the queued lines every DELIVER_S, as one observation for each task.
+
+        The console drops its oldest observations if too many wait to be applied. With one for each line, a flood of
+        output could make it lose changes to the swarm's nodes, services and tasks.
+        """
         while True:
             await trio.sleep(DELIVER_S)
             batches: dict[str, list[OutputLine]] = {}
@@ -87,4 +97,4 @@ class SwarmOutput:
                 stream = "stdout" if line.stream == STDOUT else "stderr"
                 batches.setdefault(line.task_id, []).append(OutputLine(line.time, stream, line.text))
             for task_id, lines in batches.items():
-                self._sink(OutputSeen("", OutputLines(task_id, tuple(lines))))
+                self._sink(OutputSeen(NO_NODE, OutputLines(task_id, tuple(lines))))
