@@ -8,6 +8,7 @@ from swarmtui.console.drawing.frame import padded
 from swarmtui.console.drawing.ink import Line, Pen, Span, line_width
 
 ROOMY_WIDTH = 100
+KEY_PADDING = 2  # a space on each side of a key
 
 Clause = Sequence[Sequence[Span]]
 """Alternative wordings of one statement, the longest first."""
@@ -59,8 +60,9 @@ def key_row(
 
 def clicked_key(spans_up_to_click: Line) -> str:
     """Return the key that was clicked in a `key_row`, or "". `spans_up_to_click` is the row up to the mouse pointer."""
+    # A hint is two spans, its key and its label, and a click on either counts.
     return next((text.strip() for text, ink in spans_up_to_click[-2:] if ink in ("key", "key-fill")), "")
 
 
 def _hints_width(hints: Sequence[KeyHint]) -> int:
-    return sum(len(key_text) + len(label) + 2 for key_text, label in hints)
+    return sum(len(key_text) + KEY_PADDING + len(label) for key_text, label in hints)

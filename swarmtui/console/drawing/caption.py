@@ -5,7 +5,7 @@ from __future__ import annotations
 import textwrap
 from collections.abc import Sequence
 
-from swarmtui.console.drawing.frame import FRAME_CELLS, framed
+from swarmtui.console.drawing.frame import FRAME_CELLS, PADDED_FRAME_CELLS, framed
 from swarmtui.console.drawing.ink import PLAIN, Line, Pen, Span, line_width, one_line
 
 CAPTION_ROWS_MIN = 3  # a minimum height keeps the drawing from jumping between pages
@@ -17,7 +17,7 @@ def wrap_paragraph(text: str, width: int, ink: str = PLAIN, prefix: Span = ("", 
     """Wrap text for a caption of this width. The text is preceded by `prefix`, which has its own style."""
     lines = []
     prefix_length = len(prefix[0])
-    room = max(1, min(width - FRAME_CELLS - 2, TEXT_WIDTH_MAX))
+    room = max(1, min(width - PADDED_FRAME_CELLS, TEXT_WIDTH_MAX))
     for row in textwrap.wrap(one_line(" ".join(f"{prefix[0]} {text}".split())), room, break_on_hyphens=False):
         lines.append(Pen(width).skip().write(row[:prefix_length], prefix[1]).write(row[prefix_length:], ink).line())
         prefix_length = max(0, prefix_length - len(row) - 1)

@@ -10,6 +10,7 @@ from swarmtui.console.drawing.node_card import CARD_ROWS, CARD_WIDTH_MIN, Card, 
 
 CARD_WIDTH_MAX = 26
 ROOMY_CARD_WIDTH = 18
+LINK_LABEL_MARGIN = 5  # a link's label is at least this much narrower than a card, for its spaces and the line's ends
 WALL = "╳"
 
 Sides = Sequence[Sequence[Card]]
@@ -45,7 +46,7 @@ def cluster_rows(sides: Sides, width: int, task_rows: int = 0, captions: Sequenc
         side_columns = columns[first : first + len(side)]
         if first:
             space = side_columns[0] - columns[first - 1] - card_width
-            wall = WALL * (2 - space % 2)
+            wall = WALL if space % 2 else WALL * 2  # so that it can be centred exactly
             for pen in pens:
                 pen.move_to(side_columns[0] - (space + len(wall)) // 2).write(wall, "bad")
         for card, column in zip(side, side_columns, strict=True):
@@ -86,7 +87,7 @@ def _draw_links(cards: Sequence[Card], columns: Sequence[int], card_width: int) 
         for card in linked:
             middle = middles[card.name]
             labels = card.link_label, card.link_label.partition(" ")[0]
-            label = next((f" {text} " for text in labels if 0 < len(text) <= card_width - 5), "")
+            label = next((f" {text} " for text in labels if 0 < len(text) <= card_width - LINK_LABEL_MARGIN), "")
             text = label or ("◂" if middle < origin else "▸")
             start = middle + 1 if middle < origin else middle - len(text)
             cells[start : start + len(text)] = [(letter, ink) for letter in text]

@@ -13,6 +13,8 @@ DOUBLE = "╔╗╚╝═║"
 DASHED = "╭╮╰╯╌╎"
 
 FRAME_CELLS = 2  # cells that a frame adds to the width and to the height
+PADDED_FRAME_CELLS = FRAME_CELLS + 2  # what it adds to the width with a space inside each side
+DETAIL_STROKES = 2  # an edge keeps a stroke on each side of its detail
 
 
 def framed(
@@ -52,9 +54,10 @@ def padded(line: Line, width: int) -> Line:
 def _draw_titled_edge(title: Sequence[Span], detail: Sequence[Span], width: int, stroke: str, ink: str) -> Line:
     pen = Pen(width).write(stroke if line_width(title) < width else "", ink).write_spans(title)
     fitting = list(detail)
-    while len(fitting) > 1 and line_width(fitting) + 2 > pen.room:
+    detail_room = pen.room - DETAIL_STROKES
+    while len(fitting) > 1 and line_width(fitting) > detail_room:
         fitting.pop()
-    if fitting and line_width(fitting) + 2 > pen.room:
-        fitting = [(fit_to_width(fitting[0][0], pen.room - 2), fitting[0][1])]
+    if fitting and line_width(fitting) > detail_room:  # even the first span is too long
+        fitting = [(fit_to_width(fitting[0][0], detail_room), fitting[0][1])]
     pen.write(stroke * (pen.room - line_width(fitting) - 1), ink).write_spans(fitting)
     return pen.write(stroke * pen.room, ink).line()

@@ -77,7 +77,7 @@ def fit_name(name: str, width: int) -> str:
     service, dot, rest = name.rpartition(".")
     if not dot or cell_len(name) <= width:
         return _truncate_middle(name, width)
-    if cell_len(rest) + 2 > width:  # a truncated slot number would be mistaken for another task's
+    if len("….") + cell_len(rest) > width:  # a truncated slot number would be mistaken for another task's
         return fit_to_width(f"{service}…", width) if rest[-1:].isdigit() else _truncate_middle(name, width)
     return _truncate_middle(service, width - cell_len(rest) - 1) + dot + rest
 

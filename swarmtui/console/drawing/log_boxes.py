@@ -16,6 +16,7 @@ TERM_DIGITS_MAX = 4  # only the last digits are shown, because --force-new-clust
 INDEX_DIGITS_MAX = 9
 ELISION = "… "
 CHANGE_MARK = "*"
+BRACKET_CELLS = len("[]")
 
 
 class EntryState(enum.Enum):
@@ -81,7 +82,8 @@ def _highest_term(boxes: Sequence[Box]) -> str:
 
 def box_width(highest_term: int) -> int:
     """Return the width of a box in cells, including the space before it."""
-    return min(TERM_DIGITS_MAX, len(str(highest_term))) + 3
+    digits = min(TERM_DIGITS_MAX, len(str(highest_term)))
+    return len(" ") + BRACKET_CELLS + digits
 
 
 def log_boxes(indexes: Sequence[int], rows: Sequence[BoxRow], width: int, *, spaced: bool = False) -> list[Line]:
@@ -109,7 +111,7 @@ def log_boxes(indexes: Sequence[int], rows: Sequence[BoxRow], width: int, *, spa
     return lines
 
 
-def _index_row(pen: Pen, indexes: Sequence[int], gap_before: Sequence[bool], cell_width: int) -> Line:
+def _index_row(pen: Pen, indexes: Sequence[int], has_elision_before: Sequence[bool], cell_width: int) -> Line:
     """Draw the indexes. If they are wider than a box, label only some boxes.
 
     The labelled boxes are counted from the end of each run, so that the labels keep their places as the log grows.
@@ -119,7 +121,7 @@ def _index_row(pen: Pen, indexes: Sequence[int], gap_before: Sequence[bool], cel
     shown = set(indexes)
     run_ends = [index for index in indexes if index + 1 not in shown]
     column = pen.column
-    for index, skip in zip(indexes, gap_before, strict=True):
+    for index, skip in zip(indexes, has_elision_before, strict=True):
         if skip:
             column += len(ELISION)
         run_end = next(end for end in run_ends if end >= index)
@@ -135,7 +137,7 @@ def box_span(box: Box, width: int, *, is_faded: bool = False, is_solid: bool = T
     if box.entry in SIGNS:
         sign, ink = SIGNS[box.entry]
         return sign.center(width), ink
-    term = last_digits(box.term, width - 2).rjust(width - 2)
+    term = last_digits(box.term, width - BRACKET_CELLS).rjust(width - BRACKET_CELLS)
     ink = term_ink(box.term)
     if box.entry is EntryState.CONFLICTING:
         return f"!{term}!", "bad"

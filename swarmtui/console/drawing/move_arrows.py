@@ -40,5 +40,5 @@ def arrow_row(arrow: Arrow, width: int) -> Line:
 def _place_label(labels: Sequence[str], columns: Sequence[int]) -> tuple[int, str]:
     """Return the longest label that fits between two of the columns, and where it starts."""
     left, right = max(pairwise(columns), key=lambda pair: pair[1] - pair[0])
-    label = next((f" {text} " for text in labels if len(text) + 2 < right - left), "")
+    label = next((f" {text} " for text in labels if len(f" {text} ") < right - left), "")
     return (left + right + 1 - len(label)) // 2, label

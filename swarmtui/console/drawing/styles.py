@@ -14,12 +14,16 @@ from textual.color import Color
 from swarmtui.console.drawing.ink import CHANGED, LITERAL_INK, TERM_INKS
 from swarmtui.console.model.service_colours import SERVICE_INKS
 
-# The opacities of a Raft term's colour.
+# The opacities of a Raft term's or a service's colour.
 CELL_STRENGTH = 0.34
 TINT_STRENGTH = 0.16
 DIM_STRENGTH = 0.5
 FADED_STRENGTH = 0.8
 GLOBAL_TASK_STRENGTH = 0.7
+
+# xterm's 256 colours include a cube with six levels each of red, green and blue, and a ramp of greys.
+CUBE_LEVELS = (0, 95, 135, 175, 215, 255)
+GREY_LEVELS = range(8, 239, 10)
 
 
 @attrs.frozen
@@ -110,8 +114,9 @@ def resolve_style(name: str, variables: Mapping[str, str], *, has_256_colours: b
 
 def nearest_of_256(colour: Color) -> Color:
     """Return the closest colour in xterm's palette. Rich's own mapping turns a bluish dark grey into navy."""
-    cube = [min((0, 95, 135, 175, 215, 255), key=lambda level: abs(level - part)) for part in colour.rgb]
-    grey = min(range(8, 239, 10), key=lambda level: abs(level - sum(colour.rgb) / 3))
+    cube = [min(CUBE_LEVELS, key=lambda level: abs(level - part)) for part in colour.rgb]
+    brightness = sum(colour.rgb) / len(colour.rgb)
+    grey = min(GREY_LEVELS, key=lambda level: abs(level - brightness))
 
     def distance(rgb: list[int]) -> int:
         return sum((level - wanted) ** 2 for level, wanted in zip(rgb, colour.rgb, strict=True))

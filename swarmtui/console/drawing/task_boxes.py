@@ -16,6 +16,7 @@ from rich.cells import cell_len
 from swarmtui.console.drawing.ink import Line, fit_name, fit_to_width, spans_up_to
 
 NAME_WIDTH_MIN = 5
+TAG_INDENT_MAX = 2  # for a tag on a row of its own
 LAYOUTS_CACHED = 128
 
 
@@ -156,7 +157,7 @@ def _box_texts(box: TaskBox, width: int, spare_rows: int) -> list[str]:
     below = list(box.tags)
     beside = below.pop(0) if below and _fits(box, below[0], width) else ""
     if 0 < len(below) <= spare_rows and all(cell_len(tag) <= width for tag in below):
-        indented = (" " * min(2, width - cell_len(tag)) + tag for tag in below)
+        indented = (" " * min(TAG_INDENT_MAX, width - cell_len(tag)) + tag for tag in below)
         return [_box_text(box, beside, width), *(fit_to_width(text, width) for text in indented)]
     return [_box_text(box, box.brief, width)]
 

@@ -14,12 +14,16 @@ from swarmtui.console.drawing.ink import Line, Span, merge_spans, term_ink
 T = TypeVar("T")
 
 BARS = " ▁▂▃▄▅▆▇█"
-SCALE_MIN = 3  # a full bar stands for at least this many writes, so that one write does not fill the graph
+SCALE_MIN = 3  # a full bar stands for at least this many writes or connections, so that one does not fill the graph
 
 
 @attrs.frozen
 class Second:
-    """The data for one second of the graph. `writes` is None before the first report."""
+    """The data for one second of the graph. `writes` is None before the first report.
+
+    `is_outage` means that the cluster could not commit writes during some of this second, for lack of a leader or a
+    quorum. Such a second is drawn as a cross, unlike one in which nobody wrote.
+    """
 
     writes: int | None = None
     leader: str = ""
@@ -35,10 +39,11 @@ def bar_rows(seconds: Sequence[Second], width: int, rows: int) -> list[Line]:
     for row in reversed(range(rows)):
         cells: list[Span] = []
         for second in columns:
+            # The bar's height from the bottom of this row, in eighths of a cell. Any write gets at least one eighth.
             height = max(1, round(second.writes * rows * steps / scale)) - row * steps if second.writes else 0
             if height > 0 and not second.is_outage:
                 cells.append((BARS[min(steps, height)], f"{term_ink(second.term)}-dim"))
-            elif row:
+            elif row:  # only the bottom row, number 0, has a symbol for a second without a bar
                 cells.append((" ", ""))
             elif second.is_outage:
                 cells.append(("╳", "bad"))
