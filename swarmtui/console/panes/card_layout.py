@@ -50,7 +50,8 @@ def wanted_rows(snapshot: ClusterSnapshot, screen_height: int) -> StripRows:
     replicas = [service.wanted for service in snapshot.services if not service.mode.startswith("global")]
     # Each node runs a task of every global service, and its share of the replicas.
     per_node = len(snapshot.services) - len(replicas) + math.ceil(sum(replicas) / len(snapshot.nodes))
-    tasks = min(max(TASK_ROWS_MIN, per_node) + ARRIVAL_ROWS, screen_height // TASK_ROWS_SHARE)
+    task_rows = max(TASK_ROWS_MIN, per_node) + ARRIVAL_ROWS
+    tasks = min(task_rows, screen_height // TASK_ROWS_SHARE)
     return StripRows(2 if screen_height >= TWO_ROWS_ABOVE_HEIGHT else 1, tasks)
 
 

@@ -10,6 +10,7 @@ from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.console.view import View
 
 MENU_ROWS = 8
+NAME_GAP = 2  # cells between the longest name and the summaries
 
 
 class CommandMenu(LineWidget):
@@ -28,8 +29,10 @@ class CommandMenu(LineWidget):
 
     def draw(self, view: View, width: int, height: int) -> list[Line]:
         shown = self._matches[:MENU_ROWS]
-        names = max(map(len, shown), default=0) + 2
-        rows = [Pen(width).skip().write_padded(name, names, "key").write(self.commands[name]).line() for name in shown]
+        name_width = max(map(len, shown), default=0) + NAME_GAP
+        rows = [
+            Pen(width).skip().write_padded(name, name_width, "key").write(self.commands[name]).line() for name in shown
+        ]
         more = len(self._matches) - len(shown)
         detail = [(f" {more} more: type to narrow, tab completes ", "quiet")] if more else []
         return framed(rows, width, height, [(" Commands ", "title")], footer_detail=detail, ink="frame-focus")

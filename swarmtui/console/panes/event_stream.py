@@ -11,6 +11,8 @@ from swarmtui.console.view import View
 from swarmtui.objects.events import Event
 from swarmtui.util.durations import clock_text
 
+NODE_WIDTH = 5
+KIND_WIDTH = len("election")
 KIND_INKS = {
     "election": "key",
     "raft": "quiet",
@@ -19,7 +21,7 @@ KIND_INKS = {
     "task": "",
     "fault": "bad",
     "refused": "bad",
-    "gap": "unsure",
+    "gap": "unsure",  # events were missed, the machine was suspended, or a swarm's connection changed
     "host": "quiet",
 }
 
@@ -71,8 +73,8 @@ class EventStream(StreamPane):
         pen = Pen(width).write(*self.cursor_marker(position))
         pen.write(clock_text(event.time, self._now, milliseconds=True, utc=self._utc), "quiet").skip()
         if self.view is not None and self.view.snapshot.capabilities.shows_raft:
-            pen.write_padded("–" if event.node in ("", event.kind) else event.node, 5, "strong").skip()
-        pen.write_padded(event.kind, 8, KIND_INKS.get(event.kind, "")).skip()
+            pen.write_padded("–" if event.node in ("", event.kind) else event.node, NODE_WIDTH, "strong").skip()
+        pen.write_padded(event.kind, KIND_WIDTH, KIND_INKS.get(event.kind, "")).skip()
         if (repeats := self._repeats.get(id(event), 1)) > 1:
             pen.write(f"×{repeats} ", "strong")
         return pen.write_padded(self.scrolled_text(event_text(event)), pen.room).line()

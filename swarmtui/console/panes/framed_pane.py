@@ -47,9 +47,11 @@ class FramedPane(LineWidget):
         for key, name in self.hidden_tabs:
             tabs += [(f" {name} ", "quiet"), (f"<{key}> ", "key")]
         if self.shows_echo and self.view is not None and self.view.echo:
-            footer = [(f" $ {shorten(self.view.echo, max(1, size[0] - 8))} ", self.view.echo_ink)]
-        while tabs and line_width([*footer, *tabs]) + 5 > size[0]:
-            del tabs[-2:]
+            echo_width = max(1, size[0] - len("╰─ $  ─╯"))
+            footer = [(f" $ {shorten(self.view.echo, echo_width)} ", self.view.echo_ink)]
+        room = size[0] - len("╰───╯")  # a stroke remains before the footer, and on each side of the tabs
+        while tabs and line_width([*footer, *tabs]) > room:
+            del tabs[-2:]  # the last tab's name and key
         strokes, ink = (HEAVY, "frame-focus") if self.is_current_pane else (ROUND, "frame")
         return framed(rows, *size, heading, detail, footer=footer, footer_detail=tabs, strokes=strokes, ink=ink)
 

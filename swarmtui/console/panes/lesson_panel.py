@@ -71,7 +71,8 @@ class LessonPanel(Vertical):
             client = client_rows(requests, self._player.values, managers, width, is_tall=self.app.size.height >= TALL)
             caption = self._caption(width)
             self.styles.height = len(caption)
-            self.answer.styles.offset = (2, len(caption) - 2)
+            last_text_row = len(caption) - 2  # the one above the frame's bottom edge
+            self.answer.styles.offset = (len("│ "), last_text_row)
             self.text.set_lines(caption, view)
             self.client.set_lines(client, view)
             self.keys.set_lines([key_row(self._key_hints(), self._right_edge_hints(), width)], view)

@@ -38,7 +38,7 @@ class ListPane(FramedPane, can_focus=True):
     HAS_CURSOR: ClassVar[bool] = False
     HAS_HEADER: ClassVar[bool] = True
     SORTS: ClassVar[bool] = False  # whether `load` applies `sorting`
-    NEEDS_RECORDS: ClassVar[bool] = False  # whether the rows are unknown until the records have arrived
+    NEEDS_RECORDS: ClassVar[bool] = False  # whether the rows are unknown until the store's records have arrived
     NUMBER: ClassVar[int] = 0
     TITLE: ClassVar[str] = ""
 
@@ -79,7 +79,7 @@ class ListPane(FramedPane, can_focus=True):
         return next((position for position in range(self.count) if self.row_key(position) == key), None)
 
     def row_fields(self, position: int) -> tuple[str, ...]:
-        """Return the row's untruncated fields, for copying."""
+        """Return the row's untruncated fields, for copying and, by default, searching."""
         raise NotImplementedError
 
     def searched_fields(self, position: int) -> tuple[str, ...]:
@@ -91,10 +91,14 @@ class ListPane(FramedPane, can_focus=True):
         return self.count
 
     def line_starts(self, rows: range) -> Sequence[int]:
-        """Return one position in `rows` for each line: its first row, if the line is wrapped."""
+        """Return the position of each line in `rows` to search or copy.
+
+        A wrapped line is given by its first row, even if that is before `rows`. A pane may return only the last lines.
+        """
         return rows
 
     def selected_text(self, position: int) -> str:
+        """Return the row's text for the clipboard, which may have fewer fields than its `full_text`."""
         return self.full_text(position)
 
     def full_text(self, position: int) -> str:
@@ -144,8 +148,8 @@ class ListPane(FramedPane, can_focus=True):
 
     def draw(self, view: View, width: int, height: int) -> list[Line]:
         self.count = self.load(view)
-        self._head = 1 + self.has_header
-        self.window = max(0, height - self._head - 1)
+        self._head = 1 + self.has_header  # the frame's top edge, and any header
+        self.window = max(0, height - self._head - 1)  # less the frame's bottom edge
         self._clamp_position()
         inner = width - FRAME_CELLS - MARGIN
         lines = [self.header(inner)] if self.has_header else []
@@ -183,8 +187,10 @@ class ListPane(FramedPane, can_focus=True):
     def _scroll_into_view(self, row: int | None) -> None:
         """Scroll as little as possible to show `row` and keep the window full."""
         if row is not None:
-            self.top = max(min(self.top, row), row - max(1, self.window) + 1)
-        self.top = max(0, min(self.top, self.count - self.window))
+            top_with_row_last = row - max(1, self.window) + 1
+            self.top = max(min(self.top, row), top_with_row_last)
+        top_of_last_page = self.count - self.window
+        self.top = max(0, min(self.top, top_of_last_page))
 
     def _track_selection(self) -> None:
         """Move the cursor to the selected object's row, or note that the object has disappeared."""
@@ -206,7 +212,7 @@ class ListPane(FramedPane, can_focus=True):
             self.cursor = chosen_position
 
     def _choose(self, position: int) -> None:
-        self.cursor = min(max(0, position), max(0, self.count - 1))
+        self.cursor = max(0, min(position, self.count - 1))
         self.chosen_id = self.object_id(self.cursor) if self.count else ""
         self.is_gone = False
 
@@ -316,7 +322,8 @@ class ListPane(FramedPane, can_focus=True):
         start = None if self.selection_start is None else self.position_of(self.selection_start)
         if start is None:
             return range(0)
-        return range(min(start, self.cursor), min(self.count, max(start, self.cursor) + 1))
+        first, last = sorted((start, self.cursor))
+        return range(first, min(self.count, last + 1))
 
     def lines_to_copy(self) -> list[str]:
         """Return the text of the selection, or of the row at the cursor, or else of the last visible row."""

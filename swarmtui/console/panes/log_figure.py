@@ -23,12 +23,15 @@ from swarmtui.console.view import View
 from swarmtui.objects.older_wording import without_condition
 
 NAME_WIDTH_MAX = 10
+GLYPH_WIDTH = len("◆ ")  # before a node's name
 NOTE_WIDTH = 16
-TEXT_FROM_WIDTH = 110
+TEXT_FROM_WIDTH = 110  # from this width, three eighths of the pane describe the entries
 HALF_FROM_WIDTH = 140  # from this width the text gets half, as more boxes would only show where the logs agree
 TEXT_GAP = 2
 DESCRIBED_MAX = 60  # how many of the newest entries are described
 NEWEST_MIN = 3  # columns reserved for the newest entries
+NEWEST_ROWS_MIN = 2  # rows of text reserved for them: the heading and one description
+FOOTER_LABEL_WIDTH = len(" newest:  ──")  # what the pane's footer puts around the newest entry's description
 TERM_CHANGES_SHOWN = 2
 CONFLICTS_DESCRIBED = 3
 BEHIND_MIN = 3  # a node is marked as behind from this many entries on, as reports arrive at different times
@@ -37,7 +40,11 @@ _NUMBER = re.compile(r"\d+")
 
 @attrs.frozen
 class LogFigure:
-    """The log diagram. `newest` describes the newest entry; it is shown if no text fits beside the boxes."""
+    """The log diagram. `newest` describes the newest entry; it is shown if no text fits beside the boxes.
+
+    `indexes_to_fetch` are all the indexes that were chosen for the diagram, whether fetched already or not. `indexes`
+    are those that are drawn, which can be fewer while the view is held.
+    """
 
     indexes_to_fetch: Sequence[int]
     indexes: Sequence[int]
@@ -57,14 +64,16 @@ def log_figure(view: View, width: int, height: int, previous_end: int = 0) -> Lo
         end = min(end, max(previous_end, log_cache.last_index_to_show(responding)))
     text_width = _text_width(width)
     boxes_width = width - text_width
-    label_width = max(len("index"), min(NAME_WIDTH_MAX, max((len(node.name) for node in managers), default=0)) + 2)
+    longest_name = max((len(node.name) for node in managers), default=0)
+    name_width = min(NAME_WIDTH_MAX, longest_name)
+    label_width = max(len("index"), GLYPH_WIDTH + name_width)
     cell_width = box_width(max((node.term for node in managers), default=0))
     room = boxes_width - label_width - NOTE_WIDTH
     if text_width:
         room -= TEXT_GAP
     indexes_to_fetch = shown_indexes(log_cache, managers, end, room, cell_width)
     indexes = indexes_to_fetch
-    if view.held_at is not None:  # a recording cannot fetch the older entries that it lacks
+    if view.held_at is not None:  # the view may be of a recording, which cannot fetch the older entries that it lacks
         indexes = [index for index in indexes_to_fetch if index > end - NEWEST_MIN or _is_reported(log_cache, index)]
     columns = _pale_where_uneventful([_boxes_at_index(log_cache, snapshot, index) for index in indexes])
     rows: list[BoxRow] = []
@@ -75,11 +84,12 @@ def log_figure(view: View, width: int, height: int, previous_end: int = 0) -> Lo
                 row = _node_box_row(node, [column[position] for column in columns], snapshot, end)
                 rows.append(attrs.evolve(row, is_behind_wall=is_behind_wall))
                 is_behind_wall = False
-    lines = log_boxes(indexes, rows, boxes_width, spaced=height >= 2 * len(rows))
+    spaced_height = 2 * len(rows)  # the indexes, the logs, and a blank row between each two logs
+    lines = log_boxes(indexes, rows, boxes_width, spaced=height >= spaced_height)
     if not text_width:
-        newest = _describe_newest_entries(log_cache, snapshot, end, width - 12, 1)
+        newest = _describe_newest_entries(log_cache, snapshot, end, width - FOOTER_LABEL_WIDTH, 1)
         return LogFigure(indexes_to_fetch, indexes, rows, lines, newest[0] if newest else ())
-    text_lines = _describe_conflicts(log_cache, snapshot, text_width - 1, height - 2)
+    text_lines = _describe_conflicts(log_cache, snapshot, text_width - 1, height - NEWEST_ROWS_MIN)
     text_lines.append((("newest entries", "quiet"),))
     text_lines += _describe_newest_entries(log_cache, snapshot, end, text_width - 1, height - len(text_lines))
     lines += [()] * (len(text_lines) - len(lines))
@@ -101,7 +111,7 @@ def shown_indexes(log_cache: LogCache, managers: Sequence[NodeRow], end: int, wi
     first = max(1, log_cache.first_index)
     known_logs = (log_cache.nodes[node.name] for node in managers if node.name in log_cache.nodes)
     logs = [log for log in known_logs if log.last]
-    uncommitted_starts = [
+    uncommitted_starts = [  # a log's last committed entry, and up to two entries after it
         (log.commit, log.commit + 1, min(log.last, log.commit + 2)) for log in logs if log.last > log.commit
     ]
     log_ends = [(log.last, log.last + 1) for log in logs]
@@ -113,8 +123,8 @@ def shown_indexes(log_cache: LogCache, managers: Sequence[NodeRow], end: int, wi
     context = [(landmark[0] - 1, landmark[-1] + 1) for landmark in landmarks]
 
     def fits(indexes: set[int]) -> bool:
-        gaps = sum(index - 1 not in indexes for index in indexes) - 1
-        return len(indexes) * cell_width + gaps * len(ELISION) <= width
+        elisions = sum(index - 1 not in indexes for index in indexes) - 1  # one between each two runs of indexes
+        return len(indexes) * cell_width + elisions * len(ELISION) <= width
 
     shown: set[int] = set()
     for group in chain([range(end - NEWEST_MIN + 1, end + 1)], landmarks, context):
@@ -231,7 +241,8 @@ def _index_to_reach(snapshot: ClusterSnapshot) -> int:
 def _describe_conflicts(log_cache: LogCache, snapshot: ClusterSnapshot, width: int, height: int) -> list[Line]:
     """Describe the first entries that will be overwritten, below a heading."""
     conflicts = log_cache.conflicts([node.name for node in snapshot.managers], snapshot.leadership.name)
-    rows = [row for row in conflicts if not row.is_overwritten][: max(0, min(CONFLICTS_DESCRIBED, height - 1))]
+    rows_below_heading = max(0, height - 1)
+    rows = [row for row in conflicts if not row.is_overwritten][: min(CONFLICTS_DESCRIBED, rows_below_heading)]
     if not rows:
         return []
     lines = [

@@ -12,6 +12,7 @@ from typing import ClassVar
 
 import attrs
 
+from swarmtui.console.drawing.frame import FRAME_CELLS, PADDED_FRAME_CELLS
 from swarmtui.console.drawing.ink import Line, Pen, Span, fit_to_width, last_digits, line_width, one_line, term_ink
 from swarmtui.console.drawing.log_boxes import legend, legend_of_signs
 from swarmtui.console.model.log_cache import Cell, LogCache, LogRow
@@ -24,13 +25,19 @@ from swarmtui.objects.membership import majority
 
 ENTRY_WIDTH_MIN = 14
 ENTRY_WIDTH_MAX = 90
-ENTRY_WIDTH_FAIR = 20  # the node columns are narrowed to keep the entry's text this wide
+ENTRY_WIDTH_FAIR = 20  # an entry's text is readable at this width; the node columns or the footer give way for it
 INDEX_WIDTH = 8
 STATE_WIDTH = 13
+TERM_WIDTH_MIN = len("term")
+COLUMN_SPACES = 5  # one after the index, the term, the entry and the nodes' columns, and one to spare
+CELL_WIDTH = 3  # the usual width of a node's column
+CELL_WIDTH_MIN = 2
+CELL_PADDING = 2  # a space on each side of the term, if there is room
+NAME_LETTERS_MAX = 5  # a node's column widens for its name only up to this
 TERM_DIGITS_MAX = 4  # only the last digits are shown, because --force-new-cluster makes terms long
 FOLLOWED_MARGIN = 60  # extra entries to fetch, so that the ranges fetched from different nodes overlap
 FILTER_FETCHED_MAX = 200  # the number of newest entries that are fetched for a filter
-FILTER_DEPTH = 1000  # the number of newest rows that a filter searches
+ROWS_READ_MAX = 1000  # a log can be very long, so filtering, searching and copying read only this many rows
 
 
 @attrs.frozen
@@ -63,7 +70,8 @@ class LogGrid(StreamPane):
         self._matches: list[LogRow] = []
         self._rows: dict[int, LogRow] = {}
         self._widths: GridWidths | None = None
-        self._figure_indexes: Sequence[int] = ()  # the indexes that the diagram shows
+        # The indexes that the diagram has room for, even those that it omits until they are fetched. Empty for a list.
+        self._figure_indexes: Sequence[int] = ()
         self._figure: tuple[object, LogFigure] | None = None
 
     @property
@@ -85,14 +93,16 @@ class LogGrid(StreamPane):
         leader = snapshot.leadership.name
         inputs = (view.log, view.log.version, nodes, snapshot.sides, snapshot.quorum, leader, width, height)
         if self._figure is None or self._figure[0] != inputs:
-            self._figure = inputs, log_figure(view, width - 4, height - 2, max(self._figure_indexes, default=0))
+            previous_end = max(self._figure_indexes, default=0)
+            self._figure = inputs, log_figure(view, width - PADDED_FRAME_CELLS, height - FRAME_CELLS, previous_end)
         figure = self._figure[1]
         self._figure_indexes = figure.indexes_to_fetch
         self.window = 0
         rows = [((" ", ""), *line) for line in figure.lines]
         top, footer = _split_legend(figure, width - len(f"╭─ {self.title} <1> ──╮"))
         room = width - line_width(footer) - len("╰─ newest:  ───╯")
-        if (unseen := len(figure.rows) - (height - 3)) > 0:  # the frame and the indexes take three rows
+        manager_rows = height - FRAME_CELLS - 1  # the first row has the indexes
+        if (unseen := len(figure.rows) - manager_rows) > 0:
             noun = "managers" if unseen > 1 else "manager"
             footer.insert(0, (f" {unseen} more {noun} ", "warn"))
         elif figure.newest and room >= ENTRY_WIDTH_FAIR:
@@ -119,20 +129,24 @@ class LogGrid(StreamPane):
         first = view.log.first_index
         conflicts = view.log.conflicts(self._managers, self._leader)
         if self.filter:
-            rows = view.log.rows(self._managers, self._voters, self._leader, last, FILTER_DEPTH)
+            rows = view.log.rows(self._managers, self._voters, self._leader, last, ROWS_READ_MAX)
             rows = sorted([*rows, *conflicts], key=row_key)
             # If one entry at an index matches, also show those that conflict with it.
-            indexes = {row.index for row in row_filter(self.filter).select(rows, _filtered_texts)}
+            indexes = {row.index for row in row_filter(self.filter).select(rows, _searchable_texts)}
             self._matches = [row for row in rows if row.index in indexes]
             return len(self._matches)
         # A live log can grow faster than it is fetched, so stop at the last fetched entry.
         end = view.log.last_index_to_show(self._responding) if self.following and view.held_at is None else last
-        count = max(0, end - first + 1) if last else 0
+        count = max(0, end - first + 1) if last else 0  # the ordinary rows, one for each index
+        shows_whole_log = end == last
         self._first_index = first
         self._conflicts = {}
         for conflicts_before, row in enumerate(conflicts):
-            if row.index <= end or end == last:
-                self._conflicts[min(row.index - first + 1, count) + conflicts_before] = row
+            # A conflicting entry follows the ordinary row of its index, and is hidden until that row is shown. But an
+            # overwritten entry can lie beyond the end of every log. It has no such row, so it follows the last one.
+            if row.index <= end or shows_whole_log:
+                ordinary_rows_before = min(row.index - first + 1, count)
+                self._conflicts[ordinary_rows_before + conflicts_before] = row
         return count + len(self._conflicts)
 
     def _listed_row(self, position: int) -> LogRow | None:
@@ -146,6 +160,7 @@ class LogGrid(StreamPane):
         return self._first_index + position - bisect_left(list(self._conflicts), position), 0
 
     def position_of(self, key: object) -> int | None:
+        """Find a row by bisection. In an unfiltered list, a row that is gone gives the position of the next one."""
         if self.filter or not isinstance(key, tuple):
             return super().position_of(key)
         return bisect_left(range(self.count), key, key=self.row_key)
@@ -153,12 +168,13 @@ class LogGrid(StreamPane):
     def row_fields(self, position: int) -> tuple[str, ...]:
         assert self._log_cache is not None
         if row := self._listed_row(position):
-            return _filtered_texts(row)
+            return _searchable_texts(row)
         rows = self._log_cache.rows(self._managers, self._voters, self._leader, self.row_key(position)[0], 1)
-        return _filtered_texts(rows[0]) if rows else ()
+        return _searchable_texts(rows[0]) if rows else ()
 
     def line_starts(self, rows: range) -> range:
-        return rows[-FILTER_DEPTH:]
+        """Return only the last ROWS_READ_MAX of the `rows`. Entries are never wrapped, so each row is a line."""
+        return rows[-ROWS_READ_MAX:]
 
     @property
     def selected_index(self) -> int | None:
@@ -185,7 +201,7 @@ class LogGrid(StreamPane):
             return []
         if self.filter:
             return self._log_cache.missing_ranges(
-                self._responding, self._log_cache.last_index, min(FILTER_DEPTH, FILTER_FETCHED_MAX)
+                self._responding, self._log_cache.last_index, min(ROWS_READ_MAX, FILTER_FETCHED_MAX)
             )
         if self.following:
             return self._log_cache.tail_ranges(self._responding, self.window + FOLLOWED_MARGIN)
@@ -203,16 +219,20 @@ class LogGrid(StreamPane):
             terms = (cell.term for row in self._rows.values() for cell in row.cells)
             longest = max((len(str(term)) for term in terms if term), default=1)
             digits = min(longest, TERM_DIGITS_MAX)
-            preferred = max(3, digits + 2, min(5, max((len(name) for name in self._managers), default=2)))
-            term = max(4, digits + 1)
-            cell = max(2, digits)
-            gap = 0
-            entry = ENTRY_WIDTH_MIN
-            for cell, gap in ((preferred, 1), (max(3, digits), 1), (max(3, digits), 0), (max(2, digits), 0)):
-                entry = width - INDEX_WIDTH - term - STATE_WIDTH - 5 - count * (cell + gap)
+            term = max(TERM_WIDTH_MIN, len("t") + digits)
+            longest_name = max((len(name) for name in self._managers), default=0)
+            name_width = min(NAME_LETTERS_MAX, longest_name)
+            roomy_cell = max(CELL_WIDTH, digits + CELL_PADDING, name_width)
+            usual_cell = max(CELL_WIDTH, digits)
+            narrow_cell = max(CELL_WIDTH_MIN, digits)
+            room = width - INDEX_WIDTH - term - STATE_WIDTH - COLUMN_SPACES  # for the entry and the nodes' columns
+            # Narrow the nodes' columns until the entry has enough room. If it never has, the last pair is used.
+            for cell, gap in ((roomy_cell, 1), (usual_cell, 1), (usual_cell, 0), (narrow_cell, 0)):
+                entry = room - count * (cell + gap)
                 if entry >= ENTRY_WIDTH_FAIR:
                     break
-            self._widths = GridWidths(width, term, min(ENTRY_WIDTH_MAX, max(ENTRY_WIDTH_MIN, entry)), cell, gap)
+            entry = min(ENTRY_WIDTH_MAX, max(ENTRY_WIDTH_MIN, entry))
+            self._widths = GridWidths(width, term, entry, cell, gap)
         return self._widths
 
     def header(self, width: int) -> Line:
@@ -249,7 +269,7 @@ def _split_legend(figure: LogFigure, top_width: int) -> tuple[list[Span], list[S
     return top, bottom
 
 
-def _filtered_texts(row: LogRow) -> tuple[str, ...]:
+def _searchable_texts(row: LogRow) -> tuple[str, ...]:
     return str(row.index), f"t{row.term}", one_line(entry_text(row)), state_text(row)
 
 
@@ -308,7 +328,11 @@ def state_text(row: LogRow) -> str:
 
 
 def cell_span(node_cell: Cell, width: int) -> Span:
-    """Draw one node's cell: its term, filled if committed, or `·` if absent, or `▤` if compacted."""
+    """Draw one node's cell: its entry's term, filled if the node knows of the commit, or struck out if deleted.
+
+    `·` means that the node lacks this row's entry: it has none at this index, or one of another term. `▤` means that
+    the entry was compacted, and `…` that it has not been fetched yet.
+    """
     if node_cell.state == "absent" or node_cell.differs:
         return "·".center(width), "faint"
     if node_cell.state == "compacted":

@@ -13,7 +13,7 @@ from swarmtui.health.quorum import QuorumHealth
 from swarmtui.objects.states import Availability, NodeState
 from swarmtui.util.durations import format_age
 
-VOTES_SHOWN_S = 60.0  # votes stay visible this long, because an election is too fast to watch
+VOTES_SHOWN_S = 60.0  # an election is too fast to watch, so its votes and the former leader stay marked this long
 
 CARD_STYLES = {
     NodeCondition.LEADER: CardStyle.LEADER,

@@ -30,6 +30,10 @@ NO_NODE = ""  # takes the place of a node's name for the tasks that wait for a n
 INLINE_TASKS_WIDTH_MIN = 3
 TABLE_EDGES = 3  # the frame and the header
 TABLE_ROWS_MIN = 3
+TABLE_SHARE = 4  # the table's rows take at most a quarter of the screen's height,
+SWARM_TABLE_SHARE = 5  # or a fifth on a Docker swarm
+TABLE_FIRST_ROW = 2  # below the frame's top edge and the header
+LINK_ROWS = 1  # below the cards, for the leader's links or a caption
 USUAL_CONDITIONS = (NodeCondition.FOLLOWER, NodeCondition.REACHABLE, NodeCondition.WORKER)
 
 
@@ -63,11 +67,14 @@ class NodeStrip(FramedPane, can_focus=True):
         """Return the heights that suit the nodes, and how many more rows their tasks can use."""
         sides = nodes_with_cards(snapshot, width, self.screen_height)
         if not sides:
-            rows_max = max(TABLE_ROWS_MIN, self.screen_height // (4 if snapshot.capabilities.shows_raft else 5))
-            rows = TABLE_EDGES + max(1, min(len(snapshot.nodes), rows_max))
+            share = TABLE_SHARE if snapshot.capabilities.shows_raft else SWARM_TABLE_SHARE
+            rows_max = max(TABLE_ROWS_MIN, self.screen_height // share)
+            node_rows = max(1, min(len(snapshot.nodes), rows_max))
+            rows = TABLE_EDGES + node_rows
             return range(min(rows, TABLE_EDGES + TABLE_ROWS_MIN), rows + 1), 0
         has_worker_line = sum(map(len, sides)) < len(snapshot.nodes)
-        rows_min = CARD_ROWS + (2 if has_worker_line else 1)
+        worker_rows = 1 if has_worker_line else 0
+        rows_min = CARD_ROWS + LINK_ROWS + worker_rows
         wanted_strip_rows = wanted_rows(snapshot, self.screen_height)
         usual = min(TASK_ROWS_MIN, wanted_strip_rows.tasks) + 1  # with the row for the arrow
         return range(rows_min, rows_min + usual + 1), sum(wanted_strip_rows) - usual
@@ -164,7 +171,7 @@ class NodeStrip(FramedPane, can_focus=True):
         if self.is_full:
             wanted_strip_rows = wanted_strip_rows._replace(tasks=height)
         worker_rows = 1 if workers else 0
-        rows = divide_rows(height - CARD_ROWS - 1 - worker_rows, wanted_strip_rows)
+        rows = divide_rows(height - CARD_ROWS - LINK_ROWS - worker_rows, wanted_strip_rows)
         card_width, columns = place_cards(list(map(len, sides)), width)
         for name, x in zip(names, columns, strict=True):
             self._node_regions[name] = Region(x, rows.above, card_width, CARD_ROWS + rows.tasks)
@@ -216,10 +223,11 @@ class NodeStrip(FramedPane, can_focus=True):
         nodes = self._order_nodes(snapshot, is_crowded=count > rows)
         if self.chosen and self._scrolls_to_chosen:
             position = self._names.index(self.chosen)
-            self.top = max(min(self.top, position), position - rows + 1)
+            top_with_chosen_last = position - rows + 1
+            self.top = max(min(self.top, position), top_with_chosen_last)
         self.top = max(0, min(self.top, count - rows))
         shown = nodes[self.top : self.top + rows]
-        self._node_regions = {node.name: Region(0, y, width, 1) for y, node in enumerate(shown, 2)}
+        self._node_regions = {node.name: Region(0, y, width, 1) for y, node in enumerate(shown, TABLE_FIRST_ROW)}
         self._cursor_line = self._node_regions[self.chosen].y if self.chosen in self._node_regions else None
         detail = []
         if count > rows:
@@ -230,10 +238,11 @@ class NodeStrip(FramedPane, can_focus=True):
         def draw_tasks(node: NodeRow, place: Region) -> Line:
             return self._draw_inline_tasks(node, snapshot, place.translate((1, 1)))
 
-        lines = node_table(shown, snapshot, width - 3, self._highlighted_name, draw_tasks)
+        lines = node_table(shown, snapshot, width - len("│ │"), self._highlighted_name, draw_tasks)
         footer: Line = ()
-        for note in self._waiting_task_rows(snapshot, width - 5, 1):
-            footer = *self._draw_note(note, width - 5, 2, height - 1), (" ", "")
+        note_width = width - len("╰─ ─╯")
+        for note in self._waiting_task_rows(snapshot, note_width, 1):
+            footer = *self._draw_note(note, note_width, len("╰─"), height - 1), (" ", "")
         return self.draw_framed(lines, (width, height), "Nodes", 0, detail, footer)
 
     def _draw_line(
@@ -306,7 +315,7 @@ class NodeStrip(FramedPane, can_focus=True):
             position = stops.index((self.chosen, ""))
             if through_tasks and self.chosen_task:  # the task is gone, so a step back leads to its node
                 steps = max(0, steps)
-        if position is None:
+        if position is None:  # nothing is selected, so one step in either direction leads to the first node
             position = -1 if steps > 0 else 1
         if stops:
             self.choose(*stops[min(len(stops) - 1, max(0, position + steps))])

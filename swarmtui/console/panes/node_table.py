@@ -16,6 +16,7 @@ from swarmtui.objects.states import Availability, NodeState
 
 ROOMY_WIDTH = 116
 ADDRESS_FROM_WIDTH = 150
+NAME_SHARE = 4  # the names take at most a quarter of the table
 ROLE_HISTORY_CELLS = 20
 STATE_INKS = {NodeState.READY: "", NodeState.DOWN: "down"}
 ROLE_GLYPHS = {NodeCondition.LEADER: "━", NodeCondition.DOUBTED: "╍"}
@@ -42,7 +43,7 @@ def _role_cell(node: NodeRow, snapshot: ClusterSnapshot) -> Span:
 
 
 def _status_cell(node: NodeRow, snapshot: ClusterSnapshot) -> Span:
-    if len(snapshot.sides) > 2:
+    if len(snapshot.sides) > 2:  # "cut off" would not say which nodes are together
         side = next(number for number, side in enumerate(snapshot.sides, 1) if node.name in side)
         return f"side {side}", "bad" if node.cut_off else ""
     if node.cut_off:
@@ -92,10 +93,11 @@ def node_table(
     draw_tasks: Callable[[NodeRow, Region], Line],
 ) -> list[Line]:
     """Draw the header and a row for each node. `draw_tasks` fills a region of the table with a node's tasks."""
-    name_width = min(width // 4, max([len("node"), *(len(node.name) for node in snapshot.nodes)]))
+    longest_name = max([len("node"), *(len(node.name) for node in snapshot.nodes)])
+    name_width = min(width // NAME_SHARE, longest_name)
     columns = [column for column in COLUMNS if column.is_shown(snapshot, width)]
     history_width = ROLE_HISTORY_CELLS if width >= ROOMY_WIDTH else 0
-    header = Pen(width).skip(3).write_padded("node", name_width + 1, "quiet")
+    header = Pen(width).skip(len("▸● ")).write_padded("node", name_width + 1, "quiet")
     for column in columns:
         header.write_padded(column.title, column.width + 1, "quiet")
     tasks_width = header.room - history_width - 1
@@ -116,13 +118,13 @@ def node_table(
 
 
 def _role_span(cell: RoleCell) -> Span:
-    """Draw one cell of a node's role history. A symbol marks an outage's start; a dead node's later cells are blank."""
+    """Draw one cell of a node's role history. A symbol marks where it stopped responding; if dead, blanks follow."""
     condition = cell.condition
     if condition is None or condition is NodeCondition.ASKING:
         return " ", ""
     look = LOOKS[condition]
-    begins_outage = cell.begins and not condition.is_responding
-    if begins_outage or condition in (NodeCondition.CANDIDATE, NodeCondition.PRE_CANDIDATE):
+    stops_responding = cell.begins and not condition.is_responding
+    if stops_responding or condition in (NodeCondition.CANDIDATE, NodeCondition.PRE_CANDIDATE):
         return look.glyph, look.ink
     if not condition.is_responding:
         return (" " if condition.is_dead else "┄"), "frame"

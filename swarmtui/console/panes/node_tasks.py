@@ -185,6 +185,7 @@ def _departed_box(move: TaskMove, successor: TaskRow) -> TaskBox:
     ink = service_ink(successor.ink)
     if move.reason is MoveReason.UPDATED:
         ink = "quiet"  # so that only the tasks that exist are counted as old or new
+    # The task is no longer here, so it has no ID, and the lowest rank unless `_with_move` raises it.
     box = TaskBox("", one_line(move.name), one_line(move.service), LEFT_GLYPH, LEFT_GLYPH, ink, Rank.GLOBAL)
     return _with_move(box, move)
 

@@ -73,7 +73,7 @@ class OutputView(StreamPane):
         self._utc = view.utc
         self._missing = [f"{label}: {why}" for label, why in output.missing.items()]
         self._label_width = min(LABEL_WIDTH_MAX, output.label_width, self.size.width // LABEL_SHARE)
-        matching = row_filter(self.filter).select(output.rows, _filtered_texts)
+        matching = row_filter(self.filter).select(output.rows, _searchable_texts)
         self._line_count = len(matching)
         self._is_buffer_full = len(output.rows) == OUTPUT_LINES_MAX
         newest = matching
@@ -102,7 +102,7 @@ class OutputView(StreamPane):
         return clock_text(row.time, self._now, utc=self._utc) if row.has_time else " " * TIME_WIDTH
 
     def searched_fields(self, position: int) -> tuple[str, ...]:
-        return _filtered_texts(self.rows[position][0])
+        return _searchable_texts(self.rows[position][0])
 
     @property
     def line_count(self) -> int:
@@ -120,7 +120,9 @@ class OutputView(StreamPane):
                 offset -= len(piece)
                 position += 1
         else:
-            self.shift = max(0, offset - self._text_width // 2) if offset >= self._text_width - SHIFT_LETTERS else 0
+            is_near_start = offset < self._text_width - SHIFT_LETTERS  # then the match is visible without scrolling
+            centring_shift = max(0, offset - self._text_width // 2)
+            self.shift = 0 if is_near_start else centring_shift
         self.jump_to(position)
 
     @property
@@ -141,6 +143,7 @@ class OutputView(StreamPane):
         return f"Output: {shorten(self._target, TARGET_SHOWN_MAX)}" if self._target else self.TITLE
 
     def selected_text(self, position: int) -> str:
+        """Return the whole line as the task printed it, without its time and label."""
         return self.rows[position][0].text
 
     def line_starts(self, rows: range) -> list[int]:
@@ -192,7 +195,7 @@ class OutputView(StreamPane):
         return pen.write("· " if row.error else "  ", "faint").write_spans(spans).line()
 
 
-def _filtered_texts(row: OutputRow) -> tuple[str, str]:
+def _searchable_texts(row: OutputRow) -> tuple[str, str]:
     return row.label, row.text
 
 

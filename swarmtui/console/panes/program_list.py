@@ -8,29 +8,35 @@ from swarmtui.console.model.services import Override, ServiceRow, ServiceState
 from swarmtui.console.panes.columns import format_usage
 
 NAME_WIDTH_MAX = 24
+NAME_SHARE = 6  # the names take at most a sixth of the screen
 STATE_WIDTH = 10
-USAGE_WIDTH = len(" 100% 999 MB")
+CPU_WIDTH = len(" 100%")
+MEMORY_WIDTH = len(" 999 MB")
+USAGE_WIDTH = CPU_WIDTH + MEMORY_WIDTH
+GLYPH_WIDTH = len(" ● ")
 EDGES = 8  # the frame, the cursor, the glyph and the spaces between
 USAGE_FROM_WIDTH = 120
 
 
 def program_list_width(snapshot: ClusterSnapshot, screen_width: int) -> int:
-    name_width = min(NAME_WIDTH_MAX, screen_width // 6, max([7, *(len(service.name) for service in snapshot.services)]))
+    longest_name = max([len("service"), *(len(service.name) for service in snapshot.services)])
+    name_width = min(NAME_WIDTH_MAX, screen_width // NAME_SHARE, longest_name)
     usage_width = USAGE_WIDTH if screen_width >= USAGE_FROM_WIDTH else 0
     return EDGES + name_width + STATE_WIDTH + usage_width
 
 
 def program_header(pen: Pen) -> Line:
     """Draw the header, which is shown only with the usage columns."""
-    pen.skip(4).write_padded("service", pen.room - STATE_WIDTH - USAGE_WIDTH - 1, "quiet").skip()
+    pen.skip(len("▸") + GLYPH_WIDTH)
+    pen.write_padded("service", pen.room - STATE_WIDTH - USAGE_WIDTH - 1, "quiet").skip()
     pen.write_padded("state", STATE_WIDTH, "quiet")
-    return pen.write_number("cpu", 5, "quiet").write_number("memory", 7, "quiet").line()
+    return pen.write_number("cpu", CPU_WIDTH, "quiet").write_number("memory", MEMORY_WIDTH, "quiet").line()
 
 
 def program_line(service: ServiceRow, snapshot: ClusterSnapshot, look: Span, pen: Pen, *, with_usage: bool) -> Line:
     glyph, ink = look
     usage_width = USAGE_WIDTH if with_usage else 0
-    name_width = pen.room - STATE_WIDTH - usage_width - 4
+    name_width = pen.room - GLYPH_WIDTH - STATE_WIDTH - usage_width - 1  # a space follows the name
     pen.write(f" {glyph} ", ink).write(fit_name(one_line(service.name), name_width), service_ink(service.ink)).skip()
     tasks = snapshot.tasks_by_service[service.name]
     if service.state is not ServiceState.RUNNING:
@@ -41,7 +47,7 @@ def program_line(service: ServiceRow, snapshot: ClusterSnapshot, look: Span, pen
         pen.write_padded(state_text(service, snapshot), STATE_WIDTH)
     usage = format_usage(tasks, snapshot) if with_usage else {}
     if usage:
-        pen.write_number(usage["cpu"][0], 5, "quiet").write_number(usage["memory"][0], 7, "quiet")
+        pen.write_number(usage["cpu"][0], CPU_WIDTH, "quiet").write_number(usage["memory"][0], MEMORY_WIDTH, "quiet")
     return pen.line()
 
 

@@ -11,6 +11,8 @@ from swarmtui.console.drawing.ink import PLAIN, Line, Pen, fit_to_width, line_wi
 
 LANE_WIDTH_MIN = 4  # a lane reaches from one lifeline to the next
 LANE_WIDTH_MAX = 14
+LANES_SHARE = 3  # within those limits, the lanes together take a third of the width
+TEXT_OFFSET = 3  # columns from the last lifeline to a row's text
 
 
 @attrs.frozen
@@ -30,7 +32,8 @@ class DiagramRow:
 
 
 def sequence_diagram(names: Sequence[str], rows: Iterable[DiagramRow], width: int) -> list[Line]:
-    lane_width = max(LANE_WIDTH_MIN, min(LANE_WIDTH_MAX, width // 3 // max(1, len(names))))
+    even_width = width // LANES_SHARE // max(1, len(names))
+    lane_width = max(LANE_WIDTH_MIN, min(LANE_WIDTH_MAX, even_width))
     columns: dict[str, int] = {}
     heading = Pen(width).skip()
     for name in names:
@@ -49,7 +52,7 @@ def _draw_row(row: DiagramRow, columns: dict[str, int], width: int) -> Line:
     marks = _marks(row, columns)
     lifelines = dict.fromkeys(columns.values(), "│")
     pen = Pen(width)
-    for is_marked, cells in groupby(range(max(lifelines, default=0) + 3), marks.__contains__):
+    for is_marked, cells in groupby(range(max(lifelines, default=0) + TEXT_OFFSET), marks.__contains__):
         pen.write("".join(marks.get(x) or lifelines.get(x, " ") for x in cells), row.ink if is_marked else "faint")
     return pen.write(one_line(row.text), row.ink).skip().write(one_line(row.detail), "quiet").line()
 

@@ -21,6 +21,9 @@ from swarmtui.objects.states import TaskState
 from swarmtui.util.durations import format_age
 
 STATE_WIDTH_MIN = 24
+STACK_SHARE = 6  # the stacks' names take at most a sixth of the pane
+NAME_SHARE = 3  # the services' names take at most a third of it,
+NARROW_NAME_WIDTH_MAX = 10  # or this many cells if that is more
 TABLE_WIDTH_MIN = 56  # a narrower pane shows only names and states
 ADDRESS_FROM_WIDTH = 100  # a narrower pane shows only the port
 STATE_LOOKS = {
@@ -195,7 +198,7 @@ class ServiceList(ListPane):
         inputs = (snapshot.services, snapshot.usage, self.filter, self.sorting.order, self.offers_all)
         if inputs != self._loaded_inputs:
             self._loaded_inputs = inputs
-            matching = row_filter(self.filter).select(snapshot.services, _filtered_texts)
+            matching = row_filter(self.filter).select(snapshot.services, _searchable_texts)
             self.services = sorted(matching, key=attrgetter("stack"))
             self.sorting.sort(self.services, SORT_VALUES, snapshot)
             has_all_row = self.offers_all and len(self.services) > 1 and not self.filter
@@ -273,7 +276,7 @@ class ServiceList(ListPane):
         if not self._is_table:
             return program_header(Pen(width))
         assert self.view is not None
-        pen = self._write_names(Pen(width).skip(3), ("stack", "quiet"), ("service", "quiet"))
+        pen = self._write_names(Pen(width).skip(len("▸● ")), ("stack", "quiet"), ("service", "quiet"))
         self._layout.fit(width, pen.room - STATE_WIDTH_MIN, self.view.snapshot.capabilities)
         return self._layout.write_titles(pen).write("state", "quiet").line()
 
@@ -282,7 +285,8 @@ class ServiceList(ListPane):
         snapshot = self.view.snapshot
         pen = Pen(width).write(*self.cursor_marker(position))
         if (service := self._rows[position]) is None:
-            return pen.skip(2 if self._is_table else 3).write(EVERYTHING.name).line()
+            glyph_width = len("● ") if self._is_table else len(" ● ")
+            return pen.skip(glyph_width).write(EVERYTHING.name).line()
         glyph, ink = service_glyph_and_ink(service)
         if not self._is_table:
             return program_line(service, snapshot, (glyph, ink), pen, with_usage=self._has_usage)
@@ -300,12 +304,15 @@ class ServiceList(ListPane):
 
     def _write_names(self, pen: Pen, stack: Span, service: Span) -> Pen:
         if self._longest_stack:
-            pen.write_padded(stack[0], min(max(5, self._longest_stack), pen.width // 6), stack[1]).skip()
-        room = min(max(7, self._longest_name), max(10, pen.width // 3))
+            stack_width = max(len("stack"), self._longest_stack)
+            pen.write_padded(stack[0], min(stack_width, pen.width // STACK_SHARE), stack[1]).skip()
+        wanted_width = max(len("service"), self._longest_name)
+        width_max = max(NARROW_NAME_WIDTH_MAX, pen.width // NAME_SHARE)
+        room = min(wanted_width, width_max)
         return pen.write(fit_name(service[0], room), service[1]).skip()
 
 
-def _filtered_texts(service: ServiceRow) -> tuple[str, ...]:
+def _searchable_texts(service: ServiceRow) -> tuple[str, ...]:
     """Return the texts that a filter is matched against, whichever columns are on the screen."""
     names = (service.name, service.stack, service.short_name)
     return *names, service.mode, service.ports, service.address, service.version, one_line(service.state_text)

@@ -50,7 +50,8 @@ class StatusLine(LineWidget):
 def _with_updates(clauses: list[Clause], snapshot: ClusterSnapshot, room: int) -> list[Clause]:
     """Add the progress of each update that the badge leaves out. "What happened" has the cause of a failure."""
     # An update can stay paused for days, so the leader and the count of managers have priority over it.
-    room -= len("  ") + sum(len(" · ") + line_width(clause[0]) for clause in clauses[:3])
+    leading_clauses = clauses[:3]  # who leads, whether writes work, and how many managers are up
+    room -= len("  ") + sum(len(" · ") + line_width(clause[0]) for clause in leading_clauses)
     before: list[Clause] = []
     after: list[Clause] = []
     updates = [(service, service.update) for service in snapshot.services if service.update]

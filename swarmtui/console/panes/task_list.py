@@ -22,6 +22,16 @@ from swarmtui.objects.states import TaskState
 from swarmtui.util.durations import format_age
 
 WHY_WIDTH_MIN = 18
+WHY_SHARE = 4  # the optional columns leave at least a quarter of the pane for the reason
+NAME_WIDTH_MIN = 8
+NAME_SHARE = 3  # the names take at most a third of the pane,
+NARROW_NAME_WIDTH_MAX = 12  # or this many cells if that is more
+TAG_WIDTH_MIN = 2  # cells kept after the longest name, where an update puts `old` or `new`
+NODE_WIDTH_MIN = 6
+NODE_SHARE = 6  # the nodes' names take at most a sixth of the pane
+STATE_WIDTH = 12
+AGE_WIDTH = 6
+PATH_STATES_MAX = 5  # how many of a task's latest states the column `path` shows
 
 
 def _version_cell(task: TaskRow, snapshot: ClusterSnapshot) -> Span:
@@ -75,7 +85,7 @@ COLUMNS: list[PaneColumn[TaskRow]] = [
     ),
     PaneColumn(
         title="path",
-        cell=lambda task, _: (" ".join(task.path[-5:]), "quiet"),
+        cell=lambda task, _: (" ".join(task.path[-PATH_STATES_MAX:]), "quiet"),
         sort_value=lambda task, _: task.path,
         rank=6,
         width=9,
@@ -138,12 +148,12 @@ class TaskList(ListPane):
         """Return the task's reason. Docker's errors are not shortened, so that they can be looked up."""
         return one_line(task.state_reason if self._is_swarm else task.brief_reason)
 
-    def _filter_columns(self, task: TaskRow) -> tuple[str, ...]:
+    def _searchable_texts(self, task: TaskRow) -> tuple[str, ...]:
         return task.name, task.node, task.version, task_appearance(task)[1], self._reason_text(task)
 
     def _filter_and_sort(self, snapshot: ClusterSnapshot) -> None:
         tasks = (task for task in snapshot.tasks if self.with_past or not task.past)
-        self.tasks = row_filter(self.filter).select(tasks, self._filter_columns)
+        self.tasks = row_filter(self.filter).select(tasks, self._searchable_texts)
         hidden_ids = self._tasks_to_hide()
         self._hidden_count = len(hidden_ids)
         if hidden_ids:
@@ -172,7 +182,7 @@ class TaskList(ListPane):
         return self.tasks[position].id
 
     def row_fields(self, position: int) -> tuple[str, ...]:
-        return self._filter_columns(self.tasks[position])
+        return self._searchable_texts(self.tasks[position])
 
     def chosen(self) -> TaskRow | None:
         return self.tasks[self.chosen_row] if self.chosen_row is not None else None
@@ -191,9 +201,10 @@ class TaskList(ListPane):
     def header(self, width: int) -> Line:
         pen = Pen(width).skip().write_padded("task", self._name_width(width), "quiet").skip()
         pen.write_padded("node", self._node_width(width), "quiet").skip()
-        pen.write_padded("state", 12, "quiet").write_number("age", 6, "quiet").skip()
+        pen.write_padded("state", STATE_WIDTH, "quiet").write_number("age", AGE_WIDTH, "quiet").skip()
         assert self.view is not None
-        self._layout.fit(width, pen.room - max(WHY_WIDTH_MIN, width // 4), self.view.snapshot.capabilities)
+        why_width = max(WHY_WIDTH_MIN, width // WHY_SHARE)
+        self._layout.fit(width, pen.room - why_width, self.view.snapshot.capabilities)
         return self._layout.write_titles(pen).write("why", "quiet").line()
 
     def row(self, position: int, width: int) -> Line:
@@ -207,8 +218,8 @@ class TaskList(ListPane):
         tag = f" {task.generation}" if task.generation else ""
         pen.write(fit_name(one_line(task.name), self._name_width(width) - len(tag)) + tag, name_ink).skip()
         pen.write_padded(one_line(task.node) or "–", self._node_width(width), quiet).skip()
-        pen.write_padded(f"{glyph} {word}", 12, ink)
-        pen.write_number(format_age(self._now - task.since) if task.since else "", 6, "quiet").skip()
+        pen.write_padded(f"{glyph} {word}", STATE_WIDTH, ink)
+        pen.write_number(format_age(self._now - task.since) if task.since else "", AGE_WIDTH, "quiet").skip()
         assert self.view is not None
         snapshot = self.view.snapshot
         # A task without a process has no usage to show, so its reason gets the space.
@@ -223,11 +234,13 @@ class TaskList(ListPane):
         return pen.write_padded(self.scrolled_text(reason), pen.room, why_ink).line()
 
     def _name_width(self, width: int) -> int:
-        longest = max(8, self._longest_by_field["name"] + max(2, self._longest_by_field["generation"] + 1))
-        return min(longest, max(12, width // 3))
+        tag_width = max(TAG_WIDTH_MIN, len(" ") + self._longest_by_field["generation"])
+        wanted_width = max(NAME_WIDTH_MIN, self._longest_by_field["name"] + tag_width)
+        width_max = max(NARROW_NAME_WIDTH_MAX, width // NAME_SHARE)
+        return min(wanted_width, width_max)
 
     def _node_width(self, width: int) -> int:
-        return max(6, min(self._longest_by_field["node"], width // 6))
+        return max(NODE_WIDTH_MIN, min(self._longest_by_field["node"], width // NODE_SHARE))
 
     def scroll_to_service(self, service: str) -> None:
         first = next((position for position, task in enumerate(self.tasks) if task.service == service), None)

@@ -17,7 +17,11 @@ LANDMARKS: dict[str, Span] = {
     "fault": ("✗", "bad"),
     "marker": ("▪", "strong"),
 }
-"""The symbol for each kind of event. If several share a cell, the one listed last is shown."""
+"""The symbol for each kind of event. If several share a cell, the one listed last is shown.
+
+`node` and `gap` are landmarks only on a Docker swarm. There, a `gap` event says that the console has lost or regained
+its connection to the swarm, or the swarm its leader. The keys' label calls that an outage.
+"""
 
 
 class TimeBar(LineWidget):
@@ -49,7 +53,7 @@ def keys_line(time: TimeView, width: int, *, is_swarm: bool) -> Line:
     keys += [("q", "quit"), ("?", "help"), ("m", "marker")]
     pen = Pen(width)
     for key_text, label in keys:
-        if len(key_text) + len(label) + 2 <= pen.room:
+        if len(f" {key_text} {label}") <= pen.room:
             pen.write(f" {key_text} ", "key").write(label, "quiet").skip()
     return pen.line()
 

@@ -24,6 +24,9 @@ NOTICE_ROWS_MAX = 2
 WARNING_ROWS_MAX = 5
 CONSEQUENCE_S = 2.0  # an exit or start this soon after a row is taken to be its consequence
 TIME_WIDTH = len(" 12:01:07  ")
+GLYPH_MARGINS = len(" ! ") + 1  # a glyph before the text, and a free cell after it
+WRAP_WIDTH_MIN = 9
+FAULT_TEXT_WIDTH_MIN = 16  # the notes after a fault's text cannot shorten it further
 BANNER_INKS = {"good": "", "warn": "warn", "bad": "error"}
 
 
@@ -240,8 +243,10 @@ def _has_fault_row(banner: Banner, snapshot: ClusterSnapshot) -> bool:
 def _fault_rows(faults: Sequence[ActiveFault], view: View, width: int, room: int) -> list[Line]:
     lines: list[Line] = []
     for position, fault in enumerate(faults[: max(0, room)], 1):
-        spare = room - len(lines) - 1 - (len(faults) - position)
-        wrapped = [textwrap.wrap(one_line(warning), max(9, width - 4)) for warning in fault.warnings]
+        faults_after = len(faults) - position  # each of them needs a row, as this one does
+        spare = room - len(lines) - 1 - faults_after
+        wrap_width = max(WRAP_WIDTH_MIN, width - GLYPH_MARGINS)
+        wrapped = [textwrap.wrap(one_line(warning), wrap_width) for warning in fault.warnings]
         while wrapped and sum(map(len, wrapped)) > spare:
             wrapped.pop()
         lines.append(_fault_row(fault, view, width, len(fault.warnings) - len(wrapped)))
@@ -263,7 +268,7 @@ def _fault_row(fault: ActiveFault, view: View, width: int, unshown_warnings: int
         noun = "warnings" if unshown_warnings > 1 else "warning"
         notes.append((f"; +{unshown_warnings} {noun} (enter)", "warn"))
     pen = Pen(width).write(f" {view.format_time(fault.since)}  ", "quiet").write(f"{fault_glyph(fault)} ", "warn")
-    text = shorten(one_line(fault.text), max(16, pen.room - line_width(notes)))
+    text = shorten(one_line(fault.text), max(FAULT_TEXT_WIDTH_MIN, pen.room - line_width(notes)))
     return pen.write(text, "strong").write_spans(notes).line()
 
 
@@ -283,7 +288,7 @@ def _banner_rows(banner: Banner, view: View, width: int, room: int, *, is_over: 
     if banner.steps and (room == 1 or len(f" → {steps[0][0]}") < head.room):
         head.write(" → ", "quiet").write(*steps.pop(0))
     lines = [head.line()]
-    wrapped_steps = _fit_steps(steps, text_width - 2, room - 1)
+    wrapped_steps = _fit_steps(steps, text_width - len("├ "), room - len(lines))
     for number, (rows, step_ink) in enumerate(wrapped_steps, 1):
         branch, continuation = ("╰", " ") if number == len(wrapped_steps) else ("├", "│")
         for position, text in enumerate(rows):
@@ -294,7 +299,7 @@ def _banner_rows(banner: Banner, view: View, width: int, room: int, *, is_over: 
 
 def _fit_steps(steps: Sequence[Span], width: int, room: int) -> list[tuple[list[str], str]]:
     """Wrap each step, and return (rows, style) for those that fit. Steps share a row if space is short."""
-    wrapped_steps = [(textwrap.wrap(text, max(width, 9)), ink) for text, ink in steps]
+    wrapped_steps = [(textwrap.wrap(text, max(width, WRAP_WIDTH_MIN)), ink) for text, ink in steps]
     position = 0
     while sum(len(rows) for rows, _ in wrapped_steps) > room and position + 1 < len(wrapped_steps):
         (first, ink), (second, other_ink) = wrapped_steps[position : position + 2]
@@ -311,8 +316,10 @@ def _fit_steps(steps: Sequence[Span], width: int, room: int) -> list[tuple[list[
 def _draw_paragraph(glyph: str, parts: Sequence[str], ink: str, width: int, max_rows: int) -> list[Line]:
     """Draw each part on its own row or, if that does not fit, all parts as running text."""
     rows = list(parts)
-    if len(rows) > max_rows or any(len(row) > width - 4 for row in rows):
-        rows = textwrap.wrap("; ".join(parts), max(width - 4, 9), max_lines=max(1, max_rows), placeholder=" …")
+    text_width = width - GLYPH_MARGINS
+    if len(rows) > max_rows or any(len(row) > text_width for row in rows):
+        wrap_width = max(text_width, WRAP_WIDTH_MIN)
+        rows = textwrap.wrap("; ".join(parts), wrap_width, max_lines=max(1, max_rows), placeholder=" …")
     lines = []
     for number, row in enumerate(rows[:max_rows]):
         sign = glyph if number == 0 else " "

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from swarmtui.console.drawing.connection_graph import connection_legend, connection_row
-from swarmtui.console.drawing.frame import FRAME_CELLS
+from swarmtui.console.drawing.frame import FRAME_CELLS, PADDED_FRAME_CELLS
 from swarmtui.console.drawing.ink import Line, Pen, Span, one_line
 from swarmtui.console.drawing.write_graph import Second, bar_rows, leader_row, seconds_shown
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
@@ -18,6 +18,7 @@ from swarmtui.util.durations import format_duration
 LABEL_WIDTH = len(" connections ")
 LEGEND_WIDTH = 26
 UNFRAMED_ROWS_MAX = 2
+TWO_COLUMN_WIDTH_MIN = 2 * GRAPH_SECONDS - LEGEND_WIDTH  # a narrower graph gives each second only one column
 
 
 class WritePane(FramedPane):
@@ -42,7 +43,7 @@ class WritePane(FramedPane):
             return self._draw_writes_alone(snapshot, width, height)
         row_width = width - FRAME_CELLS if is_framed else width
         graph_width = row_width - LABEL_WIDTH - LEGEND_WIDTH
-        if graph_width < 2 * GRAPH_SECONDS - LEGEND_WIDTH:  # too narrow to give each second two columns
+        if graph_width < TWO_COLUMN_WIDTH_MIN:
             graph_width = min(graph_width, GRAPH_SECONDS)
         legend = [(f"{_write_rate(seconds)}/s", ""), *_last_outage_legend(snapshot)]
         rows = [_labelled("writes", bar_rows(seconds, graph_width, 1)[0], legend, row_width)]
@@ -58,8 +59,10 @@ class WritePane(FramedPane):
 
     def _draw_writes_alone(self, snapshot: ClusterSnapshot, width: int, height: int) -> list[Line]:
         seconds = graph_seconds(snapshot)
-        rows = [*bar_rows(seconds, width - 4, height - 3), leader_row(seconds, width - 4)]
-        shown_seconds = seconds_shown(len(seconds), width - 4)
+        graph_width = width - PADDED_FRAME_CELLS
+        bar_height = height - FRAME_CELLS - 1  # the last row names the leaders
+        rows = [*bar_rows(seconds, graph_width, bar_height), leader_row(seconds, graph_width)]
+        shown_seconds = seconds_shown(len(seconds), graph_width)
         peak = max((second.writes or 0 for second in seconds[-shown_seconds:]), default=0)
         detail = [(f" now {_write_rate(seconds)} per second, peak {peak:,} ", ""), *_last_outage_legend(snapshot)]
         title = f"Writes in the last {shown_seconds} s"
@@ -77,7 +80,10 @@ def _write_rate(seconds: Sequence[Second]) -> str:
 
 
 def graph_seconds(snapshot: ClusterSnapshot) -> list[Second]:
-    """Return the data for each complete second, oldest first. An outage that just began is shown in the last one."""
+    """Return the data for each complete second, oldest first.
+
+    An outage is a period in which the cluster cannot commit writes. One that just began is shown in the last second.
+    """
     axis = snapshot.last_minute
     seconds = []
     for second in axis:
@@ -100,6 +106,7 @@ def connection_seconds(snapshot: ClusterSnapshot) -> list[ByService | None]:
 
 
 def _last_outage_legend(snapshot: ClusterSnapshot) -> list[Span]:
+    """Say that writes are stopped, or for how long they last were, if that ended within the graph's minute."""
     began, ended = max(snapshot.outages, key=lambda outage: outage[0], default=(0.0, 0.0))
     if ended is None:
         return [(" ╳ stopped ", "bad")]
