@@ -87,7 +87,11 @@ class Convergence(Struct, frozen=True):
         if not self.failures:
             return ""
         reasons = "; ".join(dict.fromkeys(self.failures))
-        summary = f"{len(self.failures)} of {self.wanted} tasks failed and will not be restarted: {reasons}"
+        outcome = "failed and will not be restarted"
+        if any(slot.final is not None and slot.final.status.ended_by_user for slot in self.accounts):
+            # After `kill --for`, the host starts them again, and the records do not show that.
+            outcome = "failed and will not be restarted by the restart policy"
+        summary = f"{len(self.failures)} of {self.wanted} tasks {outcome}: {reasons}"
         if any(slot.failure and slot.serving for slot in self.accounts):
             return f"{summary}; the old tasks keep running"
         return summary

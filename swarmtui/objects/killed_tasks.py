@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 
 from swarmtui.objects.causes import was_lost_in_restart
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.slots.account import account_for_slots
+from swarmtui.objects.states import RestartCondition, TaskState
 
 
 def killed_for_good(service: Service, tasks: Iterable[Task], nodes: Iterable[Node]) -> list[Task]:
@@ -20,6 +21,18 @@ def killed_for_good(service: Service, tasks: Iterable[Task], nodes: Iterable[Nod
 def services_left_down(services: Iterable[Service], tasks: Sequence[Task], nodes: Sequence[Node]) -> list[str]:
     """Return the sorted names of the services that have a killed task that nothing will replace."""
     return sorted(service.name for service in services if killed_for_good(service, tasks, nodes))
+
+
+def is_loss_unrecorded(task: Task, off_since: Mapping[str, float]) -> bool:
+    """Whether the task died with its node and will stay down, but the leader has yet to record that.
+
+    `off_since` says when nodes went off, in epoch seconds by their IDs.
+    """
+    if task.node_id not in off_since or task.spec.restart_policy.condition is not RestartCondition.NONE:
+        return False
+    if task.status.state.is_terminal:
+        return task.desired_state <= TaskState.RUNNING
+    return task.status.state >= TaskState.STARTING and task.status.timestamp <= off_since[task.node_id]
 
 
 def start_advice(names: Sequence[str]) -> str:

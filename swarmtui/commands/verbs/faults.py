@@ -34,12 +34,12 @@ from swarmtui.commands.query.targets import as_command_errors, resolve_node
 from swarmtui.commands.query.views import fetch, fetch_view, tables_from_records
 from swarmtui.commands.waiting.nodes import wait_until_started
 from swarmtui.health.faults import faults_of_poll, paused_tasks, resume_advice
-from swarmtui.objects.killed_tasks import services_left_down, start_advice
+from swarmtui.objects.killed_tasks import is_loss_unrecorded, services_left_down, start_advice
 from swarmtui.objects.quantities import parse_duration_s
 from swarmtui.objects.traffic import OUTSIDE, End, EndKind
 from swarmtui.parsing.tables import typo_hint
 from swarmtui.util.errors import ExpectedError
-from swarmtui.wire.host_calls import FaultReport, FaultReports, GetFaults, HostReport, Power, Undo
+from swarmtui.wire.host_calls import FaultReport, FaultReports, GetFaults, HostReport, NodePower, Power, Undo
 from swarmtui.wire.node_calls import DELAY_MS_MAX, Consistency, Done
 
 LINK_SETTINGS = ("delay", "jitter", "loss")
@@ -47,6 +47,8 @@ LINK_FAILURES = ("reset", "refuse")
 GROUP_SEPARATOR = "/"
 REPORT_TIMEOUT_S = 5.0
 RECORDS_TIMEOUT_S = 1.0
+LOST_TASKS_TIMEOUT_S = 3.0
+LOST_TASKS_POLL_INTERVAL_S = 0.1
 
 
 def _parse_positive_duration(text: str) -> float:
@@ -281,17 +283,29 @@ async def run_undo(context: Context, arguments: Arguments) -> None:
 async def _report_healing(context: Context, before: HostReport, answer: Done, default_summary: str) -> None:
     """Report the faults that have ended since the report `before`. Raises CommandFailed if a node did not come back."""
     start_errors = answer.text.removeprefix(answer.summary).lstrip("; ")  # the nodes that the host could not start
-    exit_errors = await _wait_for_started_nodes(context, before)
+    started_nodes = await _find_started_nodes(context, before)
+    exit_errors = await _wait_for_started_nodes(context, started_nodes)
     exit_errors = [error for error in exit_errors if error not in start_errors]
     context.out.show(Line(answer.summary or default_summary, "Text"))
     await _report_ended_faults(context, before)
+    if started_nodes and not exit_errors:
+        await _wait_for_lost_tasks(context, started_nodes)
     await _report_remaining_tasks(context)
     if failures := "; ".join(filter(None, [start_errors, *exit_errors])):
         raise CommandFailed(await recovery_advice(context.cluster) or failures)
 
 
-async def _wait_for_started_nodes(context: Context, before: HostReport) -> list[str]:
-    """Wait for the nodes that have been started since `before`, and return the errors of those that exit."""
+async def _find_started_nodes(context: Context, before: HostReport) -> list[NodePower]:
+    """Return the nodes that have been started since `before`, as they were then."""
+    nodes_off = {node.name: node for node in before.nodes if node.power not in (Power.RUNNING, Power.PAUSED)}
+    if not nodes_off:
+        return []
+    nodes = (await context.cluster.host.report(REPORT_TIMEOUT_S)).nodes
+    return [nodes_off[node.name] for node in nodes if node.name in nodes_off and node != nodes_off[node.name]]
+
+
+async def _wait_for_started_nodes(context: Context, nodes: Sequence[NodePower]) -> list[str]:
+    """Wait until the nodes respond, and return the errors of those that exit."""
 
     async def start_error(name: str) -> str:
         try:
@@ -300,13 +314,19 @@ async def _wait_for_started_nodes(context: Context, before: HostReport) -> list[
             return str(error)
         return ""
 
-    nodes_off = {node.name: node for node in before.nodes if node.power not in (Power.RUNNING, Power.PAUSED)}
-    if not nodes_off:
-        return []
-    nodes = (await context.cluster.host.report(REPORT_TIMEOUT_S)).nodes
-    started_names = [node.name for node in nodes if node.name in nodes_off and node != nodes_off[node.name]]
-    errors = await gather(*(partial(start_error, name) for name in started_names))
+    errors = await gather(*(partial(start_error, node.name) for node in nodes))
     return [error for error in errors if error]
+
+
+async def _wait_for_lost_tasks(context: Context, nodes: Sequence[NodePower]) -> None:
+    """Wait briefly until the records show which tasks died with these nodes and stay down."""
+    off_since = {node.node_id: node.since for node in nodes}
+    with trio.move_on_after(LOST_TASKS_TIMEOUT_S), suppress(ExpectedError):
+        while True:
+            records = await context.cluster.records("task", consistency=Consistency.STALE)
+            if not any(is_loss_unrecorded(task, off_since) for task in tables_from_records(records).tasks):
+                return
+            await trio.sleep(LOST_TASKS_POLL_INTERVAL_S)
 
 
 async def _report_remaining_tasks(context: Context) -> None:

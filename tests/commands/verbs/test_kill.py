@@ -97,9 +97,26 @@ async def test_heal_names_the_services_that_died_with_their_node(world):
     world.write("compose.yaml", MEMBERS)
     await world.must("up -d")
     await world.must("kill n1")
-    await world.must("heal")
-    await trio.sleep(10)
-    assert "start them with: swarmtui start db everywhere" in await healing_notes(world, "heal")
+    for command in ("heal", "undo"):
+        assert "start them with: swarmtui start db everywhere" in await healing_notes(world, command)
+
+
+@simulated
+async def test_heal_names_a_service_that_died_with_a_worker(world):
+    world.write("compose.yaml", PROJECT)
+    await world.must("up -d --workers 1")
+    await world.must("kill n2")
+    assert "start it with: swarmtui start web" in await healing_notes(world, "heal")
+
+
+@simulated
+async def test_no_command_says_that_a_service_killed_for_a_time_will_not_be_restarted(world):
+    world.write("compose.yaml", MEMBERS)
+    await world.must("up -d")
+    await world.must("kill db --for 20s")
+    await trio.sleep(5)
+    for command in ("status", "ps"):
+        assert "2 of 2 tasks failed and will not be restarted by the restart policy" in str(await world.run(command))
 
 
 @simulated
