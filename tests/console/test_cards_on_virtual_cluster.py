@@ -184,3 +184,17 @@ async def test_the_late_vote_of_a_paused_leader_is_not_counted(world: World):
     explanation = " ".join((await world.must(f"explain {re.search('term [0-9]+', screen)[0]}")).split())
     assert "2 of 3 votes" in explanation
     assert "it voted only after the election" in explanation
+
+
+@simulated
+async def test_an_update_says_why_its_new_task_is_not_ready(world: World):
+    async def fails(task) -> int:
+        return 1
+
+    world.programs["check.sh"] = fails
+    await world.must("up -d --managers 1")
+    await world.must(WEB)
+    async with watching(world) as console:
+        await world.must("service update -d --health-cmd 'sh check.sh' --health-start-period 5m web")
+        reason = "updating 0/4: failing health check: "
+        await console.until("the reason", lambda snapshot: snapshot.service("web").state_text.startswith(reason))

@@ -30,7 +30,7 @@ from swarmtui.health.troubles import (
     TroubleKind,
 )
 from swarmtui.health.verdict import ServiceVerdict, find_troubles, judge_service
-from swarmtui.objects.causes import brief_error
+from swarmtui.objects.causes import brief_error, cause_of, detail_of
 from swarmtui.objects.counting import completed_slot_count, count_replicas, down_nodes
 from swarmtui.objects.dependencies import make_lookup, why_not_running
 from swarmtui.objects.health import is_paused
@@ -39,6 +39,7 @@ from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.slots.account import SlotAccount
 from swarmtui.objects.slots.crash_loops import find_crash_loop
 from swarmtui.objects.specs import GlobalMode
+from swarmtui.objects.states import TaskCause, TaskState
 from swarmtui.objects.updates import with_brief_message
 from swarmtui.wire.host_calls import FaultReport, HostReport
 
@@ -102,6 +103,8 @@ class _ServiceEntry:
         working = (task for task in self.task_rows if task.is_running and not task.is_unproven)
         update = update_progress(service, (task.generation for task in working), wanted)
         row = service_row(service, replicas, list(self.task_rows), self.ink, update)
+        if row.state is ServiceState.UPDATING:
+            row = _add_failing_check_to_row(row, tasks)
         if self.context.is_swarm:
             row = attrs.evolve(row, address="")  # a swarm's ports are not on this machine
         return job_row(row, service, run_progress(service, tasks)) if service.is_job else row
@@ -190,6 +193,17 @@ def _with_brief_errors(text: str, service: Service, tasks: Sequence[Task]) -> st
     for status in {task.status.error: task.status for task in tasks if task.status.error}.values():
         text = text.replace(status.error, brief_error(status))
     return text
+
+
+def _add_failing_check_to_row(row: ServiceRow, tasks: Sequence[Task]) -> ServiceRow:
+    """Return the row of an update, with the reason if it waits for a task whose health check fails."""
+    if row.update is None or row.update.cause:
+        return row
+    for task in tasks:
+        is_awaited = task.desired_state is TaskState.RUNNING and cause_of(task.status) == TaskCause.AWAITS_HEALTH
+        if is_awaited and (failure := detail_of(task.status)):
+            return attrs.evolve(row, text=f"{row.update.summary}: failing health check: {failure}")
+    return row
 
 
 def _add_trouble_to_row(row: ServiceRow, verdict: ServiceVerdict, trouble: Trouble | None, now: float) -> ServiceRow:
