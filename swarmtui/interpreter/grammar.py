@@ -380,7 +380,8 @@ def _unknown_option_message(command: IndexedCommand, error: click.NoSuchOption) 
         return f"{error.option_name} goes before the command: {PROGRAM} --docker CONTEXT [--write] {command.words}"
     reason = command.foreign.get(error.option_name) or find_alternative(command.words, error.option_name)
     if reason is None:
-        text = _lower_first(error.format_message())
+        problem = f"no such option {error.option_name!r}."  # older versions of click word this differently
+        text = click.NoSuchOption(error.option_name, problem, error.possibilities).format_message()
         metavars = [parameter.metavar for parameter in command.parameters if not parameter.flags]
         first_character = error.option_name[1:2]
         looks_like_signal = first_character.isdecimal() or first_character.isupper()  # as for kill(1)
