@@ -10,7 +10,7 @@ import pytest
 from swarmtui.sim.cluster import SimulatedCluster
 from swarmtui.sim.parameters import NetworkParameters, Parameters
 
-SEEDS = range(25)
+SEEDS = range(50)  # about one seed in eight finds the rarest planted bug
 STORMY = Parameters(
     nodes=3,
     duration_s=5.0,
