@@ -5,7 +5,7 @@ from __future__ import annotations
 import random
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from swarmtui.console.actions.risk import predict
@@ -34,6 +34,7 @@ acts = st.one_of(
 @pytest.mark.slow
 @settings(max_examples=60, deadline=None)
 @given(st.lists(st.tuples(acts, st.floats(0.01, 5.0), st.booleans()), max_size=12))
+@example([(("kill", "n1"), 1.0, False), (("partition", "n1", "n2", "n3"), 1.0, True)])
 def test_quorum_figures_are_consistent_after_any_faults(script) -> None:
     cluster = ScriptedCluster()
     model = Model(cluster.manifest)
@@ -53,8 +54,13 @@ def test_quorum_figures_are_consistent_after_any_faults(script) -> None:
         for name in NAMES:
             prediction = predict(Invocation(("kill", name)), model, snapshot)
             assert prediction is not None
-            voters = prediction.effect.voters
-            assert prediction.effect.loses_quorum == (voters is not None and voters.after < 3)
+            effect = prediction.effect
+            assert effect.text or not effect.needs_confirmation
+            if effect.voters is not None:
+                assert effect.loses_quorum == (effect.voters.after < 3)
+            else:  # the largest side keeps its size, as when one of two equal sides loses a manager
+                is_live_voter = name in snapshot.voters and name in snapshot.connectivity.live
+                assert effect.loses_quorum == (is_live_voter and quorum.up < 3)
 
 
 @given(st.integers(1, 9), st.data())

@@ -352,6 +352,8 @@ def _build_effect(
             f"writes stop until {recovery}" if loses_quorum else _describe_outlook(quorum.voters, up_after, new_links)
         )
         sentences.append(f"{quorum.needed} needed: {outcome}")
+    elif loses_quorum and lost:
+        sentences.append(f"quorum is already lost, and this also affects {', '.join(lost)}")
     text = "; ".join(filter(None, [*sentences, _describe_last_task_losses(outages)]))
     change = Voters(up_before, up_after, quorum.voters, quorum.needed) if up_before != up_after else None
     # The quorum may be lost already. A command that touches no manager is then not to blame.
