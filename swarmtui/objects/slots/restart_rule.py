@@ -13,6 +13,8 @@ client can tell what the leader will do.
 Deliberate differences from swarmkit:
 
 - Moving to another node does not count as an attempt.
+- A global service returns to a node when an update removes the constraint that excluded it, even if the condition is
+  none. swarmkit does that only for a rollback.
 - The time by which the restart delay has grown does not count towards the window. Otherwise the growing delay would
   keep a slot from ever using up its attempts.
 """
@@ -29,6 +31,7 @@ from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.slots.lifecycle import creation_order, died_with_its_node, ended_by_itself, has_ended, is_runnable
 from swarmtui.objects.slots.outcomes import AttemptOutcome, task_outcome
+from swarmtui.objects.specs import GlobalMode
 from swarmtui.objects.states import RestartCondition, TaskState
 from swarmtui.objects.updates import awaits_update, is_under_way, update_start_version
 
@@ -67,6 +70,8 @@ def may_restart(task: Task, cause: ReplacementCause, slot_tasks: Iterable[Task],
     policy = service.spec.task_template.restart_policy
     if cause is ReplacementCause.STOPPED and is_runnable(task):
         return True
+    if cause is ReplacementCause.STOPPED and _was_stopped_before_update(task, service):
+        return True
     if predates_start(task, service):
         return True
     if policy.condition is RestartCondition.NONE:
@@ -76,6 +81,18 @@ def may_restart(task: Task, cause: ReplacementCause, slot_tasks: Iterable[Task],
     if task.status.state is TaskState.COMPLETE and (service.is_job or policy.condition is RestartCondition.ON_FAILURE):
         return False
     return not policy.max_attempts or count_restart_attempts(task, slot_tasks, service) < policy.max_attempts
+
+
+def _was_stopped_before_update(task: Task, service: Service) -> bool:
+    """Whether this stopped task belongs to a global service whose spec has changed since.
+
+    A constraint may have excluded the task's node, and the change may have removed that constraint.
+    """
+    if not isinstance(service.mode, GlobalMode):
+        return False
+    # On a Docker swarm, spec versions are checksums, and so have no order.
+    has_other_spec = task.service_spec_version != service.spec_version
+    return has_other_spec and task.version <= service.spec_version
 
 
 def count_restart_attempts(task: Task, slot_tasks: Iterable[Task], service: Service) -> int:
