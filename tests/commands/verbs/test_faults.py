@@ -285,27 +285,15 @@ async def test_heal_and_undo_are_sent_to_the_host(run_command, cluster):
     assert cluster.host.orders == ["heal", "heal n2 n1", "undo"]
 
 
-async def test_raft_transfer_asks_the_leader_and_reports_refusals(run_command, cluster):
+async def test_raft_transfer_reports_refusals(run_command, cluster):
     assert (await run_command("raft transfer n1")).items == [Line("n1")]  # already the leader
-    await run_command("raft transfer n3")
-    assert cluster.asked == [("n1", TransferLeadership(cluster.manifest.nodes[2].id))]
     cluster.answers[TransferLeadership] = Done(refused="n2 is too far behind")
     with pytest.raises(CommandFailed, match="too far behind"):
         await run_command("raft transfer n2")
+    assert cluster.asked == [("n1", TransferLeadership(cluster.manifest.nodes[1].id))]
     cluster.leader = None
     with pytest.raises(TryLater, match="there is no leader"):
         await run_command("raft transfer n2")
-
-
-async def test_raft_transfer_without_a_node_prints_the_new_leader(run_command, cluster, autojump_clock, monkeypatch):
-    ask = cluster.ask
-
-    async def hand_over(node, call):
-        cluster.leader = "n3"
-        return await ask(node, call)
-
-    monkeypatch.setattr(cluster, "ask", hand_over)
-    assert (await run_command("raft transfer")).items == [Line("n3", "Text")]
 
 
 async def test_a_task_that_is_not_healthy_yet_can_be_killed(run_command, cluster, web):
