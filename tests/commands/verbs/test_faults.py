@@ -296,6 +296,18 @@ async def test_raft_transfer_reports_refusals(run_command, cluster):
         await run_command("raft transfer n2")
 
 
+async def test_a_transfer_in_slow_motion_may_take_longer(run_command, cluster, autojump_clock, monkeypatch):
+    slow_report = attrs.evolve(await cluster.report("n1"), pace=20.0)
+
+    async def report(node, timeout_s=None):
+        return slow_report
+
+    with pytest.raises(CommandFailed, match="n3 did not become the leader"):
+        await run_command("raft transfer n3")
+    monkeypatch.setattr(cluster, "report", report)
+    assert (await run_command("raft transfer n3")).items == [Line("n3", "Text")]
+
+
 async def test_a_task_that_is_not_healthy_yet_can_be_killed(run_command, cluster, web):
     for task in cluster.store.tasks(service_id=web.id):
         starting = attrs.evolve(
