@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import resource
 
-IS_LABEL = 1 << 62  # the bit that is set in every label
+IS_LABEL = 1 << 62  # the highest bit of every label
 SIZES = (16_777_213, 262_139, 1_048_573)  # cluster, node, task: the largest primes of 24, 18 and 20 bits
 BITS = (24, 18, 20)
 
@@ -50,7 +50,8 @@ def read_label(pid: int) -> int:
         soft = resource.prlimit(pid, _LIMIT)[0]
     except (OSError, ValueError):
         return 0
-    return soft if soft & IS_LABEL and soft > 0 else 0
+    # RLIM_INFINITY is outside this range: it is -1 before Python 3.15, and then the largest 64-bit number.
+    return soft if IS_LABEL <= soft < 2 * IS_LABEL else 0
 
 
 def label_belongs_to(label: int, cluster_id: str, node_id: str = "") -> bool:
