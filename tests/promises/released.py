@@ -21,6 +21,8 @@ has an optional dependency.
 
 VERSION_0_9 (commit f66ed0b8, still format 2): like VERSION_0_8, with a service that is in a crash loop for as long as
 the file `broken` exists.
+
+VERSION_0_10 (commit 7274f3d9, still format 2): the same project and history as VERSION_0_9.
 """
 
 from __future__ import annotations
@@ -92,6 +94,7 @@ VERSION_0_6 = StoredCluster("version-0.6.0", "depot")
 VERSION_0_7 = StoredCluster("version-0.7.0", "harbor")
 VERSION_0_8 = StoredCluster("version-0.8.0", "wharf")
 VERSION_0_9 = StoredCluster("version-0.9.0", "quay")
+VERSION_0_10 = StoredCluster("version-0.10.0", "pier")
 
 
 def expected(real: RealCluster, name: str) -> Any:

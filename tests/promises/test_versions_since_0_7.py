@@ -8,7 +8,14 @@ import attrs
 import pytest
 
 from tests.cluster.conftest import RealCluster
-from tests.promises.released import VERSION_0_7, VERSION_0_8, VERSION_0_9, StoredCluster, assert_has_the_stored_state
+from tests.promises.released import (
+    VERSION_0_7,
+    VERSION_0_8,
+    VERSION_0_9,
+    VERSION_0_10,
+    StoredCluster,
+    assert_has_the_stored_state,
+)
 from tests.support.waiting import wait_for
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
@@ -28,6 +35,7 @@ RELEASES = {
     "0.7.0": Release(VERSION_0_7, db_starts=4, mail_runs=2, election="n3 leader of term 5"),
     "0.8.0": Release(VERSION_0_8, db_starts=2, mail_runs=4, election="n1 leader of term 4"),
     "0.9.0": Release(VERSION_0_9, db_starts=3, mail_runs=2, election="n3 leader of term 5"),
+    "0.10.0": Release(VERSION_0_10, db_starts=3, mail_runs=2, election="n3 leader of term 6"),
 }
 
 

@@ -24,6 +24,7 @@ RELEASES = {
     "0.7.0": "e695105d",
     "0.8.0": "93f2099e",
     "0.9.0": "f66ed0b8",
+    "0.10.0": "7274f3d9",
 }
 
 
@@ -44,7 +45,7 @@ def start_release(cluster, tmp_path_factory, monkeypatch):
 @pytest.mark.soak
 @pytest.mark.parametrize("version", RELEASES)
 def test_up_takes_over_a_running_cluster_with_its_data(cluster, start_release, version):
-    has_volumes = version >= "0.4.0"
+    has_volumes = version not in ("0.1.0", "0.2.0")
     start_release(RELEASES[version], FILE + WRITER * has_volumes)
     cluster.run("scale", "web=2")
     assert "restarting it with its data" in cluster.run("up", "-d").stdout
