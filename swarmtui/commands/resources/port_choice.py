@@ -93,19 +93,39 @@ def choose_ports(
                 if choice.published_range or not port.target_port:
                     target = f"port {port.target_port}" if port.target_port else "$PORT"
                     notes.append(f"{name}: {target} is published at {choice.published_port}")
-            elif not _is_privileged(port) or probe(port) != errno.EACCES:
-                choice = port
-            elif has_one_task(spec):
-                choice = attrs.evolve(port, publish_mode=PublishMode.HOST)  # we may not bind it, but the engine may
             else:
-                choice = port
-                notes.append(
-                    f"{name}: only the container engine may listen on port {port.published_port}, and it serves one "
-                    f"container; run one replica, or publish a port above {PRIVILEGED_PORT_MAX}"
-                )
+                choice, warnings = _choose_publisher(name, spec, port, probe)
+                notes += warnings
             ports.append(choice)
         chosen_specs[name] = attrs.evolve(spec, endpoint_spec=EndpointSpec(tuple(ports)))
     return chosen_specs, notes
+
+
+def choose_publishers(spec: ServiceSpec) -> tuple[ServiceSpec, list[str]]:
+    """Let the container engine publish the ports that we may not bind. Return the service and notes for the user.
+
+    Unlike `choose_ports`, this changes no port's number.
+    """
+    ports = []
+    notes = []
+    for port in spec.endpoint_spec.ports:
+        choice, warnings = _choose_publisher(spec.name, spec, port, _bind_errno)
+        ports.append(choice)
+        notes += warnings
+    return attrs.evolve(spec, endpoint_spec=EndpointSpec(tuple(ports))), notes
+
+
+def _choose_publisher(name: str, spec: ServiceSpec, port: PortConfig, probe: Probe) -> tuple[PortConfig, list[str]]:
+    """Return the port, in host mode if only the engine may bind it, and a warning if the engine cannot serve it."""
+    if not _is_privileged(port) or probe(port) != errno.EACCES:
+        return port, []
+    if has_one_task(spec):
+        return attrs.evolve(port, publish_mode=PublishMode.HOST), []
+    warning = (
+        f"{name}: only the container engine may listen on port {port.published_port}, and it serves one "
+        f"container; run one replica, or publish a port above {PRIVILEGED_PORT_MAX}"
+    )
+    return port, [warning]
 
 
 def _candidate_ports(port: PortConfig, skip: int) -> Iterable[PortConfig]:

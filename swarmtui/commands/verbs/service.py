@@ -24,7 +24,15 @@ from swarmtui.commands.images.pins import refuse_image_of_other_checkout, refuse
 from swarmtui.commands.logs.task_output import LOG_FOREIGN, LOG_OPTIONS, show_logs
 from swarmtui.commands.options.scale import SCALES
 from swarmtui.commands.options.secrets import make_id_resolver
-from swarmtui.commands.options.service import CREATE, FOREIGN, UPDATE, build_spec, scaled_spec, updated_spec
+from swarmtui.commands.options.service import (
+    CREATE,
+    FOREIGN,
+    PUBLISH_ADD,
+    UPDATE,
+    build_spec,
+    scaled_spec,
+    updated_spec,
+)
 from swarmtui.commands.options.update import refuse_changes_with_rollback
 from swarmtui.commands.query.inspect_json import to_api_json, with_defaults
 from swarmtui.commands.query.listing_options import (
@@ -38,7 +46,7 @@ from swarmtui.commands.query.pretty import pretty_service
 from swarmtui.commands.query.target_effects import removal_effect, rollback_effect, scale_effect, update_effect
 from swarmtui.commands.query.targets import TargetKind, find_service
 from swarmtui.commands.query.views import fetch, fetch_for_listing
-from swarmtui.commands.resources.port_choice import with_chosen_ports
+from swarmtui.commands.resources.port_choice import choose_publishers, with_chosen_ports
 from swarmtui.commands.services.renew import change_and_renew
 from swarmtui.commands.services.spec_change import change_spec
 from swarmtui.commands.verbs.service_listings import SERVICES
@@ -107,14 +115,21 @@ async def run_update(context: Context, arguments: Arguments) -> None:
     for warning in spelling_warnings(arguments.get_texts("constraint_add")):
         context.out.show(Note(warning))
     with_secret_and_config_ids = await make_id_resolver(context, arguments)
+    port_notes: list[str] = []  # shown afterwards, because `change` may run more than once
 
     def change(spec: ServiceSpec) -> ServiceSpec:
-        return with_secret_and_config_ids(updated_spec(spec, arguments, _service_inputs(context)))
+        nonlocal port_notes
+        spec = updated_spec(spec, arguments, _service_inputs(context))
+        if arguments.repeated(PUBLISH_ADD) and spec.task_template.is_container:
+            spec, port_notes = choose_publishers(spec)
+        return with_secret_and_config_ids(spec)
 
     if arguments.get_flag("force") or arguments.get_text("image"):
         service = await _update_with_image(context, word, change)
     else:
         service = await change_spec(context, word, change)
+    for text in port_notes:
+        context.out.show(Note(text))
     await resume_update(context.cluster, service)
     context.out.show(Line(word))
     await _wait_for_update(context, arguments, service)

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import errno
+
 import attrs
 import pytest
 import trio
@@ -13,7 +15,7 @@ from swarmtui.objects.image_label import image_label
 from swarmtui.objects.operations import Update
 from swarmtui.objects.records import Cluster, Service
 from swarmtui.objects.specs import GlobalMode, HealthConfig, PortConfig, ReplicatedMode
-from swarmtui.objects.states import RestartCondition, TaskState
+from swarmtui.objects.states import PublishMode, RestartCondition, TaskState
 from swarmtui.wire.host_calls import PublishedPort
 from tests.commands.fakes import FakeCluster
 
@@ -346,6 +348,29 @@ async def test_publish_add_parses_a_containers_port_as_create_does(run_command, 
     await run_command("service create -d --name web nginx")
     await run_command(f"service update -d --publish-add {port} web")
     assert cluster.service("web").spec.endpoint_spec.ports == expected
+
+
+@pytest.mark.parametrize(
+    ("error", "options", "mode", "warnings"),
+    [
+        (0, "", PublishMode.INGRESS, 0),
+        (errno.EADDRINUSE, "", PublishMode.INGRESS, 0),
+        (errno.EACCES, "", PublishMode.HOST, 0),
+        (errno.EACCES, "--force", PublishMode.HOST, 0),
+        (errno.EACCES, "--force --replicas 2", PublishMode.INGRESS, 1),
+    ],
+)
+async def test_the_engine_publishes_an_added_port_that_we_may_not_bind(
+    run_command, cluster, monkeypatch, error, options, mode, warnings
+):
+    monkeypatch.setattr("swarmtui.commands.resources.port_choice.bind_error", lambda *_: error)
+    await run_command("service create -d --name web nginx")
+    for _ in range(2):  # adding the port again must not take it from the engine
+        out = await run_command(f"service update -d {options} --publish-add 127.0.0.1:81:80 web")
+        (port,) = cluster.service("web").spec.endpoint_spec.ports
+        assert port.publish_mode is mode
+        notes = [item.text for item in out.items if isinstance(item, Note)]
+        assert sum("only the container engine may listen on port 81" in note for note in notes) == warnings
 
 
 @pytest.mark.parametrize("port", ["8080:auto", "0:80", "8000-8009:80"])
