@@ -8,8 +8,9 @@ From the public interface down:
     connection        `connect`; outside trio, asyncio_bridge or blocking_bridge passes calls to a trio_thread
     temporary         `start`, which runs a project on a temporary cluster and connects to it
     discovery         finds the cluster's directory
-    cluster           `Cluster`, whose methods are in kv, locks, services, nodes, tasks, secrets, events and backup
-    lock_claim        the rules of a lock, and key_changes those of a watch; the simulator runs both
+    cluster           `Cluster`, whose methods are in kv, services, nodes, tasks, secrets, events and backup
+    locks/            locks, and the writes that they protect
+    key_changes       a watch of keys; `streams` lets it outlast a cancelled read
     power_plan, power decide and carry out kill, stop, start and restart of services and tasks
     health            waits until services are healthy; frozen_tasks finds those that another program has paused
     targets           resolves an argument such as leader, web or web.2
@@ -45,6 +46,8 @@ if TYPE_CHECKING:
         ClientError,
         Conflict,
         FaultMissedWarning,
+        LockHeld,
+        LockLost,
         NoCluster,
         NoHost,
         NoLeader,
@@ -58,7 +61,7 @@ if TYPE_CHECKING:
         Unknown,
     )
     from swarmtui.client.key_changes import KeyChange
-    from swarmtui.client.locks import Fence, LockHeld, LockLost
+    from swarmtui.client.locks import Fence
     from swarmtui.client.targets import NoSuchTarget
     from swarmtui.client.temporary import start
     from swarmtui.wire.node_calls import Consistency
@@ -99,8 +102,6 @@ _DEFINING_MODULES = {
     "NoSuchTarget": "targets",
     "KeyChange": "key_changes",
     "Fence": "locks",
-    "LockHeld": "locks",
-    "LockLost": "locks",
 }
 """The module that defines each exported name. Names that are not listed are in `errors`."""
 

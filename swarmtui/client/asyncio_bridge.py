@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncIterator, Awaitable, Callable
+from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable
+from concurrent.futures import Future
 from contextlib import AbstractAsyncContextManager, asynccontextmanager, suppress
 from typing import Any, cast
 
 from swarmtui.client.cluster import Cluster
 from swarmtui.client.errors import ClientError
+from swarmtui.client.locks.fence import Fence, holder_block
 from swarmtui.client.proxy import END, BlockingProxy, BlockingStream
 from swarmtui.client.trio_thread import TrioThread
 
@@ -45,12 +47,8 @@ class _AsyncioBridge:
         finally:
             job.cancel()
 
-    async def iterate(self, stream: BlockingStream) -> AsyncIterator[Any]:
-        try:
-            while (item := await self.call(stream.next)) is not END:
-                yield item
-        finally:
-            stream.close()
+    def iterate(self, stream: BlockingStream) -> AsyncIterator[Any]:
+        return _AsyncioGenerator(stream)
 
     @asynccontextmanager
     async def lock(self, context: AbstractAsyncContextManager[Any]) -> AsyncIterator[Any]:
@@ -59,7 +57,9 @@ class _AsyncioBridge:
         hold = self.thread.hold(context, body.interrupt)
         try:
             with body:
-                yield await asyncio.wrap_future(hold.entered)
+                fence = await asyncio.wrap_future(hold.entered)
+                with holder_block(fence, body.has_cancelled_caller):
+                    yield fence
         except BaseException:
             hold.release()
             with suppress(ClientError):  # the body's exception takes precedence
@@ -67,6 +67,49 @@ class _AsyncioBridge:
             raise
         hold.release()
         await asyncio.wrap_future(hold.job.done)
+
+
+class _AsyncioGenerator(AsyncGenerator[Any, None]):
+    """A stream as an async generator. Unlike an ordinary one, it outlasts a cancelled read."""
+
+    def __init__(self, stream: BlockingStream) -> None:
+        self._stream = stream
+        self._one_reader = asyncio.Lock()
+        self._arrived: asyncio.Event | None = None  # for the item that was requested and not yet taken
+
+    async def asend(self, value: None) -> Any:
+        async with self._one_reader:
+            if self._stream.is_closed:
+                raise StopAsyncIteration
+            if self._arrived is None:
+                self._arrived = _event_when_done(self._stream.request())
+            await self._arrived.wait()
+            self._arrived = None
+            item = self._stream.take()
+        if item is END:
+            raise StopAsyncIteration
+        return item
+
+    async def athrow(self, *error: Any) -> Any:
+        """Close the stream and raise the error. `aclose` calls this."""
+        self._stream.close()
+        return await super().athrow(*error)
+
+    def __del__(self) -> None:
+        self._stream.close()
+
+
+def _event_when_done(future: Future[Any]) -> asyncio.Event:
+    """Unlike `asyncio.wrap_future`, this can be waited for again after a cancellation."""
+    loop = asyncio.get_running_loop()
+    done = asyncio.Event()
+
+    def notify(_: Future[Any]) -> None:
+        with suppress(RuntimeError):  # the loop is closed
+            loop.call_soon_threadsafe(done.set)
+
+    future.add_done_callback(notify)
+    return done
 
 
 class _CancellableBlock:
@@ -79,6 +122,7 @@ class _CancellableBlock:
         self._earlier_cancel_count = task.cancelling()
         self._is_running = False
         self._was_interrupted = False
+        self._earlier_tasks: set[asyncio.Task[Any]] = set()  # those that existed when it was interrupted
 
     def interrupt(self) -> None:
         with suppress(RuntimeError):  # the loop is closed
@@ -87,6 +131,17 @@ class _CancellableBlock:
     def _cancel(self) -> None:
         if self._is_running:
             self._was_interrupted = self._task.cancel()
+            self._earlier_tasks = asyncio.all_tasks()
+
+    def has_cancelled_caller(self, fence: Fence) -> bool:
+        """Whether the interruption has reached the current task. A task that was started afterwards counts too."""
+        if not self._was_interrupted:
+            return False
+        try:
+            task = asyncio.current_task()
+        except RuntimeError:  # a worker thread, which cannot be cancelled
+            return False
+        return task is not None and (task.cancelling() > 0 or task not in self._earlier_tasks)
 
     def __enter__(self) -> None:
         self._is_running = True

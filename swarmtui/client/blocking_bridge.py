@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import threading
-from collections.abc import Awaitable, Callable, Iterator
+from collections.abc import Awaitable, Callable, Generator, Iterator
 from contextlib import AbstractAsyncContextManager, contextmanager
 from typing import Any
 
 from swarmtui.client.blocking import BlockingCluster
-from swarmtui.client.locks import Fence, LockLost
+from swarmtui.client.errors import LockLost
+from swarmtui.client.locks.fence import Fence, holder_block, lease_of
 from swarmtui.client.proxy import END, BlockingStream
 from swarmtui.client.trio_thread import TrioThread
 
@@ -50,10 +51,16 @@ class _BlockingBridge:
         self.thread = thread
         self._locks = _HeldLocks()
 
-    def call(self, work: Callable[[], Awaitable[Any]]) -> Any:
+    def check_locks(self) -> None:
+        """Raise LockLost if this thread has lost a lock. A thread cannot be cancelled, so its next call says so."""
         for lost, fence in self._locks.held.items():
-            if lost.is_set():  # a thread cannot be cancelled, so report the lost lock on its next call
-                raise LockLost(fence.name, "its lease was revoked or could not be renewed")
+            if lost.is_set():
+                lease = lease_of(fence)
+                lease.mark_lost("its lease was revoked or could not be renewed")
+                raise LockLost(fence.name, lease.loss_reason)
+
+    def call(self, work: Callable[[], Awaitable[Any]]) -> Any:
+        self.check_locks()
         job = self.thread.start(work)
         try:
             return job.done.result()
@@ -61,11 +68,9 @@ class _BlockingBridge:
             job.cancel()
 
     def iterate(self, stream: BlockingStream) -> Iterator[Any]:
-        try:
-            while (item := self.call(stream.next)) is not END:
-                yield item
-        finally:
-            stream.close()
+        items = _BlockingGenerator(stream, self.check_locks)
+        self.thread.start(stream.wait_until_started).done.result()
+        return items
 
     @contextmanager
     def lock(self, context: AbstractAsyncContextManager[Fence]) -> Iterator[Fence]:
@@ -74,10 +79,39 @@ class _BlockingBridge:
         hold = self.thread.hold(context, lost.set)
         try:
             held_locks[lost] = hold.entered.result()
-            yield held_locks[lost]
+            with holder_block(held_locks[lost]):
+                yield held_locks[lost]
         finally:
             held_locks.pop(lost, None)
             hold.release()
             error = hold.job.done.exception() if self.thread.is_usable else None
         if error is not None:
             raise error
+
+
+class _BlockingGenerator(Generator[Any, None, None]):
+    """A stream as a generator. Unlike an ordinary one, it outlasts Ctrl-C, and another thread can close it."""
+
+    def __init__(self, stream: BlockingStream, check_locks: Callable[[], None]) -> None:
+        self._stream = stream
+        self._check_locks = check_locks
+        self._one_reader = threading.Lock()
+
+    def send(self, value: None) -> Any:
+        with self._one_reader:
+            if self._stream.is_closed:
+                raise StopIteration
+            self._check_locks()
+            self._stream.request().exception()  # waits until the future is done
+            item = self._stream.take()
+        if item is END:
+            raise StopIteration
+        return item
+
+    def throw(self, *error: Any) -> Any:
+        """Close the stream and raise the error. `close` calls this."""
+        self._stream.close()
+        return super().throw(*error)
+
+    def __del__(self) -> None:
+        self._stream.close()

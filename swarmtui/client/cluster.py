@@ -23,6 +23,7 @@ from swarmtui.client.routing.leader_search import survey_managers
 from swarmtui.client.secrets import Values
 from swarmtui.client.services import Services
 from swarmtui.client.status import ClusterStatus
+from swarmtui.client.streams import Stream, one_per_batch
 from swarmtui.client.targets import Names, ServiceTarget, TaskTarget
 from swarmtui.client.tasks import Tasks
 from swarmtui.datadir.credentials import load_role_credentials
@@ -58,12 +59,35 @@ async def connect_to(
         reason = error.strerror if isinstance(error, OSError) and error.strerror else error
         raise NoCluster(f"cannot read the {role} certificate in {path}: {reason}") from None
     credentials.prefers_socket = prefers_socket
-    async with open_unwrapping_nursery() as nursery:
+    async with _open_shielded_nursery() as nursery:
         cluster = Cluster(path, manifest, credentials, nursery)
         cluster.host._injected.warns = warns
-        yield cluster
-        await cluster.host._injected.warn_of_misses(scan=True, as_if_ended=is_temporary)
-        nursery.cancel_scope.cancel()
+        try:
+            yield cluster
+            await cluster.host._injected.warn_of_misses(scan=True, as_if_ended=is_temporary)
+        finally:
+            await cluster._close()
+
+
+@asynccontextmanager
+async def _open_shielded_nursery() -> AsyncIterator[trio.Nursery]:
+    """Open a nursery whose tasks run until the block has ended, even if the block is cancelled.
+
+    A cancelled program needs its connections a little longer, to release its locks.
+    """
+
+    async def keep_open(task_status: trio.TaskStatus[trio.Nursery]) -> None:
+        async with open_unwrapping_nursery() as nursery:
+            task_status.started(nursery)
+            await trio.sleep_forever()
+
+    async with open_unwrapping_nursery() as outer:
+        shielded: trio.Nursery = await outer.start(keep_open)
+        shielded.cancel_scope.shield = True
+        try:
+            yield shielded
+        finally:
+            shielded.cancel_scope.cancel()
 
 
 def _default_role(path: Path) -> str:
@@ -93,6 +117,10 @@ class Cluster:
         self.tasks = Tasks(self._state)
         self.secrets = Values(self._state, Secret)
         self.configs = Values(self._state, Config)
+
+    async def _close(self) -> None:
+        self._connections.is_closed = True
+        await self.kv._locks.close()
 
     async def _apply_power_action(
         self, names: Names, target: ServiceTarget | TaskTarget, action: PowerAction, for_s: float | None
@@ -128,7 +156,7 @@ class Cluster:
         """Yield all records in the given tables whose ID starts with `prefix` (marked `reset`), then their changes. If
         the manager fails, the stream resumes on another one with a new `reset`. Raises NoHost when the cluster
         stops."""
-        return self._state.watch_records(*tables, prefix=prefix)
+        return Stream(self._connections, one_per_batch(self._state.watch_records(*tables, prefix=prefix)))
 
     def transact(
         self, transaction: Transaction | OnePut, *, timeout_s: float = PROPOSE_TIMEOUT_S
@@ -152,7 +180,7 @@ class Cluster:
         """Yield the events of all nodes and the host in time order. `since` and `until` are Unix timestamps. Without
         `since`, start now when following, otherwise with the oldest retained event. Raises NoCluster if the cluster is
         deleted."""
-        return merged_events(self._connections, since, until, follow)
+        return Stream(self._connections, one_per_batch(merged_events(self._connections, since, until, follow)))
 
     async def save_backup(
         self,

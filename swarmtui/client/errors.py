@@ -88,6 +88,23 @@ class NoCluster(TryAgain):
     """No matching cluster was found."""
 
 
+class LockHeld(Refused):
+    """The lock could not be acquired before the timeout."""
+
+    def __init__(self, name: str, reason: str) -> None:
+        super().__init__("held", f"lock {name} {reason}")
+
+
+class LockLost(ClientError):
+    """The lease was lost while holding the lock. Work done under the lock may be incomplete."""
+
+    exit_code = UNKNOWN
+    is_uncertain = True
+
+    def __init__(self, name: str, reason: str) -> None:
+        super().__init__(f"lock {name} was lost: {reason}")
+
+
 class NotHealthy(ClientError):
     """Services did not become healthy in time. The message ends with their last output."""
 
@@ -110,3 +127,7 @@ class FaultMissedWarning(UserWarning):
 
 class StartFailed(ClientError):
     """`start` could not run the project. If a service failed, the message ends with its last output."""
+
+
+def closed_error() -> ClientError:
+    return ClientError("the connection is closed; use the cluster inside its `with` block")

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import math
 import time
-from collections.abc import AsyncIterator
+from collections.abc import AsyncGenerator, AsyncIterator
 
 import trio
 
@@ -32,7 +32,7 @@ SOURCES_POLL_INTERVAL_S = 0.5  # between checks for nodes that joined or left
 
 async def merged_events(
     connections: NodeConnections, since: float | None, until: float | None, follow: bool
-) -> AsyncIterator[Event]:
+) -> AsyncGenerator[Event]:
     """Yield the past and then the live events of all sources. See `Cluster.events`."""
     began = time.time()
     end = math.inf if until is None else until

@@ -6,7 +6,7 @@ client checks that its manager leads, and otherwise looks for a better one. If t
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator
+from collections.abc import AsyncGenerator
 
 import trio
 
@@ -38,7 +38,7 @@ class Backoff:
         self._began = trio.current_time()
 
 
-async def follow_records(search: LeaderSearch, call: WatchRecords) -> AsyncIterator[RecordsChanged]:
+async def follow_records(search: LeaderSearch, call: WatchRecords) -> AsyncGenerator[RecordsChanged]:
     """Yield one manager's changes until it fails or another is better. Call this again to continue.
 
     Raises NoHost or NoCluster if the cluster is stopped or deleted.

@@ -12,14 +12,16 @@ version that the log has not reached begins with a marker, because that version 
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Sequence
-from contextlib import suppress
+from collections.abc import AsyncGenerator, Sequence
+from contextlib import aclosing, suppress
 
 import attrs
 
 from swarmtui.client.errors import NoLeader, NoQuorum, NotReached
 from swarmtui.client.following import Backoff, follow_records
 from swarmtui.client.replicated_state import ReplicatedState
+from swarmtui.client.requests.starting_watches import WatchStart
+from swarmtui.client.streams import Stream
 from swarmtui.objects.records import KeyValue
 from swarmtui.wire.node_calls import Consistency, GetKey, RecordsChanged, WatchRecords
 
@@ -36,19 +38,51 @@ class KeyChange:
     missed: bool = False
 
 
-async def watch_keys(state: ReplicatedState, prefix: str, after: int) -> AsyncIterator[KeyChange]:
-    """Yield the changes of keys with this prefix. See `Keys.watch`."""
-    start = 0
+def watch_keys(state: ReplicatedState, prefix: str, after: int) -> Stream[KeyChange]:
+    """Return the changes of keys with this prefix. See `Keys.watch`."""
     if after:
-        start = await _limit_to_log(state, after)
+        return Stream(state.connections, _changes_after(state, prefix, after))
+    reader = ChangeReader(prefix, 0)
+    start = state.starting_watches.add(reader.start_after)
+    stream = Stream(state.connections, _changes_from_now(state, reader, start))
+    stream.start()
+    return stream
+
+
+async def _changes_from_now(
+    state: ReplicatedState, reader: ChangeReader, start: WatchStart
+) -> AsyncGenerator[list[KeyChange]]:
+    """Yield batches of changes. The first is yielded, even if it is empty, once the watch has its starting point."""
+    async with aclosing(_follow_changes(state, reader)) as batches:
+        try:
+            first_batch = await anext(batches)
+        finally:
+            state.starting_watches.finish(start)
+        yield first_batch
+        async for batch in batches:
+            yield batch
+
+
+async def _changes_after(state: ReplicatedState, prefix: str, after: int) -> AsyncGenerator[list[KeyChange]]:
+    start = await _limit_to_log(state, after)
     if start < after:
-        yield KeyChange("", None, start, missed=True)
-    reader = ChangeReader(prefix, start)
+        yield [KeyChange("", None, start, missed=True)]
+    async with aclosing(_follow_changes(state, ChangeReader(prefix, start))) as batches:
+        async for batch in batches:
+            yield batch
+
+
+async def _follow_changes(state: ReplicatedState, reader: ChangeReader) -> AsyncGenerator[list[KeyChange]]:
+    """Yield the changes of each complete update, from one manager after another."""
     backoff = Backoff()
     while True:
-        async for part in follow_records(state.search, reader.begin_stream()):
-            for change in reader.receive(part):
-                yield change
+        async with aclosing(follow_records(state.search, reader.begin_stream())) as parts:
+            async for part in parts:
+                if reader.needs_new_stream:
+                    break
+                changes = reader.receive(part)
+                if not part.more:
+                    yield changes
         await backoff.sleep()
 
 
@@ -71,15 +105,25 @@ class ChangeReader:
     """Turns the streams of successive managers into one sequence of changes. It does no I/O."""
 
     def __init__(self, prefix: str, after: int) -> None:
+        self.needs_new_stream = False  # the current one would start too late
         self._prefix = prefix
         self._version = after  # all changes up to here are reported
         self._keys: dict[str, int] = {}  # the version of each key that is known to exist at that version
         self._knows_all_keys = False
         self._parts: list[RecordsChanged] = []  # of an update that is not complete yet
 
+    def start_after(self, version: int) -> None:
+        """Give a watch from now its starting point, before a manager has done so."""
+        if self._parts:  # the manager's starting point has arrived, though not all of its keys
+            self._version = self._parts[0].index
+        else:
+            self._version = version
+            self.needs_new_stream = True
+
     def begin_stream(self) -> WatchRecords:
         """Return the call that continues the watch. An incomplete update of the previous stream is dropped."""
         self._parts = []
+        self.needs_new_stream = False
         return WatchRecords((KeyValue.TABLE,), self._prefix, after=self._version, each=True)
 
     def receive(self, part: RecordsChanged) -> list[KeyChange]:

@@ -9,12 +9,15 @@ from swarmtui.client.arguments import as_bytes, as_text
 from swarmtui.client.elections import read_consistent
 from swarmtui.client.errors import Conflict, Refused
 from swarmtui.client.key_changes import KeyChange, watch_keys
-from swarmtui.client.lock_claim import PREFIX as LOCK_PREFIX
-from swarmtui.client.locks import GRACE_S, Fence, hold_lock
+from swarmtui.client.locks.claim import PREFIX as LOCK_PREFIX
+from swarmtui.client.locks.fence import Fence, guarding_fences
+from swarmtui.client.locks.guarded_writes import write_guarded
+from swarmtui.client.locks.holding import Locks
+from swarmtui.client.locks.lease import GRACE_S
 from swarmtui.client.lookups import Lookups
 from swarmtui.client.replicated_state import ReplicatedState
 from swarmtui.objects.one_put import OnePut
-from swarmtui.objects.operations import Remove, Result, Transaction, Verdict
+from swarmtui.objects.operations import Put, Remove, Result, Verdict
 from swarmtui.objects.records import KeyValue
 from swarmtui.wire.node_calls import Consistency, ListRecords
 
@@ -32,6 +35,7 @@ class Keys:
 
     def __init__(self, state: ReplicatedState) -> None:
         self._state = state
+        self._locks = Locks(state)
         # Bound directly: a forwarding method would add 4 % to the cost of a read.
         self.get = Lookups(state).get
 
@@ -54,11 +58,23 @@ class Keys:
 
     def _write(self, key: str, value: bytes | None, expected: int | None) -> Awaitable[Result]:
         """Set a key, or delete it if `value` is None."""
+        fences = guarding_fences()
         if key.startswith(LOCK_PREFIX):
-            return self._write_unless_locked(key, value, expected)
-        return self._state.transact(_transaction(key, value, expected))
+            return self._write_unless_locked(key, value, expected, fences)
+        return self._commit(key, value, expected, fences)
 
-    async def _write_unless_locked(self, key: str, value: bytes | None, expected: int | None) -> Result:
+    def _commit(
+        self, key: str, value: bytes | None, expected: int | None, fences: Sequence[Fence]
+    ) -> Awaitable[Result]:
+        if value is None:
+            return write_guarded(self._state, fences, Remove(KeyValue.TABLE, key, version=expected))
+        if fences:
+            return write_guarded(self._state, fences, Put(key, value, expected))
+        return self._state.transact(OnePut(key, value, expected))
+
+    async def _write_unless_locked(
+        self, key: str, value: bytes | None, expected: int | None, fences: Sequence[Fence]
+    ) -> Result:
         """Write a key under the prefix of locks, unless it belongs to a holder or a waiter. Raises Refused if it does.
 
         Changing such a key could let two clients hold the lock at once.
@@ -69,10 +85,10 @@ class Keys:
                 owner = record.value.decode(errors="replace")
                 raise Refused("held", f"key {key} belongs to a lock; it is deleted when its owner ({owner}) ends")
             if expected is not None:
-                return await self._state.transact(_transaction(key, value, expected))
+                return await self._commit(key, value, expected, fences)
             version = 0 if record is None else record.version
             with suppress(Conflict):  # a lock may have taken the key since it was read
-                return await self._state.transact(_transaction(key, value, version))
+                return await self._commit(key, value, version, fences)
 
     async def list(self, prefix: str = "", *, consistency: Consistency = Consistency.LINEARIZABLE) -> KeyList:
         """Return all keys with this prefix, sorted, and the `version` to watch from."""
@@ -98,8 +114,9 @@ class Keys:
         each holder. Waits up to `timeout_s` (None: forever, 0: not at all), then raises LockHeld. A killed holder keeps
         the lock for up to `ttl_s` (default 6 s, longer if elections are slow), counted anew after each election. If
         the lock is lost, the block is cancelled `grace_s` before anyone else can acquire it, and LockLost is raised.
+        A `put`, `cas` or `delete` in the block is applied only while the lock is held, and otherwise raises LockLost.
         """
-        return hold_lock(self._state, name, timeout_s=timeout_s, ttl_s=ttl_s, grace_s=grace_s, holder=holder)
+        return self._locks.hold(name, timeout_s, ttl_s, grace_s, holder)
 
     def watch(self, prefix: str = "", *, after: int = 0) -> AsyncIterator[KeyChange]:
         """Yield changes to keys with this prefix in order, starting now or after version `after`. If the history is no
@@ -108,9 +125,3 @@ class Keys:
         the last one's version minus 1.
         Raises NoHost or NoCluster when the cluster is stopped or deleted."""
         return watch_keys(self._state, as_text("prefix", prefix), after)
-
-
-def _transaction(key: str, value: bytes | None, expected: int | None) -> Transaction | OnePut:
-    if value is None:
-        return Transaction((Remove(KeyValue.TABLE, key, version=expected),))
-    return OnePut(key, value, expected)

@@ -9,12 +9,16 @@ from __future__ import annotations
 
 import inspect
 from collections.abc import AsyncGenerator, Awaitable, Callable
-from contextlib import AbstractAsyncContextManager, suppress
+from concurrent.futures import Future
+from contextlib import AbstractAsyncContextManager
 from functools import partial, wraps
 from typing import TYPE_CHECKING, Any, Protocol
 
 import trio
 
+from swarmtui.client.locks.fence import guarding_fences, run_guarded_by
+from swarmtui.client.requests.starting_watches import START_WAIT_S
+from swarmtui.client.streams import Stream
 from swarmtui.client.trio_thread import TrioThread
 
 PARTS = ("kv", "services", "nodes", "tasks", "secrets", "configs", "host")  # attributes that are proxied too
@@ -32,26 +36,55 @@ class Bridge(Protocol):
 
 
 class BlockingStream:
-    """An async generator of the client, advanced by one job per item so that a slow reader applies backpressure."""
+    """An async generator of the client, advanced by one job per item so that a slow reader applies backpressure.
+
+    A job goes on when its reader is interrupted, and the next read gets its item. Only one reader may use it at a time.
+    """
 
     def __init__(self, thread: TrioThread, items: AsyncGenerator[Any, None]) -> None:
+        self.is_closed = False
         self._thread = thread
         self._items = items
         self._lock = trio.Lock()
+        self._reading = trio.CancelScope()
+        self._next_item: Future[Any] | None = None
 
-    async def next(self) -> Any:
+    async def wait_until_started(self) -> None:
+        """Give a watch a moment to start, so that it includes what other clients write afterwards."""
+        if isinstance(self._items, Stream):
+            with trio.move_on_after(START_WAIT_S):
+                await self._items.wait_until_started()
+
+    def request(self) -> Future[Any]:
+        """Ask for the next item, unless an interrupted read has done so. Call `take` once the future is done."""
+        if self._next_item is None:
+            self._next_item = self._thread.start(self._read).done
+        return self._next_item
+
+    def take(self) -> Any:
+        """Return the requested item or END, or raise the error that has ended the stream."""
+        next_item = self.request()
+        self._next_item = None
+        if self.is_closed:
+            return END
+        self.is_closed = next_item.exception() is not None or next_item.result() is END
+        return next_item.result()
+
+    async def _read(self) -> Any:
         async with self._lock:
-            return await anext(self._items, END)
+            with trio.CancelScope() as self._reading:
+                if not self.is_closed:
+                    return await anext(self._items, END)
+        return END
 
     def close(self) -> None:
-        """Close the generator without waiting, because the garbage collector may call this.
-
-        If that happens in the client's own thread, trio closes the generator instead.
-        """
-        with suppress(RuntimeError):
-            self._thread.start(self._close)
+        """End the stream and any read, from any thread. It does not wait, because the garbage collector calls it."""
+        if not self.is_closed:
+            self.is_closed = True
+            self._thread.start_soon(self._close)
 
     async def _close(self) -> None:
+        self._reading.cancel()
         async with self._lock:
             await self._items.aclose()
 
@@ -101,7 +134,7 @@ def _bridge_method(method: Callable[..., Any], bridge: Bridge) -> Callable[..., 
     def call_through_bridge(*args: Any, **kwargs: Any) -> Any:
         work = partial(method, *args, **kwargs)
         if is_coroutine:
-            return bridge.call(work)
+            return bridge.call(partial(run_guarded_by, guarding_fences(), work))
 
         async def call_plain_method() -> Any:
             result = work()

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Coroutine
+from collections.abc import AsyncGenerator, Coroutine
 from contextlib import suppress
 from typing import Any
 
@@ -10,6 +10,7 @@ import trio
 
 from swarmtui.client.errors import NoLeader, NoQuorum, NotReached, Refused, Unknown
 from swarmtui.client.following import Backoff, follow_records
+from swarmtui.client.requests.starting_watches import StartingWatches
 from swarmtui.client.requests.writes import Writes
 from swarmtui.client.routing.connections import NodeConnections
 from swarmtui.client.routing.hedged_requests import HedgedRequest
@@ -41,7 +42,8 @@ class ReplicatedState:
         self.connections = connections
         connections.host._read_names = self.names
         self.search = LeaderSearch(connections)
-        self._writes = Writes(self.search)
+        self.starting_watches = StartingWatches(connections)
+        self._writes = Writes(self.search, self.starting_watches)
 
     async def propose(self, *transactions: Transaction, timeout_s: float = PROPOSE_TIMEOUT_S) -> tuple[Outcome, ...]:
         """Submit independent transactions and return the outcome of each. See `Cluster.propose`."""
@@ -155,7 +157,7 @@ class ReplicatedState:
         self.connections.leader = status.leader or self.connections.leader
         return status, records, host
 
-    async def watch_records(self, *tables: str, prefix: str = "") -> AsyncIterator[RecordsChanged]:
+    async def watch_records(self, *tables: str, prefix: str = "") -> AsyncGenerator[RecordsChanged]:
         """Yield the matching records and then their changes, across manager failures. See `Cluster.watch_records`."""
         backoff = Backoff()
         while True:

@@ -12,7 +12,7 @@ from typing import Any
 
 import trio
 
-from swarmtui.client.errors import ClientError
+from swarmtui.client.errors import closed_error
 from swarmtui.util.exception_groups import open_unwrapping_nursery
 
 
@@ -21,10 +21,6 @@ def _uncancellable_future() -> Future[Any]:
     future: Future[Any] = Future()
     future.set_running_or_notify_cancel()
     return future
-
-
-def _closed_error() -> ClientError:
-    return ClientError("the connection is closed; use the cluster inside its `with` block")
 
 
 class TrioThread:
@@ -56,9 +52,13 @@ class TrioThread:
             raise RuntimeError("a connection cannot be used after a fork; connect again in the new process")
         if threading.current_thread() is self._thread:
             raise RuntimeError("a callback cannot call the client")
+        return self.start_soon(work)
+
+    def start_soon(self, work: Callable[[], Awaitable[Any]]) -> TrioJob:
+        """Like `start`, but allowed everywhere, because the caller will not wait for the job."""
         job = TrioJob(self, work)
         if not self.run_soon(lambda: self._start_job(job)):
-            job.done.set_exception(_closed_error())
+            job.done.set_exception(closed_error())
         return job
 
     def hold(self, context: AbstractAsyncContextManager[Any], on_lost: Callable[[], object]) -> HeldContext:
@@ -83,7 +83,7 @@ class TrioThread:
 
     def _start_job(self, job: TrioJob) -> None:
         if self._nursery is None:
-            job.done.set_exception(_closed_error())
+            job.done.set_exception(closed_error())
         else:
             self._nursery.start_soon(job.run)
 
@@ -96,7 +96,7 @@ class TrioThread:
             pending = self.ended if self.opened.done() else self.opened
             pending.set_exception(error)
         if not self.opened.done():
-            self.opened.set_exception(_closed_error())
+            self.opened.set_exception(closed_error())
         if not self.ended.done():
             self.ended.set_result(None)
 
@@ -141,7 +141,7 @@ class TrioJob:
             self.done.set_exception(error)
         finally:
             if not self.done.done():
-                self.done.set_exception(_closed_error())
+                self.done.set_exception(closed_error())
 
 
 class HeldContext:
@@ -175,7 +175,7 @@ class HeldContext:
 
     def _fail_if_not_entered(self, done: Future[Any]) -> None:
         if not self.entered.done():
-            self.entered.set_exception(done.exception() or _closed_error())
+            self.entered.set_exception(done.exception() or closed_error())
 
     async def _run(self) -> None:
         self._releases.add(self._released)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from swarmtui.client.lock_claim import ClaimState, LockClaim
+from swarmtui.client.locks.claim import ClaimState, LockClaim
 from swarmtui.objects.records import KeyValue, Lease
 
 

@@ -9,8 +9,8 @@ import trio
 import trio.testing
 
 from swarmtui.client import Cluster, LockHeld, LockLost, Refused, TryAgain, Unknown
-from swarmtui.client.locks import GRACE_S as DEFAULT_GRACE_S
-from swarmtui.client.locks import RENEWALS_PER_TTL, default_ttl_s, renewal_interval_s
+from swarmtui.client.locks.lease import GRACE_S as DEFAULT_GRACE_S
+from swarmtui.client.locks.lease import RENEWALS_PER_TTL, default_ttl_s, renewal_interval_s
 from swarmtui.objects.codec import encode
 from swarmtui.objects.operations import LEASE_TTL_MAX_S, Remove, Transaction, Update
 from swarmtui.objects.records import KeyValue, Lease
@@ -218,7 +218,7 @@ async def test_a_waiter_that_loses_its_place_queues_again(world, cluster, nurser
         await until(lambda: len(keys(world)) == 2)
         await cluster.kv.delete("locks/deploy")
 
-    monkeypatch.setattr("swarmtui.client.locks.POLL_INTERVAL_S", 0.05)
+    monkeypatch.setattr("swarmtui.client.locks.acquiring.POLL_INTERVAL_S", 0.05)
     await cluster.kv.put("locks/deploy", "another holder")
     nursery.start_soon(remove_the_waiter_and_then_the_holder)
     with trio.fail_after(10):
@@ -287,7 +287,7 @@ async def test_a_release_wakes_only_the_next_waiter(world, cluster, monkeypatch)
             await trio.testing.wait_all_tasks_blocked()
 
     count, reads = 16, AsyncMock(side_effect=cluster._state.records)
-    monkeypatch.setattr("swarmtui.client.locks.POLL_INTERVAL_S", 1000)
+    monkeypatch.setattr("swarmtui.client.locks.acquiring.POLL_INTERVAL_S", 1000)
     monkeypatch.setattr(cluster._state, "records", reads)
     async with trio.open_nursery() as nursery, cluster.kv.lock("deploy", ttl_s=60):
         for _ in range(count):

@@ -8,7 +8,7 @@ import attrs
 import pytest
 
 from swarmtui.client.key_changes import ChangeReader, KeyChange
-from swarmtui.client.lock_claim import ClaimState, LockClaim
+from swarmtui.client.locks.claim import ClaimState, LockClaim
 from swarmtui.objects.operations import Put
 from swarmtui.objects.records import KeyValue
 from swarmtui.raft.errors import InvariantViolation

@@ -18,7 +18,7 @@ import trio
 from swarmtui.client import ClientError, Cluster, NoLeader, NoQuorum
 from swarmtui.client.cluster import connect_to
 from swarmtui.client.discovery import CLUSTER_VARIABLE
-from swarmtui.client.locks import default_ttl_s
+from swarmtui.client.locks.lease import default_ttl_s
 from swarmtui.client.routing.suspects import POLL_INTERVAL_MAX_S
 from swarmtui.objects.operations import Put, Transaction
 from swarmtui.project.timing_profiles import PROFILES

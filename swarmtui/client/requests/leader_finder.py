@@ -6,6 +6,8 @@ and `writes` decides whether to send it again. The manager receives the call in 
 
 from __future__ import annotations
 
+from collections.abc import Callable
+
 import trio
 from msgspec.structs import replace
 
@@ -37,6 +39,10 @@ LEADER_CHANGED = Outcome(
 )
 
 
+class CallOutdated(Exception):
+    """The call must no longer be sent, and no manager has accepted it."""
+
+
 class LeaderFinder:
     """Chooses a manager for each Propose call and sends it. Only connected managers are chosen: a search dials all."""
 
@@ -47,17 +53,18 @@ class LeaderFinder:
         self._leader_lost_at = float("-inf")  # when the leader's connection broke during a write
         self._lost_leader_id = ""  # that leader's ID
 
-    async def propose(self, call: Propose) -> tuple[Outcome, ...]:
+    async def propose(self, call: Propose, is_outdated: Callable[[], bool] = lambda: False) -> tuple[Outcome, ...]:
         """Send a call to the leader and return its outcomes. Raises NoHost or NoQuorum if no manager responds.
 
         A manager that refuses because it has no quorum or leader may be partitioned, so others are tried too.
+        `is_outdated` is asked before each of them, and makes this raise CallOutdated.
         """
         clock = self._connections.clock
         began = trio.current_time()
         deadline = clock.now() + call.timeout_s
         refusals: tuple[Outcome, ...] | None = None
         if managers := self._choose_without_search():
-            outcomes = await self._send_to_first(managers, call, began)
+            outcomes = await self._send_to_first(managers, call, began, is_outdated)
             if outcomes is not None and not _should_try_elsewhere(outcomes):
                 return outcomes
             refusals = outcomes
@@ -70,7 +77,7 @@ class LeaderFinder:
                 break
             silent = [name for name in self._connected_managers() if name not in survey.reports]
             call = replace(call, timeout_s=max(0.0, deadline - clock.now()))
-            outcomes = await self._send_to_first(survey.ranked() + silent, call, began)
+            outcomes = await self._send_to_first(survey.ranked() + silent, call, began, is_outdated)
             if outcomes is not None and not _should_try_elsewhere(outcomes):
                 return outcomes
             refusals = outcomes or refusals
@@ -121,11 +128,15 @@ class LeaderFinder:
 
     # ---- sending ----
 
-    async def _send_to_first(self, managers: list[str], call: Propose, began: float) -> tuple[Outcome, ...] | None:
+    async def _send_to_first(
+        self, managers: list[str], call: Propose, began: float, is_outdated: Callable[[], bool]
+    ) -> tuple[Outcome, ...] | None:
         """Return the outcomes from the first manager that the call can be sent to, or None if there is none."""
         if self._has_just_lost_leader():
             call = replace(call, lost=self._lost_leader_id)
         for manager in managers:
+            if is_outdated():
+                raise CallOutdated
             outcomes = await self._send(manager, call, began)
             if outcomes is None or _should_try_elsewhere(outcomes):
                 self._connections.stop_preferring(manager)

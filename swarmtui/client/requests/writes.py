@@ -6,7 +6,7 @@ result. The outcome is *unknown* after the timeout, or if the store has forgotte
 no copy of the write was applied or can still be applied.
 
 Concurrent writes share one call (`coalescing`), but each has its own outcome. A late call is cancelled as soon as there
-is a better way to the leader (`write_watchdog`).
+is a better way to the leader (`write_watchdog`). A write whose caller was cancelled is never sent again.
 """
 
 from __future__ import annotations
@@ -20,7 +20,8 @@ from msgspec import Struct, field
 
 from swarmtui.client.errors import ClientError, Conflict, NoLeader, NoQuorum, Refused, Unknown
 from swarmtui.client.requests.coalescing import Coalescer
-from swarmtui.client.requests.leader_finder import HANDLER_FAILED_RULE, LeaderFinder
+from swarmtui.client.requests.leader_finder import HANDLER_FAILED_RULE, NOT_ACCEPTED, CallOutdated, LeaderFinder
+from swarmtui.client.requests.starting_watches import StartingWatches
 from swarmtui.client.routing.leader_search import LeaderSearch
 from swarmtui.objects.codec import MalformedObject, encode_request
 from swarmtui.objects.one_put import OnePut
@@ -81,7 +82,6 @@ class _Write(Struct, eq=False):
     serial: int = 0
     encoded: bytes = b""
     finished: trio.Event = field(default_factory=trio.Event)
-    is_abandoned: bool = False  # the caller was cancelled
     outcome: Outcome | ClientError | None = None  # an error if the write could not be sent at all
     last_unknown: Outcome | None = None  # the outcome of the last attempt that may have been applied
     last_refusal: Outcome | None = None  # the outcome of the last attempt that was certainly not applied
@@ -98,6 +98,8 @@ class _Write(Struct, eq=False):
 
     def finish(self, outcome: Outcome | ClientError | None) -> None:
         """Record the final outcome and wake the caller. The write is never sent again."""
+        if self.finished.is_set():
+            return
         self.session.mark_answered(self.serial)
         self.outcome = outcome
         self.finished.set()
@@ -113,7 +115,8 @@ class _Write(Struct, eq=False):
 class Writes:
     """The writes of one client, and the session that numbers them."""
 
-    def __init__(self, search: LeaderSearch) -> None:
+    def __init__(self, search: LeaderSearch, starting_watches: StartingWatches) -> None:
+        self._starting_watches = starting_watches
         self._connections = search.connections
         self._search = search
         self._finder = LeaderFinder(search)
@@ -127,7 +130,7 @@ class Writes:
         """Write one transaction and return its result. Raises a ClientError unless it was applied."""
         if not isinstance(transaction, OnePut):
             self._connections.versions.check(transaction)
-        await self._prepare_session()
+        await self._prepare(timeout_s)
         write = self._new_write(transaction, timeout_s)
         self._submitter_count += 1
         try:
@@ -138,7 +141,7 @@ class Writes:
                 self._coalescer.add(write)
                 await write.finished.wait()
         except trio.Cancelled:
-            write.is_abandoned = True
+            write.finish(None)
             raise
         finally:
             self._submitter_count -= 1
@@ -151,16 +154,18 @@ class Writes:
     async def submit_all(self, transactions: Sequence[Transaction], timeout_s: float) -> tuple[Outcome, ...]:
         """Write the transactions in one call and return their outcomes. Raises a ClientError if they cannot be sent."""
         self._connections.versions.check(tuple(transactions))
-        await self._prepare_session()
+        await self._prepare(timeout_s)
         writes = [self._new_write(transaction, timeout_s) for transaction in transactions]
         if writes:
             await self._deliver(writes)
         return tuple([write.final_outcome() for write in writes])
 
-    async def _prepare_session(self) -> None:
-        """Fetch a recent log index if a new session needs one, and check for cancellation."""
+    async def _prepare(self, timeout_s: float) -> None:
+        """Fetch a log index if a new session needs one, let earlier watches start, and check for cancellation."""
         if not self._connections.index_seen:
             await self._search.ask_all()  # the managers' reports set `index_seen`, which becomes the session's `since`
+        if self._starting_watches.pending:
+            await self._starting_watches.settle(timeout_s)
         await trio.lowlevel.checkpoint_if_cancelled()
 
     def _new_write(self, transaction: Transaction | OnePut, timeout_s: float) -> _Write:
@@ -183,10 +188,7 @@ class Writes:
 
     async def _deliver_batch(self, batch: list[_Write]) -> None:
         """Deliver the writes whose callers still wait, in as few calls as possible."""
-        for write in batch:
-            if write.is_abandoned:
-                write.finish(None)
-        calls = list(_split_into_calls([write for write in batch if not write.is_abandoned]))
+        calls = list(_split_into_calls(_unfinished(batch)))
         for writes in calls[1:]:
             self._connections.nursery.start_soon(self._deliver, writes)
         if calls:
@@ -212,9 +214,16 @@ class Writes:
 
     async def _send_once(self, writes: list[_Write], timeout_s: float) -> list[_Write]:
         """Make one attempt, finish the writes that it decides, and return those that need another."""
+        writes = _unfinished(writes)
+        if not writes:
+            return []
         call = Propose(Bundle.of([write.encoded for write in writes]), timeout_s)
         try:
-            outcomes = await self._finder.propose(call)
+            outcomes = await self._finder.propose(call, is_outdated=lambda: len(_unfinished(writes)) < len(writes))
+        except CallOutdated:
+            # A caller was cancelled, so the other writes need a call without its write.
+            for write in writes:
+                write.last_refusal = write.last_refusal or NOT_ACCEPTED
         except ClientError as error:
             # Nothing was sent this time, but an earlier attempt with an unknown outcome may still be applied.
             for write in writes:
@@ -222,8 +231,9 @@ class Writes:
                     write.finish(error)
         else:
             for write, outcome in zip(writes, outcomes, strict=True):
-                self._record_outcome(write, outcome)
-        return [write for write in writes if not write.finished.is_set()]
+                if not write.finished.is_set():
+                    self._record_outcome(write, outcome)
+        return _unfinished(writes)
 
     def _record_outcome(self, write: _Write, outcome: Outcome) -> None:
         """Record the outcome of one attempt, and finish the write unless it must be sent again."""
@@ -253,6 +263,10 @@ class Writes:
         write.session.mark_answered(write.serial)
         write.session = self._current_session()
         write.assign_serial()
+
+
+def _unfinished(writes: list[_Write]) -> list[_Write]:
+    return [write for write in writes if not write.finished.is_set()]
 
 
 def _split_into_calls(writes: list[_Write]) -> Iterator[list[_Write]]:

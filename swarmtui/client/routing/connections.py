@@ -42,6 +42,7 @@ class NodeConnections:
     def __init__(self, directory: Path, manifest: Manifest, credentials: Credentials, nursery: trio.Nursery) -> None:
         self.directory = directory
         self.nursery = nursery
+        self.is_closed = False  # set when the client begins to close
         self._role = credentials.identity.role
         self._roster = Roster(directory, manifest, credentials, nursery)
         self.host = HostClient(directory, credentials, nursery, lambda: self.manifest)
@@ -242,7 +243,7 @@ class NodeConnections:
 
     def check_runs(self) -> None:
         """Raise NoHost or NoCluster if the cluster is stopped or deleted."""
-        if not self._cluster_may_be_running:
+        if self.is_deleted or not self._cluster_may_be_running:
             raise self.unreachable_error(0)
 
     def unreachable_error(self, asked: int) -> ClientError:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from swarmtui.client.locks import LOCK_NAME
+from swarmtui.client.locks.holding import LOCK_NAME
 from swarmtui.commands.framework.command import Arguments, Command, Context, Parameter, Risk, flag, option, positional
 from swarmtui.commands.framework.errors import FailedWith, WrongUsage
 from swarmtui.objects.quantities import parse_duration_s

@@ -12,7 +12,7 @@ import random
 from collections.abc import Callable
 from typing import TypeVar
 
-from swarmtui.client.lock_claim import ClaimState, LockClaim, LockKeys
+from swarmtui.client.locks.claim import ClaimState, LockClaim, LockKeys
 from swarmtui.objects.operations import LEASE_TTL_MAX_S, Result, Transaction, Verdict
 from swarmtui.objects.records import Lease
 from swarmtui.sim.checkers.lock_history import LockHold, check_holds

@@ -18,7 +18,7 @@ from itertools import takewhile
 
 from msgspec import Struct
 
-from swarmtui.objects.operations import Create, Put, Remove, Transaction
+from swarmtui.objects.operations import Create, Put, Remove, Require, Transaction
 from swarmtui.objects.records import KeyValue, Lease
 
 PREFIX = "locks/"
@@ -91,6 +91,10 @@ class LockClaim(Struct, frozen=True):
     def take_turn(self) -> Transaction:
         """Return the write that exchanges the waiter key for the holder's key. It fails if there is a holder."""
         return Transaction((Remove(KeyValue.TABLE, self._queue_key), self._create(self.key)))
+
+    def require_held(self, version: int) -> Require:
+        """Return the operation that fails a transaction unless the holder's key is still at this version."""
+        return Require(KeyValue.TABLE, self.key, version=version)
 
     def release(self) -> Transaction:
         """Return the write that removes the lease, and with it this client's keys."""

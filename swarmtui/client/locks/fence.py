@@ -1,0 +1,108 @@
+"""The fence of a held lock, and which fences guard the writes of the running code.
+
+A context variable has the blocks that the code has entered. Tasks that are started in a block inherit it, and unrelated
+tasks and threads do not. A block stops guarding when it ends, and it does not guard the clean-up after its loss.
+"""
+
+from __future__ import annotations
+
+import math
+import sys
+from collections.abc import Awaitable, Callable, Iterator, Sequence
+from contextlib import contextmanager
+from contextvars import ContextVar
+from typing import TypeVar
+
+import attrs
+import trio
+from msgspec import Struct
+
+from swarmtui.client.errors import LockLost
+from swarmtui.client.locks.lease import LockLease
+
+T = TypeVar("T")
+
+
+@attrs.frozen
+class Fence:
+    """A held lock. `version` is a fencing token, higher than that of any earlier holder."""
+
+    name: str
+    version: int
+    _lease: LockLease | None = attrs.field(default=None, eq=False, repr=False)
+
+    def left_s(self) -> float:
+        """Seconds for which no one else can acquire the lock. The lease is normally renewed well before then.
+
+        The result is not positive once the lock is released or known to be lost, or its connection is closed.
+        """
+        return math.inf if self._lease is None else self._lease.left_s()
+
+
+def lease_of(fence: Fence) -> LockLease:
+    """Return the lease of a fence that `lock` has made."""
+    assert fence._lease is not None
+    return fence._lease
+
+
+class _Block(Struct, eq=False):
+    """A lock's block. `was_cancelled` says whether the loss of the lock has cancelled the task that calls it."""
+
+    fence: Fence
+    was_cancelled: Callable[[Fence], bool]
+    is_open: bool = True
+
+    def is_cleaning_up(self) -> bool:
+        """Whether the running code has been told of the loss, by LockLost or by a cancellation."""
+        if lease_of(self.fence).loss_reason and _is_handling(LockLost):
+            return True
+        return self.was_cancelled(self.fence)
+
+
+_ENTERED: ContextVar[tuple[_Block, ...]] = ContextVar("swarmtui_lock_blocks", default=())
+
+
+def _was_cancelled_by_trio(fence: Fence) -> bool:
+    return _is_handling(trio.Cancelled) and lease_of(fence).scope.cancel_called
+
+
+@contextmanager
+def holder_block(fence: Fence, was_cancelled: Callable[[Fence], bool] = _was_cancelled_by_trio) -> Iterator[None]:
+    """Let the fence guard the writes of this block."""
+    block = _Block(fence, was_cancelled)
+    # The variable is never reset, because a fixture or a notebook may leave the block in another context.
+    _ENTERED.set((*_open_blocks(), block))
+    try:
+        yield
+    finally:
+        block.is_open = False
+
+
+def guarding_fences() -> Sequence[Fence]:
+    """Return the fences that guard a write that the running code begins now, outermost first."""
+    if not _ENTERED.get():
+        return ()
+    blocks = _open_blocks()
+    if any(block.is_cleaning_up() for block in blocks):
+        return ()
+    return [block.fence for block in blocks]
+
+
+async def run_guarded_by(fences: Sequence[Fence], work: Callable[[], Awaitable[T]]) -> T:
+    """Run a call of another thread with the fences that guard it there. It must have a task of its own."""
+    _ENTERED.set(tuple(_Block(fence, _was_cancelled_by_trio) for fence in fences))
+    return await work()
+
+
+def _open_blocks() -> list[_Block]:
+    return [block for block in _ENTERED.get() if block.is_open]
+
+
+def _is_handling(kind: type[BaseException]) -> bool:
+    """Whether the running code is in an `except`, a `finally` or an exit method because of such an exception."""
+    error = sys.exception()
+    while error is not None:
+        if isinstance(error, kind) or (isinstance(error, BaseExceptionGroup) and error.subgroup(kind)):
+            return True
+        error = error.__context__
+    return False
