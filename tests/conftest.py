@@ -1,4 +1,4 @@
-"""Isolates the tests from the user's environment, and makes property tests repeatable.
+"""Loads the tests' plugins, orders the files, and makes property tests repeatable.
 
 `--hypothesis-profile fresh` tries new examples instead.
 """
@@ -11,10 +11,6 @@ import gc
 import importlib
 import os
 import pkgutil
-import shutil
-import signal
-import sys
-import tempfile
 from collections.abc import Generator, Iterator
 from pathlib import Path
 from typing import Any
@@ -25,7 +21,13 @@ from hypothesis import HealthCheck, Phase, is_hypothesis_test, settings
 import swarmtui
 from tests.real_engine.container_engine import OwnEngine, own_engine, why_unavailable
 
-pytest_plugins = ["tests.support.required", "tests.docker_swarm.fake_engine", "tests.docker_swarm.real_swarm"]
+pytest_plugins = [
+    "tests.support.surroundings",
+    "tests.support.required",
+    "tests.support.skipped",
+    "tests.docker_swarm.fake_engine",
+    "tests.docker_swarm.real_swarm",
+]
 
 WAITING = (
     "compose",
@@ -54,21 +56,7 @@ settings.register_profile(
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    os.environ["SWARMTUI_WARM"] = "0"  # or one test's cluster could run another test's commands
-    os.environ["DOCKER_HOST"] = "unix:///nowhere/docker.sock"  # tests use only the engines that they start
-    os.environ.pop("PYTHONDONTWRITEBYTECODE", None)  # or every subprocess would compile the package again
-    sys.dont_write_bytecode = False
-    if sys.platform == "darwin":  # a Unix socket's path would be too long under macOS's $TMPDIR
-        os.environ.setdefault("PYTEST_DEBUG_TEMPROOT", "/tmp")
-    state = os.environ["XDG_STATE_HOME"] = tempfile.mkdtemp(prefix="swarmtui-state-")  # for task output and notes
-    config.add_cleanup(lambda: shutil.rmtree(state, ignore_errors=True))
     gc.set_threshold(YOUNG_OBJECTS_MAX)
-    # A script's background job ignores these signals, and the processes under test would inherit that.
-    if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
-        signal.signal(signal.SIGINT, signal.default_int_handler)
-    for number in (signal.SIGQUIT, signal.SIGHUP, signal.SIGTSTP):
-        if signal.getsignal(number) is signal.SIG_IGN:
-            signal.signal(number, lambda *_: None)
     if not config.getoption("--hypothesis-profile"):
         settings.load_profile(os.environ.get("SWARMTUI_TEST_PROFILE", "repeated"))
 

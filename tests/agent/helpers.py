@@ -14,6 +14,7 @@ import psutil
 import trio
 
 from swarmtui.agent.launcher.client import LauncherLink, start_launcher
+from tests.support.shell import PYTHON
 from tests.support.waiting import wait_for
 
 ROOT = Path(__file__).parents[2]
@@ -38,7 +39,7 @@ class Sleepers:
 
     def sleeper(self) -> str:
         """Return a shell command that sleeps for a long time and has the token."""
-        return f"{sys.executable} -S -E -c 'import time; time.sleep(600)' {self.token}"
+        return f"{PYTHON} -S -E -c 'import time; time.sleep(600)' {self.token}"
 
     def pids(self) -> list[int]:
         found = []

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import socket
-import sys
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from pathlib import Path
@@ -22,12 +21,13 @@ from tests.agent.fakes import make_task
 from tests.agent.processes.test_executor import executor, shell
 from tests.agent.test_health import server, wait_until_healthy, with_check
 from tests.support.ports import free_port, needs_ipv6
+from tests.support.shell import PYTHON
 from tests.support.waiting import until
 
 pytestmark = pytest.mark.cluster
 
 OK = b"HTTP/1.1 200 OK\r\n\r\n"
-SERVE = f"{sys.executable} -S serve.py"
+SERVE = f"{PYTHON} -S serve.py"
 SERVER = """import os, socket, sys
 address, port, *how = sys.argv[1:]
 if how:

@@ -31,6 +31,7 @@ from swarmtui.agent.launcher.trees import MARK
 from tests.bench.bench_commands import run_ms
 from tests.real_engine.container_engine import IMAGE, own_engine
 from tests.support.ports import free_port
+from tests.support.shell import PYTHON
 
 ROUNDS = 5
 TIMEOUT_S = 60.0
@@ -76,7 +77,7 @@ def project() -> Iterator[tuple[Path, int]]:
         directory, port = Path(name), free_port()
         (directory / "web.py").write_text(WEB)
         (directory / "compose.yaml").write_text(COMPOSE.format(python=sys.executable, port=port))
-        (directory / "Procfile").write_text(f"web: {sys.executable} web.py\n")
+        (directory / "Procfile").write_text(f"web: {PYTHON} web.py\n")
         yield directory, port
 
 

@@ -39,6 +39,7 @@ from swarmtui.interpreter.terminal import Terminal
 from swarmtui.objects.records import Service
 from tests.commands.fake_machine import FakeMachine
 from tests.commands.fakes import FakeCluster
+from tests.support.shell import PYTHON
 from tests.support.tiers import slow
 
 
@@ -427,7 +428,7 @@ def test_a_real_process_reports_a_typo_and_prints_its_version():
 
 
 def test_a_closed_output_pipe_is_no_error():
-    script = f"{sys.executable} -m swarmtui --help | head -1; echo ${{PIPESTATUS[0]}}"
+    script = f"{PYTHON} -m swarmtui --help | head -1; echo ${{PIPESTATUS[0]}}"
     process = subprocess.run(["bash", "-c", script], capture_output=True, check=True)
     assert process.stdout.splitlines()[-1] == b"0"
     assert process.stderr == b""
@@ -437,7 +438,7 @@ def test_a_closed_output_pipe_is_no_error():
 @pytest.mark.parametrize("closed", [*slow("<&-", ">&-", "2>&-"), "<&- >&- 2>&-"])
 @pytest.mark.parametrize("words", ["--help", "ls", "ls --format json"])
 def test_closed_standard_streams_are_no_error(words: str, closed: str, tmp_path):
-    script = f"{sys.executable} -m swarmtui {words} {closed}"
+    script = f"{PYTHON} -m swarmtui {words} {closed}"
     env = {**os.environ, "XDG_STATE_HOME": str(tmp_path)}
     process = subprocess.run(["bash", "-c", script], capture_output=True, check=False, env=env)
     assert (process.returncode, process.stderr) == (0, b"")
@@ -447,7 +448,7 @@ def test_closed_standard_streams_are_no_error(words: str, closed: str, tmp_path)
 @pytest.mark.skipif(not os.path.exists("/dev/full"), reason="no /dev/full here")
 @pytest.mark.parametrize("words", ["--help", "ls"])
 def test_a_failure_to_write_the_output_is_reported_in_one_line(words: str):
-    script = f"{sys.executable} -m swarmtui {words} >/dev/full"
+    script = f"{PYTHON} -m swarmtui {words} >/dev/full"
     process = subprocess.run(["bash", "-c", script], capture_output=True, check=False)
     assert process.returncode == 1
     assert process.stderr == b"swarmtui: cannot write output: No space left on device\n"

@@ -30,7 +30,9 @@ from tests.support.waiting import wait_for
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="commands are ordinary processes elsewhere")
 
 ROOT = Path(__file__).parents[2]
-PROGRAM = (sys.executable, "-m", "tests.cli.warm_process")
+# -S skips the .pth file that names the checkout. With LC_ALL=C, Python 3.11 cannot read it unless that path is ASCII.
+PROGRAM = (sys.executable, "-S", "-m", "tests.cli.warm_process")
+IMPORT_PATH = os.pathsep.join([str(ROOT), *sys.path])
 LIMIT_S = 20
 
 
@@ -48,7 +50,7 @@ def state_of(pid: int) -> str:
 @pytest.fixture(scope="module")
 def environment(tmp_path_factory: pytest.TempPathFactory) -> dict[str, str]:
     runtime = tmp_path_factory.mktemp("runtime")
-    places = {"XDG_RUNTIME_DIR": str(runtime), "XDG_STATE_HOME": str(runtime), "PYTHONPATH": str(ROOT)}
+    places = {"XDG_RUNTIME_DIR": str(runtime), "XDG_STATE_HOME": str(runtime), "PYTHONPATH": IMPORT_PATH}
     return {**os.environ, **places, "SWARMTUI_WARM": "1"}
 
 
@@ -260,7 +262,7 @@ def test_sockets_in_a_directory_readable_by_others_are_not_used(run, environment
 
 
 def test_a_different_pythonpath_prevents_the_handover(run) -> None:
-    assert run("ask", "ps", PYTHONPATH=f"{ROOT}:/elsewhere") == (NOT_RUN, b"")
+    assert run("ask", "ps", PYTHONPATH=f"{IMPORT_PATH}:/elsewhere") == (NOT_RUN, b"")
 
 
 def test_a_different_ld_preload_prevents_the_handover(run) -> None:

@@ -17,12 +17,10 @@ from tests.console.scenes import scripted
 
 @pytest.fixture(autouse=True)
 def _calm_terminal(monkeypatch: pytest.MonkeyPatch, tmp_path: Any) -> None:
-    """Turn off animations and ignore the developer's own themes and keys."""
+    """Turn off animations and give each test its own settings and state."""
     monkeypatch.setenv("TEXTUAL_ANIMATIONS", "none")
     monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path / "config"))
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
-    monkeypatch.delenv("NO_COLOR", raising=False)
-    monkeypatch.delenv("COLORFGBG", raising=False)
 
 
 _parsed_css: dict[tuple[Any, ...], list[RuleSet]] = {}

@@ -2,8 +2,13 @@
 
 from __future__ import annotations
 
+import resource
 import subprocess
 import sys
+
+import pytest
+
+from swarmtui.util import descriptors
 
 PROGRAM = """
 import os, resource, subprocess, sys
@@ -31,7 +36,12 @@ def limited(soft: int, hard: int) -> list[str]:
 
 
 def test_the_limit_is_raised_and_children_get_the_original_one() -> None:
-    assert limited(1024, 4096) == ["4096 1024 3840", "True 1024 4096 jdbc 1"]
+    assert limited(256, 1024) == ["1024 256 768", "True 256 1024 jdbc 1"]
+
+
+def test_a_high_limit_reserves_no_more_than_256_files(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(resource, "getrlimit", lambda _: (4096, 4096))  # the user's hard limit may be lower
+    assert descriptors.connection_budget() == 3840
 
 
 def test_a_limit_that_cannot_be_raised_leaves_room_for_files() -> None:

@@ -207,7 +207,7 @@ def test_the_completion_script_works_in_a_real_shell(tmp_path: Path, shell: str,
     (tmp_path / "completion").write_text(SCRIPTS[shell])
     swarmtui = tmp_path / "bin" / "swarmtui"
     swarmtui.parent.mkdir()
-    swarmtui.write_text(f"#!{sys.executable}\nimport sys\nfrom swarmtui.cli.start import main\nsys.exit(main())\n")
+    swarmtui.write_text("#!/usr/bin/env python3\nimport sys\nfrom swarmtui.cli.start import main\nsys.exit(main())\n")
     swarmtui.chmod(0o700)
     environment = {
         **os.environ,

@@ -12,6 +12,8 @@ from pathlib import Path
 import pytest
 from packaging.requirements import Requirement
 
+from tests.support.surroundings import pip_environment
+
 PROJECT = tomllib.loads((Path(__file__).parents[2] / "pyproject.toml").read_text())["project"]
 # pip adds the older versions of macOS by itself, but not those of glibc.
 TAGS = {"linux": ("manylinux_2_28", "manylinux_2_17", "manylinux2014"), "darwin": ("macosx_13_0",)}
@@ -30,7 +32,7 @@ def requirements_on(system: str, machine: str) -> list[str]:
 @cache
 def chosen_versions(*arguments: str) -> dict[str, str]:
     command = [sys.executable, "-m", "pip", "install", "--quiet", "--dry-run", "--ignore-installed", "--report=-"]
-    report = json.loads(subprocess.check_output([*command, *arguments]))
+    report = json.loads(subprocess.check_output([*command, *arguments], env=pip_environment()))
     return {package["metadata"]["name"]: package["metadata"]["version"] for package in report["install"]}
 
 

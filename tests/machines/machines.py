@@ -23,6 +23,7 @@ import psutil
 from tests.cluster.conftest import RealCluster
 from tests.machines import day
 from tests.machines.controls import Controls, Skipped
+from tests.support.surroundings import pip_environment
 from tests.support.waiting import wait_for
 
 ROOT = Path(__file__).parents[2]
@@ -213,8 +214,8 @@ def _installed(directory: Path, python: str, versions: list[str] | None = None) 
     place.mkdir()
     subprocess.run([python, "-m", "venv", str(environment)], check=True)
     pip = [str(environment / "bin" / "pip"), "-qq", "--disable-pip-version-check"]
-    subprocess.run([*pip, "wheel", "--no-deps", "-w", str(wheels), str(ROOT)], check=True)
-    subprocess.run([*pip, "install", *map(str, wheels.iterdir()), *(versions or [])], check=True)
+    subprocess.run([*pip, "wheel", "--no-deps", "-w", str(wheels), str(ROOT)], env=pip_environment(), check=True)
+    subprocess.run([*pip, "install", *map(str, wheels.iterdir()), *(versions or [])], env=pip_environment(), check=True)
     cluster = RealCluster(place)
     cluster.environment.pop("PYTHONPATH")
     cluster.command = [str(environment / "bin" / "swarmtui")]

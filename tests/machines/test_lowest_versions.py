@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 
 from tests.machines.machines import PROJECT, ROOT, lowest_requirements
+from tests.support.surroundings import pip_environment
 
 SNAPSHOTS = "tests/console/test_pictures.py"  # they are of one version of Textual
 TIMEOUT_S = 1800
@@ -21,7 +22,8 @@ def test_the_default_tests_pass_on_the_lowest_versions(tmp_path: Path) -> None:
     subprocess.run([sys.executable, "-m", "venv", tmp_path / "venv"], check=True)
     python = tmp_path / "venv" / "bin" / "python"
     test_tools = [text for text in PROJECT["optional-dependencies"]["test"] if not text.startswith("textual==")]
-    subprocess.run([python, "-m", "pip", "install", "-q", "-e", ROOT, *lowest_requirements(), *test_tools], check=True)
+    install = [python, "-m", "pip", "install", "-q", "-e", ROOT, *lowest_requirements(), *test_tools]
+    subprocess.run(install, env=pip_environment(), check=True)
     environment = {name: value for name, value in os.environ.items() if not name.startswith("PYTEST_")}
     command = [python, "-m", "pytest", "-q", "-n", "2", "--tb=short", f"--ignore={SNAPSHOTS}"]
     assert subprocess.run(command, cwd=ROOT, env=environment, check=False).returncode == 0

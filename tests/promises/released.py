@@ -27,11 +27,9 @@ VERSION_0_10 (commit 7274f3d9, still format 2): the same project and history as 
 
 from __future__ import annotations
 
-import fcntl
 import json
 import shutil
 import tarfile
-import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -40,14 +38,18 @@ from typing import Any
 import attrs
 
 from tests.cluster.conftest import RealCluster, ended
+from tests.support.ports import LAST_PORT, try_lock
+from tests.support.waiting import wait_for
 
 DATA = Path(__file__).parents[1] / "data"
+LOCK_WAIT_S = 120.0
 
 
 @attrs.frozen
 class StoredCluster:
     archive: str
     name: str
+    lock_port: int
 
     def unpack(self, into: Path, *only: str) -> Path:
         """Unpack the project, or `only` these prefixes of its `.swarmtui/`, and return the path of `.swarmtui/`."""
@@ -64,8 +66,7 @@ class StoredCluster:
     @contextmanager
     def running(self, directory: Path) -> Iterator[RealCluster]:
         """Start the cluster with the current version. A lock allows one per machine, because its ports are fixed."""
-        with (Path(tempfile.gettempdir()) / f"swarmtui-test-{self.archive}").open("a") as alone:
-            fcntl.flock(alone, fcntl.LOCK_EX)
+        with wait_for(f"the end of other tests of {self.archive}", lambda: try_lock(self.lock_port), LOCK_WAIT_S):
             real = RealCluster(self.unpack(directory).parent)
             try:
                 real.run("up", "-d", expect=None)  # it may report members that changed since the file was written
@@ -88,13 +89,13 @@ class StoredCluster:
             ended(real)
 
 
-FORMAT_1 = StoredCluster("format-1", "shop")
-FORMAT_2 = StoredCluster("format-2", "store")
-VERSION_0_6 = StoredCluster("version-0.6.0", "depot")
-VERSION_0_7 = StoredCluster("version-0.7.0", "harbor")
-VERSION_0_8 = StoredCluster("version-0.8.0", "wharf")
-VERSION_0_9 = StoredCluster("version-0.9.0", "quay")
-VERSION_0_10 = StoredCluster("version-0.10.0", "pier")
+FORMAT_1 = StoredCluster("format-1", "shop", LAST_PORT + 1)
+FORMAT_2 = StoredCluster("format-2", "store", LAST_PORT + 2)
+VERSION_0_6 = StoredCluster("version-0.6.0", "depot", LAST_PORT + 3)
+VERSION_0_7 = StoredCluster("version-0.7.0", "harbor", LAST_PORT + 4)
+VERSION_0_8 = StoredCluster("version-0.8.0", "wharf", LAST_PORT + 5)
+VERSION_0_9 = StoredCluster("version-0.9.0", "quay", LAST_PORT + 6)
+VERSION_0_10 = StoredCluster("version-0.10.0", "pier", LAST_PORT + 7)
 
 
 def expected(real: RealCluster, name: str) -> Any:

@@ -5,12 +5,9 @@ Each test process locks its own block of ports, so that parallel workers and sui
 
 from __future__ import annotations
 
-import fcntl
 import random
 import socket
-import tempfile
 from functools import cache
-from pathlib import Path
 
 import pytest
 
@@ -39,25 +36,32 @@ def free_ports(count: int) -> int:
             return ports[0]
 
 
+def try_lock(port: int) -> socket.socket | None:
+    """Bind this port as a lock that lasts until the socket is closed. Return None if another process has it.
+
+    Unlike a lock file, a port is the same for all users and checkouts, and leaves nothing behind.
+    """
+    lock = socket.socket()
+    try:
+        lock.bind(("127.0.0.1", port))
+    except OSError:
+        lock.close()
+        return None
+    return lock
+
+
 @cache
 def _block() -> range:
-    """Lock and return this process's block of ports. The lock is released when the process exits."""
-    directory = Path(tempfile.gettempdir()) / "swarmtui-test-ports"
-    directory.mkdir(exist_ok=True)
+    """Lock a block by its first port, and return the others. The lock is released when the process exits."""
     starts = list(range(FIRST_PORT, LAST_PORT, BLOCK))
     for start in random.sample(starts, len(starts)):
-        lock = (directory / str(start)).open("a")
-        try:
-            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        except BlockingIOError:
-            lock.close()
-            continue
-        _lock_files.append(lock)
-        return range(start, start + BLOCK)
-    raise RuntimeError(f"{len(starts)} processes hold all blocks of test ports in {directory}")
+        if lock := try_lock(start):
+            _locks.append(lock)
+            return range(start + 1, start + BLOCK)
+    raise RuntimeError(f"other processes hold all {len(starts)} blocks of test ports")
 
 
-_lock_files: list[object] = []  # keeps the lock files open
+_locks: list[socket.socket] = []  # keeps the sockets open
 _tried: list[int] = []  # ports tried so far; the block is used in rotation
 
 

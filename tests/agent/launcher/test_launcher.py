@@ -27,6 +27,7 @@ from swarmtui.agent.launcher.trees import kill, send_signal
 from swarmtui.agent.task.sweep import find_marked, kill_marked, kill_marked_blocking
 from swarmtui.platforms.processes import read_process
 from tests.agent.helpers import ROOT, Sleepers, is_gone, running_launcher
+from tests.support.shell import PYTHON
 from tests.support.tiers import linux_only
 from tests.support.waiting import until, wait_for
 
@@ -70,7 +71,7 @@ async def test_death_by_signal_is_reported_as_a_negative_status(tmp_path: Path) 
 async def test_tasks_start_with_default_signals_and_their_own_session(tmp_path: Path) -> None:
     program = "import signal, os; print(signal.getsignal(15) == signal.SIG_DFL, os.getsid(0) == os.getpid())"
     async with running_launcher() as link:
-        await (await spawn(link, tmp_path, f"exec {sys.executable} -S -E -c '{program}'")).wait()
+        await (await spawn(link, tmp_path, f"exec {PYTHON} -S -E -c '{program}'")).wait()
     # The launcher ignores SIGTERM; a task that inherited that could not be stopped.
     assert json.loads((tmp_path / "output.jsonl").read_text())["text"] == "True True"
 
@@ -80,7 +81,7 @@ async def test_a_task_does_not_inherit_the_output_pipes_of_a_container(tmp_path:
     ends = (*os.pipe(), *os.pipe())
     async with running_launcher() as link:
         await link.record("container", str(tmp_path), (ends[0], ends[2]))
-        await (await spawn(link, tmp_path, f"exec {sys.executable} -S -E -c {shlex.quote(program)}")).wait()
+        await (await spawn(link, tmp_path, f"exec {PYTHON} -S -E -c {shlex.quote(program)}")).wait()
     for descriptor in ends:
         os.close(descriptor)
     assert json.loads((tmp_path / "output.jsonl").read_text())["text"] == "[]"
@@ -407,7 +408,7 @@ def environment_of(pid: int) -> bytes | None:
 def test_the_sweep_finds_processes_that_overwrote_their_environment(sleepers: Sleepers, start_node) -> None:
     """nginx, PostgreSQL and other callers of setproctitle do this."""
     cluster = "cluster" + secrets.token_hex(4)
-    wiped = f"{sys.executable} -S -E -c {shlex.quote(WIPED)} {sleepers.token}"
+    wiped = f"{PYTHON} -S -E -c {shlex.quote(WIPED)} {sleepers.token}"
     node = start_node(cluster, f"{wiped}; setsid {wiped}; exec sleep 600")
     wait_for("both to run and have none left", lambda: [environment_of(pid) for pid in sleepers.pids()] == [b"", b""])
     os.kill(node.pid, signal.SIGSTOP)

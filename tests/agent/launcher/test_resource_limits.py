@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import os
 import signal
-import sys
 from collections.abc import AsyncIterator
 from pathlib import Path
 
@@ -20,6 +19,7 @@ from swarmtui.agent.launcher.client import Child, LauncherLink, LauncherRefused
 from swarmtui.agent.launcher.limits import CpuBudget
 from swarmtui.agent.task.sweep import kill_marked
 from tests.agent.helpers import running_launcher
+from tests.support.shell import PYTHON
 from tests.support.tiers import linux_only
 from tests.support.waiting import until
 
@@ -33,7 +33,7 @@ by_polling = pytest.mark.parametrize("link", ["watching"], indirect=True)
 
 
 def allocate_command(megabytes: int, then: str = "") -> str:
-    return f"{sys.executable} -SI -c 'import os, time; held = b\"x\" * {megabytes * MB}; {then}time.sleep(600)'"
+    return f"{PYTHON} -SI -c 'import os, time; held = b\"x\" * {megabytes * MB}; {then}time.sleep(600)'"
 
 
 def existing_cgroups() -> list[Path]:

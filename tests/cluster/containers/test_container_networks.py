@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import os
-import sys
 
 import pytest
 
 from tests.cluster.conftest import RealCluster
 from tests.real_engine.container_engine import IMAGE, OwnEngine, why_unavailable
 from tests.support.ports import free_port
+from tests.support.shell import PYTHON
 from tests.support.waiting import wait_for
 
 pytestmark = [
@@ -50,7 +50,7 @@ def test_names_and_a_fixed_address_survive_an_update(cluster: RealCluster, engin
 services:
   db: {{<<: *server, networks: {{back: {{ipv4_address: {SUBNET}.9, aliases: [sql]}}}}}}
   web: {{<<: *box, networks: {{default: {{priority: 1}}, back: , outside: }}, links: ["db:store", "local:files"]}}
-  local: {{command: "{sys.executable} -m tests.support.web_server {port}", ports: [{port}]}}
+  local: {{command: "{PYTHON} -m tests.support.web_server {port}", ports: [{port}]}}
 networks:
   back: {{ipam: {{config: [{{subnet: {SUBNET}.0/24}}]}}}}
   outside: {{external: true}}

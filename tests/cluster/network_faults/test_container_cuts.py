@@ -8,7 +8,6 @@ import os
 import re
 import signal
 import socket
-import sys
 from collections.abc import Iterator
 
 import pytest
@@ -22,6 +21,7 @@ from tests.cluster.containers.test_containers import box, compose, page
 from tests.real_engine.container_engine import IMAGE, OwnEngine, own_engine, why_unavailable
 from tests.real_engine.python_image import python_archive
 from tests.support.ports import free_port
+from tests.support.shell import PYTHON
 from tests.support.waiting import wait_for
 
 pytestmark = [
@@ -56,7 +56,7 @@ class Shop:
             "third": server("n1", "default"),
             "sidecar": box(network_mode="service:third", restart="always"),
             "local": {
-                "command": f"{sys.executable} -m tests.support.web_server $PORT",
+                "command": f"{PYTHON} -m tests.support.web_server $PORT",
                 "ports": [f"{self.process_port}:auto"],
             },
         }

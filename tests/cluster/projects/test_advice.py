@@ -11,13 +11,13 @@ import re
 import shutil
 import socket
 import subprocess
-import sys
 from collections.abc import Callable
 from pathlib import Path
 
 import pytest
 
 from tests.cluster.conftest import RealCluster
+from tests.support.shell import PYTHON
 from tests.support.waiting import wait_for
 
 pytestmark = pytest.mark.cluster
@@ -34,7 +34,7 @@ class Adviser:
         self.nodes = cluster.data / "nodes"
         program = cluster.directory / "bin" / "swarmtui"
         program.parent.mkdir()
-        program.write_text(f'#!/bin/sh\nexec {sys.executable} -m swarmtui "$@"\n')
+        program.write_text(f'#!/bin/sh\nexec {PYTHON} -m swarmtui "$@"\n')
         program.chmod(0o700)
         self.environment = {**cluster.environment, "PATH": f"{program.parent}{os.pathsep}{os.environ['PATH']}"}
 

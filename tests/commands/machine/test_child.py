@@ -17,6 +17,7 @@ import trio
 from swarmtui.commands.framework.errors import FailedWith
 from swarmtui.commands.machine.child import run_program
 from tests.agent.helpers import is_gone
+from tests.support.shell import PYTHON
 from tests.support.tiers import linux_only
 from tests.support.waiting import until
 
@@ -133,7 +134,7 @@ def test_a_program_runs_however_many_descriptors_are_open():
 def test_a_program_gets_the_callers_descriptors_and_none_of_ours(tmp_path: Path):
     program = "import os; print(*(n for n in range(3, 999) if os.path.exists(f'/dev/fd/{n}')))"
     with (tmp_path / "out").open("w") as out:
-        parent = start_parent(f'exec {sys.executable} -S -c "{program}"', stdout=out, pass_fds=[out.fileno()])
+        parent = start_parent(f'exec {PYTHON} -S -c "{program}"', stdout=out, pass_fds=[out.fileno()])
         assert parent.wait(TIMEOUT_S) == 0
         assert (tmp_path / "out").read_text() == f"{out.fileno()}\n"
 

@@ -27,6 +27,7 @@ from swarmtui.objects.specs import ContainerSpec, ReplicatedMode, ServiceSpec, T
 from swarmtui.objects.states import Availability
 from swarmtui.wire.node_calls import LinkFault
 from tests.commands.fakes import FakeCluster
+from tests.support.shell import PYTHON
 
 
 @pytest.fixture
@@ -182,7 +183,7 @@ def test_every_command_that_may_prompt_accepts_yes() -> None:
 )
 def test_only_a_command_typed_into_a_shell_is_interactive(tmp_path: Path, typed: str, answer: bytes) -> None:
     code = 'from swarmtui.commands.query.confirmation import is_interactive; print("typed:", is_interactive())'
-    command = f"{sys.executable} -c '{code}'"
+    command = f"{PYTHON} -c '{code}'"
     script = tmp_path / "script"
     script.write_text(f"{command}\ntrue\n")
     shell, terminal = pty.fork()

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import io
-import os
 import shlex
 import sys
 from collections.abc import Callable
@@ -90,8 +89,6 @@ def shell(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Callable[..., Outc
     """Run a command, as in `shell(directory, "down -v", VARIABLE="value")`. None keeps the working directory."""
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
     monkeypatch.setattr("swarmtui.commands.verbs.console._require_screen", lambda context: None)
-    for name in [name for name in os.environ if name.startswith("COMPOSE_") or name == "SWARMTUI_CLUSTER"]:
-        monkeypatch.delenv(name)
 
     def run(directory: Path | None, line: str, stdin: str = "", **variables: str) -> Outcome:
         out, error, parsed = io.StringIO(), io.StringIO(), parse(shlex.split(line))

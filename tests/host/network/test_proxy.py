@@ -129,6 +129,8 @@ async def scene(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch)
         pytest.skip("sock_diag is Linux's")
     else:
         assert connections._has_sock_diag()
+    # With a limit of 1,024 files, one port would get only 128 connections, although 200 fit.
+    monkeypatch.setattr("swarmtui.util.descriptors.connection_budget", lambda: 4096)
     async with published_service() as web:
         scene = Scene(web)
         await scene.serve(1)
