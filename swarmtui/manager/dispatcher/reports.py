@@ -57,6 +57,7 @@ class ReportWriter(ControlLoop):
         self._in_flight: dict[str, dict[str, _PendingStatus]] = {}  # the proposed batches, by their key
         self._batch_count = 0
         self._not_before = 0.0  # the earliest time for the next batch
+        self._not_before_wall = 0.0  # the same on the wall clock, which `pace stop` does not stop
         self._write_singly = False  # set after an invalid batch, to find the bad status by writing one at a time
         self.reports_to_acknowledge: list[tuple[SessionKey, int]] = []
         """The session and serial number of each report to acknowledge. The dispatcher clears the list."""
@@ -114,7 +115,8 @@ class ReportWriter(ControlLoop):
 
     def step(self, moment: Moment) -> list[Decision]:
         decisions: list[Decision] = []
-        while self._waiting and len(self._in_flight) < BATCHES_IN_FLIGHT_MAX and moment.now >= self._not_before:
+        is_due = moment.now >= self._not_before or moment.wall > self._not_before_wall
+        while is_due and self._waiting and len(self._in_flight) < BATCHES_IN_FLIGHT_MAX:
             batch = self._take_batch(1 if self._write_singly else OPERATIONS_MAX)
             if not batch:
                 continue
@@ -124,8 +126,12 @@ class ReportWriter(ControlLoop):
             operations = tuple(Advance(task_id, status=waiting.status) for task_id, waiting in batch.items())
             decisions.append(Decision((key,), operations, alone=True))
         if decisions:
-            self._not_before = moment.now + BATCH_INTERVAL_S
+            self._delay_next_batch(BATCH_INTERVAL_S, moment)
         return decisions
+
+    def _delay_next_batch(self, delay_s: float, moment: Moment) -> None:
+        self._not_before = moment.now + delay_s
+        self._not_before_wall = moment.wall + delay_s
 
     def _take_batch(self, count: int) -> dict[str, _PendingStatus]:
         """Take up to `count` statuses off the queue. Outdated ones are treated as already stored."""
@@ -160,7 +166,7 @@ class ReportWriter(ControlLoop):
             return
         self._write_singly = verdict is Verdict.INVALID
         delay_s = BATCH_INTERVAL_S if verdict is not None else RETRY_S
-        self._not_before = moment.now + delay_s
+        self._delay_next_batch(delay_s, moment)
         for task_id, waiting in batch.items():
             newer = self._waiting.get(task_id)
             if newer is None:

@@ -7,6 +7,7 @@ import pytest
 from swarmtui.manager.dispatcher.dispatcher import ConfirmLeadership, Effect, SendToAgent
 from swarmtui.manager.dispatcher.silence_clock import OVERSLEPT_S, RECHECK_DELAY_S, SilenceClock
 from swarmtui.manager.leadership import SessionKey
+from swarmtui.manager.reconciler import Moment
 from swarmtui.objects.dispatch import Assignment, Beat, Register, Registered, ReportReceived, SessionEnded, StatusReport
 from swarmtui.objects.operations import Remove
 from swarmtui.objects.records import Node, NodeDescription, TaskStatus
@@ -167,6 +168,21 @@ def test_a_large_report_is_batched_and_acknowledged_once_fully_stored() -> None:
     assert [each for each in acknowledged if each] == [[ReportReceived("mine", 7)]]
     assert len(manual.cluster.transactions) - before == 3
     assert len(manual.cluster.running()) == 450
+
+
+def test_statuses_are_stored_while_the_timers_are_stopped() -> None:
+    manual = ManualAgent()
+    manual.register()
+    cluster = manual.cluster
+    cluster.service(replicas=1, constraints=("node.hostname == n1",))
+    manual.step()
+    (task,) = cluster.tasks()
+    for serial, state in enumerate((TaskState.STARTING, TaskState.RUNNING), 1):
+        moment = Moment(cluster.moment.now, cluster.moment.wall + serial)
+        manual.send(StatusReport("mine", serial, ((task.id, TaskStatus(state, moment.wall)),)))
+        for batch in cluster.manager.reconcile(moment):
+            cluster.manager.on_outcome(batch, cluster.commit(batch.transaction).verdict, moment)
+        assert cluster.tasks()[0].status.state is state
 
 
 def test_overlong_texts_are_cut() -> None:
