@@ -1,12 +1,14 @@
-"""Builds the help page from the key table and the legend."""
+"""Builds the help page from its introduction, the key table and the legend."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 
+from swarmtui.console.help_intro import FIRST_KEYS_MAX, choose_intro
 from swarmtui.console.keys.table import (
     CHANGE_KEYS,
     HEAL_KEYS,
+    KEY_BY_ID,
     MOVES,
     OTHER_KEYS,
     OUTPUT_KEYS,
@@ -88,7 +90,8 @@ def help_lines(
 ) -> list[str]:
     """Return the help page. `replay` and `lesson` adapt it to those applications; `shows_raft` adds Raft's legend."""
     is_swarm = not capabilities.is_local
-    lines: list[str] = []
+    intro = choose_intro(capabilities, shows_raft=shows_raft)
+    lines = ["WHAT YOU SEE", *(f"  {line}" for line in intro.summary), ""]
     reworded: dict[str, str] = {}
     if lesson:
         reworded["app.leave"] = "quit and delete the lesson's cluster"
@@ -105,15 +108,19 @@ def help_lines(
         lines.extend(f"  {shown:<10} {text}" for shown, text in rows if shown)
         lines.append("")
 
-    def key_help_rows(keys: Iterable[Key]) -> list[tuple[str, str]]:
+    def key_help_rows(keys: Iterable[Key], texts: Mapping[str, str] = reworded) -> list[tuple[str, str]]:
         keys = (key for key in keys if not (replay and key.id == "view.hold"))
         offered = (key for key in keys if key.is_offered(read_only=read_only, capabilities=capabilities))
-        return [(shown_key(key, custom_keys), reworded.get(key.id, key.help)) for key in offered]
+        return [(shown_key(key, custom_keys), texts.get(key.id, key.help)) for key in offered]
 
     if lesson:
         add_section(
             "LESSON", [("pgdn  .", "run the step or continue"), ("pgup", "read earlier pages; nothing is undone")]
         )
+    first_keys = (KEY_BY_ID[key_id] for key_id in intro.keys)
+    first_rows = [(shown, text) for shown, text in key_help_rows(first_keys, intro.keys) if shown]
+    add_section("TRY FIRST", first_rows[:FIRST_KEYS_MAX])
+    add_section("WORDS", list(intro.words.items()))
     if custom_keys:
         add_section("CUSTOM KEYS", [(custom.shown, custom.help) for custom in custom_keys])
     if replay:

@@ -158,11 +158,12 @@ def test_colon_describes_commands_before_anything_is_typed(ui) -> None:
     ui(scene)
 
 
-def test_help_opens_with_the_keys_and_ends_with_the_legend(ui) -> None:
+def test_help_opens_with_an_introduction_and_ends_with_the_legend(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("question_mark")
         await wait_for_dialog(app, pilot, TextPage)
-        assert all(text in shown(app) for text in ("kill with SIGKILL", "start or restart", "heal all faults"))
+        assert all(text in shown(app) for text in ("WHAT YOU SEE", "heal all faults", "a node that only runs tasks"))
+        assert all(text in app.screen.text for text in ("kill with SIGKILL", "start or restart"))
         assert "[3] committed" in app.screen.text
 
     ui(scene)
