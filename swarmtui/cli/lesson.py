@@ -18,7 +18,7 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.follow_ups import OpenLesson
 from swarmtui.commands.framework.output import Line
 from swarmtui.commands.framework.request_log import RequestLog
-from swarmtui.commands.teaching.catalogue import find_lesson, load_tour, packaged_lessons
+from swarmtui.commands.teaching.catalogue import find_lesson, load_tour
 from swarmtui.commands.teaching.own_cluster import lesson_cluster, with_fast_timings
 from swarmtui.commands.teaching.player import Player
 from swarmtui.interpreter.captured_run import run_captured
@@ -56,8 +56,7 @@ def open_lesson(context: Context, request: OpenLesson, share: Share | None) -> i
                 return DONE
             code = _show_in_console(directory, lesson, player, request, share)
     if code == DONE:
-        has_next = 0 < lesson.number < len(packaged_lessons())
-        next_advice = f"; next: swarmtui lesson run {lesson.number + 1}" if has_next else ""
+        next_advice = f"; next: {lesson.next_command}" if lesson.next_command else ""
         context.out.show(Line(f"deleted the {lesson.noun}'s cluster{next_advice}"))
     return code
 

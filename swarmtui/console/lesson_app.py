@@ -21,7 +21,7 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.teaching.player import Player
 from swarmtui.console.app import ConsoleApp
 from swarmtui.console.backend import NOT_CONNECTED, Backend
-from swarmtui.console.layouts import RAFT
+from swarmtui.console.layouts import RAFT, ScreenLayout
 from swarmtui.console.lesson_view import (
     arrange_lesson,
     hide_earlier_votes,
@@ -94,6 +94,8 @@ class LessonApp(ConsoleApp):
         self._pane = RAFT  # the pane that the lesson selected last
         self._is_filtered = False
         self.main_screen.hides_services = not lesson.cluster.services
+        if not lesson.cluster.services:  # a single manager would otherwise open on the empty list of services
+            self.main_screen.pane_layout = ScreenLayout.RAFT
         self._player = player
         self._play = play
         self._hide_distractions()

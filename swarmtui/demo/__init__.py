@@ -1,10 +1,10 @@
 """The default cluster and the small programs it runs, each under 40 lines.
 
-They are ordinary programs that read their identity from environment variables. Only the ticker uses swarmtui's client.
+They are ordinary programs that read their identity from environment variables.
 A dozen of them start at once, so they keep imports to a minimum.
 
 `web` answers requests. `agent` sends them from every node of the demo, and `visitor` does so in the tour.
-`ticker` writes a key, and `flaky` crashes.
+`flaky` crashes. Only two use swarmtui's client: `ticker` writes a key, and a lesson's `writer` does so under a lock.
 """
 
 from __future__ import annotations

@@ -4,6 +4,8 @@
     lesson_file   parses and validates a lesson file
     variables     the cluster values that text and conditions can use
     course        a lesson's pages and the student's position
+    syllabus      the order of the built-in lessons
+    glossary      the definitions in the console's help and the manual
     tour.toml     the lesson that `swarmtui demo` plays
     packaged/     the built-in lessons
 

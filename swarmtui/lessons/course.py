@@ -27,6 +27,7 @@ class Page:
     next_step: LessonStep | None = None  # its requirements are checked once `step` has run
     filter: str = ""  # the pane's filter
     commands: str = ""  # the commands that run when the page is turned, with placeholders filled in
+    next_command: str = ""  # on the last page, the command that continues the course
 
     @property
     def is_failure(self) -> bool:
@@ -90,7 +91,7 @@ class Course:
         words = fill_placeholders(page.filter, self._variables)
         step = page.step or LessonStep()
         remembered = {name: self._variables.get(variable, NONE) for name, variable in step.remember}
-        commands = fill_placeholders("; ".join(step.run), {**self._variables, **remembered})
+        commands = fill_placeholders("; ".join(step.commands), {**self._variables, **remembered})
         return attrs.evolve(page, text=text, notes=notes, filter=words, commands=commands)
 
     def _generate_pages(self) -> Generator[Page, Turn, None]:
@@ -115,10 +116,10 @@ class Course:
         answer = Page("your prediction", prediction.because, step=lesson.reset)
         yield _with_verdict(answer, predicted, prediction.answers[0], prediction.is_right(predicted))
         closing_text = (
-            f"That was the {lesson.noun}. Now experiment: ← and → select a node, K kills it, X partitions the "
-            "network and H heals. - slows everything down. q quits and deletes this cluster."
+            f"That was the {lesson.noun}. Now experiment: ← and → select a node, K kills it, X cuts the "
+            "network and H repairs everything. q quits and deletes this cluster."
         )
-        yield Page("end", closing_text, is_last=True)
+        yield Page("end", closing_text, is_last=True, next_command=lesson.next_command)
 
 
 def _failure_page(page_label: str, failure: str) -> Page:

@@ -23,6 +23,7 @@ class LessonStep:
     requires: tuple[LessonCondition, ...] = ()
     remember: tuple[tuple[str, str], ...] = ()  # (new name, variable whose value is saved)
     run: tuple[str, ...] = ()
+    fails: tuple[str, ...] = ()  # commands that run after those in `run`, and must fail
     until: tuple[LessonCondition, ...] = ()
     within_s: float = WITHIN_S  # how long to wait for `until`
     then: str = ""
@@ -31,6 +32,10 @@ class LessonStep:
     filter: str = ""  # the pane's filter, for this step only
     notes: str = ""
     line: int = 0  # in the lesson file
+
+    @property
+    def commands(self) -> tuple[str, ...]:
+        return (*self.run, *self.fails)
 
 
 @attrs.frozen
@@ -59,5 +64,6 @@ class Lesson:
     steps: tuple[LessonStep, ...]
     reset: LessonStep  # the commands that run after the last step; `heal` by default
     alarms: bool = True  # whether the screen shows warnings about the cluster's health
-    number: int = 0  # position among the built-in lessons
+    number: int = 0  # 0 unless it is built in
+    next_command: str = ""  # the command that continues the course
     noun: str = "lesson"  # what messages call this lesson, such as "tour"

@@ -10,7 +10,7 @@ from typing import Any, TypeVar
 import tomli_w
 
 from swarmtui.lessons.lesson import PANES, WITHIN_S, Lesson, LessonStep, Prediction
-from swarmtui.lessons.variables import KV_PREFIX, PLACEHOLDER, LessonCondition, variable_names
+from swarmtui.lessons.variables import KV_PREFIX, KV_VERSION_PREFIX, PLACEHOLDER, LessonCondition, variable_names
 from swarmtui.objects.quantities import parse_duration_s
 from swarmtui.parsing.tables import (
     FileTable,
@@ -35,7 +35,20 @@ TEXT_LENGTH_MAX = 400  # a longer text leaves no room for the cluster on an 80x2
 WITHIN_MAX_S = 600
 CLUSTER_KEYS = ("cluster", "raft", "nodes", "services")
 LESSON_KEYS = ("title", "goal", "notes", "alarms", "setup", "reset", "prediction", "step", *CLUSTER_KEYS)
-STEP_KEYS = ("text", "requires", "remember", "run", "until", "within", "then", "read", "pane", "filter", "notes")
+STEP_KEYS = (
+    "text",
+    "requires",
+    "remember",
+    "run",
+    "fails",
+    "until",
+    "within",
+    "then",
+    "read",
+    "pane",
+    "filter",
+    "notes",
+)
 # The commands whose arguments may be nodes.
 FAULTS = (
     "kill",
@@ -132,14 +145,15 @@ class _LessonReader:
 
     def _read_step(self, table: FileTable) -> LessonStep:
         _require_keys(table, "text")
-        if "read" in table and ("run" in table or "until" in table):
-            table.refuse("read", "a step that asks for a number cannot have run or until; use a separate step")
+        if "read" in table and any(key in table for key in ("run", "fails", "until")):
+            table.refuse("read", "a step that asks for a number cannot have run, fails or until; use a separate step")
         return LessonStep(
             text=table.read("text", self._check_text, ""),
             notes=table.read("notes", self._check_text, ""),
             requires=table.read("requires", _list_reader(self._read_condition), ()),
             remember=table.read("remember", self._read_saved_variables, ()),
             run=table.read("run", _list_reader(self._read_command), ()),
+            fails=table.read("fails", _list_reader(self._read_command), ()),
             until=table.read("until", _list_reader(self._read_condition), ()),
             within_s=table.read("within", _parse_timeout_s, WITHIN_S),
             then=table.read("then", self._check_text, ""),
@@ -151,7 +165,7 @@ class _LessonReader:
 
     def _check_variable_name(self, value: Any) -> str:
         name = as_text(value)
-        if name not in self._names and not name.startswith(KV_PREFIX):
+        if name not in self._names and not name.startswith((KV_PREFIX, KV_VERSION_PREFIX)):
             siblings = [other for other in self._names if other.rpartition(".")[0] == name.rpartition(".")[0]]
             hint = typo_hint(name, siblings) if siblings else "the lesson has no such node or service"
             raise ValueError(f"unknown variable {name!r}; {hint}")

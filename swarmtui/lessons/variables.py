@@ -18,11 +18,12 @@ from swarmtui.wire.node_calls import NodeReport
 
 NONE = "none"  # a variable's value if it is missing or its node is not responding
 KV_PREFIX = "kv."
+KV_VERSION_PREFIX = "kv-version."
 OUTCOME = "client.outcome"
 CLUSTER_VARIABLES = ("leader", "leaders", "term", "commit", "faults", "raft.voters", "raft.quorum", OUTCOME)
 LOG_VARIABLES = ("term", "first", "last", "commit", "snapshot")
-NODE_VARIABLES = ("role", *LOG_VARIABLES, "status", "tasks")
-SERVICE_VARIABLES = ("running", "failed", "update", "version")
+NODE_VARIABLES = ("role", "heard", *LOG_VARIABLES, "status", "tasks")
+SERVICE_VARIABLES = ("running", "updated", "failed", "update", "version")
 PLACEHOLDER = re.compile(r"(?<![${])\{([A-Za-z][\w./-]*)\}")  # excludes ${VARIABLE} and {{.Template}}
 _COMPARISONS = {"<": operator.lt, "<=": operator.le, ">": operator.gt, ">=": operator.ge}
 _SIGN_WORDS = {"==": "", "!=": "other than ", "<": "below ", "<=": "at most ", ">": "above ", ">=": "at least "}
@@ -31,7 +32,7 @@ Variables = Mapping[str, str]
 
 
 def variable_names(cluster: ClusterFile) -> list[str]:
-    """Return the names of all variables that a lesson can use, except those under `kv.`."""
+    """Return the names of all variables that a lesson can use, except those of keys."""
     return [
         *CLUSTER_VARIABLES,
         *(f"{node.name}.{variable}" for node in cluster.nodes for variable in NODE_VARIABLES),
@@ -49,6 +50,7 @@ def collect_variables(
     for report in sorted(reports, key=lambda report: report.term):
         variables |= {f"{report.name}.{variable}": getattr(report, variable) for variable in LOG_VARIABLES}
         variables |= {f"{report.name}.role": report.raft_role, "term": report.term}
+        variables[f"{report.name}.heard"] = len(report.heard)
         if report.holds_quorum:
             variables |= {"leader": report.name, "commit": report.commit}
             variables |= {"raft.voters": len(report.voters), "raft.quorum": majority(len(report.voters))}
@@ -56,12 +58,15 @@ def collect_variables(
     for record in records:
         if isinstance(record, KeyValue):
             variables[KV_PREFIX + record.id] = record.value.decode(errors="replace")
+            variables[KV_VERSION_PREFIX + record.id] = record.version
         elif isinstance(record, Node):
             variables[f"{record.name}.status"] = record.status.state
             variables[f"{record.name}.tasks"] = _count_running(task for task in tasks if task.node_id == record.id)
         elif isinstance(record, Service):
             service_tasks = [task for task in tasks if task.service_id == record.id]
             variables[f"{record.name}.running"] = _count_running(service_tasks)
+            updated = (task for task in service_tasks if task.spec == record.spec.task_template)
+            variables[f"{record.name}.updated"] = _count_running(updated)
             variables[f"{record.name}.failed"] = sum(task.status.state is TaskState.FAILED for task in service_tasks)
             variables[f"{record.name}.version"] = version_label(record.spec.task_template)
             variables[f"{record.name}.update"] = record.update_status.state if record.update_status else NONE

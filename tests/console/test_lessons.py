@@ -53,6 +53,7 @@ def test_a_lesson_is_played_to_its_end_with_keys():
             assert "Right: 3." in await after(".", "3", "enter")
             assert 'You said "Kq"; the answer is no.' in await after(".", ".", ".")
             assert "That was the lesson" in await after(".", ".", "-", "-", "+")
+            assert "Continue with: swarmtui lesson run takeover" in await after()
 
     asyncio.run(teach())
     played = [call.args[0] for call in play.call_args_list]

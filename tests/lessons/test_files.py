@@ -29,7 +29,8 @@ text = "Two."
 
 def test_each_lesson_has_notes_a_reset_and_one_number_to_read():
     lessons = [find_lesson(name, Path(), check_command) for name in packaged_lessons()]
-    assert [lesson.number for lesson in lessons] == list(range(1, 13))
+    lessons.sort(key=lambda lesson: lesson.number)
+    assert [lesson.number for lesson in lessons] == list(range(1, 17))
     assert [lessons[at].name for at in (0, 1, 8, 9)] == ["first-election", "kill-leader", "catch-up", "one-write"]
     for lesson in lessons:
         assert 4 <= len(lesson.steps) <= 8
@@ -54,6 +55,7 @@ def test_the_example_in_the_teaching_guide_is_a_valid_lesson():
     [
         ('run = "kil n1"', "did you mean 'kill'"),
         ('run = ["heal", "down"]', "cannot be used in a lesson"),
+        ('fails = "kil n1"', "did you mean 'kill'"),
         ('run = "pace 0"', "invalid pace"),
         ('run = "kv put \'a"', "quotation"),
         ('run = "fill 5000"', "at most 1000"),

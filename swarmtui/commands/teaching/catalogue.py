@@ -10,6 +10,7 @@ from swarmtui import lessons
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.lessons.lesson import Lesson
 from swarmtui.lessons.lesson_file import CheckCommand, parse_lesson
+from swarmtui.lessons.syllabus import FIRST_COMMAND, ORDER, command_after
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.parsing.tables import InvalidClusterFile, typo_hint
 from swarmtui.parsing.text_files import decode_text
@@ -19,8 +20,8 @@ from swarmtui.parsing.user_files import read_user_file
 def packaged_lessons() -> dict[str, Path]:
     """Return the paths of the built-in lessons by name, in course order."""
     paths = Path(lessons.__file__).with_name("packaged").glob("*.toml")
-    ordered = sorted(paths, key=lambda path: int(path.stem.partition("-")[0]))
-    return {path.stem.partition("-")[2]: path for path in ordered}
+    by_name = {path.stem.partition("-")[2]: path for path in paths}
+    return {name: by_name[name] for name in ORDER}
 
 
 def load_tour(check_command: CheckCommand) -> Lesson:
@@ -29,12 +30,13 @@ def load_tour(check_command: CheckCommand) -> Lesson:
 
     text = Path(lessons.__file__).with_name("tour.toml").read_text(encoding="utf-8")
     text = text.replace("WEB_PORT", str(free_port(excluded=lambda port: False)))
-    return attrs.evolve(parse_lesson(text, "tour", check_command), noun="tour")
+    return attrs.evolve(parse_lesson(text, "tour", check_command), noun="tour", next_command=FIRST_COMMAND)
 
 
 def lesson_text(name_or_path: str, start: Path) -> tuple[int, str, str]:
     """Return a lesson's number (0 unless it is built in), name and source text. Raises CommandFailed."""
-    for number, (name, path) in enumerate(packaged_lessons().items(), 1):
+    for name, path in packaged_lessons().items():
+        number = int(path.stem.partition("-")[0])
         if name_or_path in (str(number), name):
             return number, name, path.read_text(encoding="utf-8")
     try:
@@ -53,7 +55,7 @@ def find_lesson(name_or_path: str, start: Path, check_command: CheckCommand = la
     except InvalidClusterFile as error:
         raise CommandFailed("\n".join(f"{name_or_path}: {line}" for line in str(error).splitlines())) from None
     if number:  # it is built in
-        return lesson
+        return attrs.evolve(lesson, next_command=command_after(name))
     lesson_directory = (start / name_or_path).absolute().parent
     services = {name: _with_working_directory(lesson_directory, spec) for name, spec in lesson.cluster.services.items()}
     return attrs.evolve(lesson, cluster=attrs.evolve(lesson.cluster, services=services))

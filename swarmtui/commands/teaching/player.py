@@ -68,18 +68,23 @@ class Player:
                 variables = await self._assert_conditions(step.requires, cluster)
                 self._remembered |= {name: variables.get(variable, NONE) for name, variable in step.remember}
                 for command in step.run:
-                    words = [
-                        fill_placeholders(word, {**variables, **self._remembered}) for word in shlex.split(command)
-                    ]
-                    self.activity = f"running {shlex.join(words)}"
-                    if error_text := await self._run_command(cluster, words, self.request_log):
+                    if error_text := await self._run(command, variables, cluster):
                         raise CommandFailed(error_text)
-                if step.run or step.until:
+                for command in step.fails:
+                    if not await self._run(command, variables, cluster):
+                        raise CommandFailed("it succeeded, but should have failed")
+                if step.commands or step.until:
                     await self._wait_for_conditions(step, cluster)
                 return
         except (ClientError, CommandFailed) as error:
             raise CommandFailed(f"{self.activity}: {error}") from None
         raise CommandFailed(f"timed out after {step.within_s:g} s {self.activity}")
+
+    async def _run(self, command: str, variables: Variables, cluster: Cluster) -> str:
+        """Fill in a command's placeholders and run it. Return its error message, or "" on success."""
+        words = [fill_placeholders(word, {**variables, **self._remembered}) for word in shlex.split(command)]
+        self.activity = f"running {shlex.join(words)}"
+        return await self._run_command(cluster, words, self.request_log)
 
     async def _wait_for_conditions(self, step: LessonStep, cluster: Cluster) -> None:
         while True:

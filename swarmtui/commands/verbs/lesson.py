@@ -10,11 +10,18 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.follow_ups import OpenLesson
 from swarmtui.commands.framework.output import Column, Document, Listing, Note, Row
 from swarmtui.commands.options.share import SHARE_OPTIONS
+from swarmtui.lessons.syllabus import FIRST_COMMAND, PART_OF_LESSON
 
 if TYPE_CHECKING:
     from swarmtui.lessons.lesson import Lesson
 
-COLUMNS = (Column("NO", "Number"), Column("NAME", "Name"), Column("TITLE", "Title"), Column("STEPS", "Steps"))
+COLUMNS = (
+    Column("NO", "Number"),
+    Column("NAME", "Name"),
+    Column("TITLE", "Title"),
+    Column("STEPS", "Steps"),
+    Column("PART", "Part"),
+)
 SCRIPT_WIDTH = 78
 
 
@@ -23,12 +30,20 @@ async def run_ls(context: Context, arguments: Arguments) -> None:
 
     lessons = [find_lesson(name, context.place.working_directory) for name in packaged_lessons()]
     rows = [
-        Row({"Number": lesson.number, "Name": lesson.name, "Title": lesson.title, "Steps": len(lesson.steps)})
+        Row(
+            {
+                "Number": lesson.number,
+                "Name": lesson.name,
+                "Title": lesson.title,
+                "Steps": len(lesson.steps),
+                "Part": PART_OF_LESSON[lesson.name],
+            }
+        )
         for lesson in lessons
     ]
     context.out.show(Listing(COLUMNS, rows, quiet="Name"))
     if context.place.is_terminal:
-        context.out.show(Note("start with: swarmtui lesson run 1"))
+        context.out.show(Note(f"take them from the top; the basics need about 40 minutes\nstart with: {FIRST_COMMAND}"))
 
 
 async def run_show(context: Context, arguments: Arguments) -> None:
@@ -55,6 +70,7 @@ def _format_lesson(lesson: Lesson) -> str:
                 f"Step {number}": step.text,
                 "keeps": ", ".join(f"{{{variable}}} as {{{name}}}" for name, variable in step.remember),
                 "runs": "; ".join(step.run),
+                "fails": "; ".join(step.fails),
                 "answer": step.read and f"{{{step.read}}}",
                 "then": step.then,
                 "notes": step.notes,
@@ -106,7 +122,7 @@ COMMANDS: tuple[Command, ...] = (
     ),
     Command(
         name=("lesson", "ls"),
-        summary="List the built-in lessons",
+        summary="List the built-in lessons, in the order of the course",
         parameters=(flag("-q --quiet", "Only show names"),),
         run=run_ls,
         needs=Needs.NOTHING,
@@ -125,7 +141,7 @@ COMMANDS: tuple[Command, ...] = (
         run=run_run,
         needs=Needs.NOTHING,
         in_console=False,
-        examples=("lesson run 1", "lesson run split-vote --notes", "lesson run mine.toml --check"),
+        examples=("lesson run why-replicate", "lesson run split-vote --notes", "lesson run mine.toml --check"),
     ),
     Command(
         name=("lesson", "show"),

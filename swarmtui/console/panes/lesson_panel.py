@@ -16,6 +16,7 @@ from swarmtui.console.panes.client_rows import client_rows
 from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.console.view import View
 from swarmtui.lessons.course import Course
+from swarmtui.lessons.syllabus import place_in_part
 
 ANSWER_LETTERS_MAX = 40
 FOOTER_MARGIN = 4
@@ -86,12 +87,15 @@ class LessonPanel(Vertical):
         if line_width(footer) + FOOTER_MARGIN > width and not self.is_busy:
             rows = rows + wrap_paragraph(page.commands, width, "key", ("runs:", "quiet"))
             footer = []
+        if page.next_command:
+            rows += wrap_paragraph(page.next_command, width, "key", ("Continue with:", ""))
         if self._notes and page.notes:
             rows += wrap_paragraph(page.notes, width, "quiet", ("notes:", "title"))
         if self.answer.display:  # leave the last row free for the answer field
             rows += [()] * max(1, CAPTION_ROWS_MIN - len(rows))
         title = f"Lesson {lesson.number}: {lesson.title}" if lesson.number else lesson.title
-        return caption_frame(rows, width, title, [(f" {page.place} ", "quiet")], footer)
+        place = f"{place_in_part(lesson.name)} · {page.place}" if lesson.number else page.place
+        return caption_frame(rows, width, title, [(f" {place} ", "quiet")], footer)
 
     def _footer(self) -> list[Span]:
         """Return the footer: this page's commands or, while they run, their progress."""

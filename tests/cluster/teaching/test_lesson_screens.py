@@ -30,10 +30,36 @@ def logs_end_with(box: str, managers: int) -> str:
 
 # For each lesson: a pattern in its text, and the patterns that the console must then show. {0} is the first group.
 CLAIMS = {
+    "why-replicate": {
+        "has acknowledged the write": ["n1: blue", "colour=blue: acknowledged", "put colour = blue"],
+        "The read failed": ["KILLED", "STALE", "get colour: refused"],
+        "all three have blue": ["(n[1-3]: blue +){{3}}", logs_end_with("]", 3)],
+        "read blue and wrote green": ["KILLED", "get colour: blue", "n2: green +n3: green"],
+    },
+    "takeover": {
+        "a new one takes its slot": ["web.2 +n. +● running", "web.2 +n. +✗ failed"],
+        "The answer is 1": ["UPDATING 1/3", "new +n. +● running", "(?s)(old +n. +● running.*){{2}}"],
+        "has died with its node": ["NO LEADER", "old +n3 +✗ lost"],
+        r"(n\d) was elected": ["{0} leads", "(?s)(n[12] +● running.*){{3}}"],
+        r"completed it in term (\d+)": ["t{0} +service web update completed"],
+    },
+    "compare-and-swap": {
+        "a lost update": ["(n[1-3]: 120 +){{3}}", "110: acknowledged.*120: acknowledged"],
+        ANSWER: [r"{0} t\d+ +put balance = 100"],
+        "Both are in the log": ["no change: put balance = 120", "(n[1-3]: 110 +){{3}}", "120: refused"],
+        "both payments count": ["(n[1-3]: 130 +){{3}}"],
+    },
+    "mutual-exclusion": {
+        "bob waits": ["ann.* got the lock", "bob.* waiting for the lock", "(n[1-3]: ann +){{3}}"],
+        ANSWER: ["‖ ann", "bob.* got the lock at index {0}"],
+        "still bob": ["ann.*LockLost", "(n[1-3]: bob +){{3}}", "get author: bob"],
+    },
     "first-election": {
         "restarted as followers": ["(follower.*){{3}}", "( ▮.*){{3}}", "TIMERS STOPPED", NO_ALARMS],
-        r"(n\d)'s timer ran out first": ["{0} leads", "◆ LEADER", "voted for {0}", NO_ALARMS],
-        ANSWER: ["leads term {0}", "(term {0} .*){{3}}"],
+        "This trial is the pre-vote": ["△ pre-vote", "(PAUSED.*){{2}}"],
+        "n1 is a candidate": ["▲ candidate", "has 1 of 3 votes", NO_ALARMS],
+        ANSWER: ["▲ candidate", "═ term {0} "],
+        r"leader of term (\d+)": ["n1 leads term {0}", "won 2 of 3 votes", "voted for n1", NO_ALARMS],
         "resets them with heartbeats": ["( ▮.*){{2}}"],
         r"every \[(\d+)] comes from": [logs_end_with(r"\[{0}]", 3)],
     },
@@ -48,7 +74,8 @@ CLAIMS = {
         "committed by n1 and n2": ["colour=blue: acknowledged", "n1: blue +n2: blue ", "✗ n3 .* · ", LAST_MAJORITY],
         "stepped down": ["NO QUORUM", "║ △ pre-vote", "△ n1 "],
         "The answer is 2": ["web.1 +n4 +● running", "web.2 +n4 +● running"],
-        r"(n\d) leads term (\d+)": ["{0} leads term {1}"],
+        "is not replaced": ["web.1 +n4 +✗ failed", "web.2 +n4 +● running", r"(?s)\A(?!.*web.1 +n4 +● running)"],
+        r"(n\d) leads term (\d+)": ["{0} leads term {1}", "web.1 +n4 +● running"],
     },
     "partition": {
         "in n1's row only": [r"n1 .*] \(\d+\)", "n2 .*] +· ", "n3 .*] +· ", "red at n1: pending", NO_ALARMS],

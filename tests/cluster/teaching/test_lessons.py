@@ -10,9 +10,8 @@ from tests.lessons.test_files import BEGINNING
 pytestmark = pytest.mark.cluster
 
 
-@pytest.mark.parametrize(
-    "name", [pytest.param(name, marks=() if name == "split-vote" else pytest.mark.soak) for name in packaged_lessons()]
-)
+@pytest.mark.slow
+@pytest.mark.parametrize("name", packaged_lessons())
 def test_a_lesson_passes_its_check_and_leaves_nothing(cluster, name):
     said = cluster.run("lesson", "run", "--check", name).stdout
     assert said.endswith(f"{name}: passed\n")
@@ -26,6 +25,13 @@ def test_an_unmet_condition_times_out_with_its_line_number(cluster):
     said = cluster.run("lesson", "run", "--check", "mine.toml", expect=1).stderr
     assert "line 7: timed out after 2 s waiting for term to be above 99 (it is " in said
     assert not list(cluster.directory.glob("state/*/lessons/*"))
+
+
+@pytest.mark.soak
+def test_a_command_that_should_fail_stops_the_lesson_if_it_succeeds(cluster):
+    (cluster.directory / "mine.toml").write_text(BEGINNING + 'fails = "kv put a b"\n')
+    said = cluster.run("lesson", "run", "--check", "mine.toml", expect=1).stderr
+    assert "line 7: running kv put a b: it succeeded, but should have failed" in said
 
 
 @pytest.mark.soak

@@ -14,7 +14,7 @@ CLAIMS = {
     "Red was never": [r"(?s)\A(?!.*!\d+!)", "(n[1-5]: green +){{5}}"],
     "keep serving": ["NO QUORUM", "black at n4: refused", r"200 OK from web\.\d on n[456]"],
     "colour is green": ["5 of 5"],
-    "That was the tour": ["n1 leads"],
+    "That was the tour.*lesson run why-replicate": ["n1 leads"],
 }
 
 
