@@ -1,4 +1,4 @@
-"""Follows the tutorial on real clusters: writes its files, runs its commands and checks each `# prints:` comment."""
+"""Follows the tutorial on real clusters: writes its files, runs its commands and checks the output that it shows."""
 
 from __future__ import annotations
 
@@ -10,9 +10,12 @@ import pytest
 
 from tests.cluster.conftest import PATIENCE_S, ROOT, RealCluster
 from tests.support.ports import free_port
+from tests.support.waiting import wait_for
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 DEMO_PORT = ":8080"
+VARYING = re.compile(r"^[a-z0-9]{12}(?= )|(?<=:)[0-9a-f]{7}\b|\d+")  # IDs, digests and numbers
+LISTING = re.compile(r"swarmtui (status|service ls|service ps|ps|logs|events|explain)\b")
 
 
 def run(cluster: RealCluster, line: str) -> str:
@@ -27,7 +30,27 @@ def run(cluster: RealCluster, line: str) -> str:
     assert program == "swarmtui"
     if arguments == ["up"]:
         arguments.append("-d")  # the console needs a terminal and has its own tests
-    return cluster.run(*arguments).stdout
+    done = cluster.run(*arguments)
+    return f"{done.stdout}\n{done.stderr}"
+
+
+def normalized(text: str) -> list[str]:
+    return [" ".join(VARYING.sub("0", line).split()) for line in text.splitlines()]
+
+
+def missing_lines(shown: str, output: str) -> list[str]:
+    """Return the lines of the tutorial that the output lacks. `…` matches any text."""
+    printed = normalized(output)
+    patterns = {line: re.escape(line).replace("…", ".*") for line in normalized(shown)}
+    return [line for line, pattern in patterns.items() if not any(re.fullmatch(pattern, one) for one in printed)]
+
+
+def check(cluster: RealCluster, command: str, shown: str) -> None:
+    if LISTING.match(command):  # a reader types more slowly than the cluster changes
+        wait_for(f"{command} to print {shown}", lambda: not missing_lines(shown, run(cluster, command)))
+    else:
+        output = run(cluster, command)
+        assert not missing_lines(shown, output), output
 
 
 @pytest.mark.timeout(240)
@@ -36,15 +59,12 @@ def test_the_tutorials_commands_print_what_it_says(cluster: RealCluster) -> None
     checked = 0
     try:
         for language, block in re.findall(r"```(\w+)\n(.*?)```", text, re.DOTALL):
-            lines = block.splitlines()
-            if language != "sh":
-                (cluster.directory / lines[0].removeprefix("# ")).write_text(block)
+            if language != "console":
+                (cluster.directory / block.splitlines()[0].removeprefix("# ")).write_text(block)
                 continue
-            for line in lines:
-                output = run(cluster, line)
-                if expected := line.partition("# prints: ")[2]:
-                    assert output.startswith(expected.removesuffix("…")), line
-                    checked += 1
+            for command, shown in re.findall(r"\$ (.*)\n([^$]*)", block):
+                check(cluster, command, shown)
+                checked += 1
     finally:
         cluster.run("down", "--cluster", "demo", expect=None)  # the fixture stops only the project's cluster
-    assert checked == text.count("# prints: ") > 0
+    assert checked == text.count("\n$ ") > 0
