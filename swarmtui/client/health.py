@@ -32,7 +32,8 @@ from swarmtui.wire.node_calls import Consistency
 
 OUTPUT_LINES = 20  # per service, in an error message
 OUTPUT_TIMEOUT_S = 3.0  # for reading that output; a paused node never answers
-_PORT_VARIABLE = re.compile(r"\bPORT\b")
+# The word PORT, or the use of a variable such as $APP_PORT or ${PORT_HTTP}, but not of $REPORT_DIR.
+_PORT_VARIABLE = re.compile(r"\bPORT\b|\$\{?(\w*_)?PORT(_|\b)")
 
 
 async def wait_healthy(state: ReplicatedState, names: Collection[str], timeout_s: float) -> None:
@@ -79,7 +80,8 @@ async def wait_for_procfile_servers(tasks: Tasks, names: Collection[str] = ()) -
 def _expected_port(task: Task) -> int:
     """Return the port on which the task will probably listen, or 0.
 
-    Every line of a Procfile gets a `PORT`, but only `web` and those that mention it are likely to use it.
+    Every line of a Procfile gets a `PORT`, but only `web` and those that mention a port are likely to be servers. One
+    that listens on another port gets the whole of LISTEN_TIMEOUT_S to do so.
     """
     is_server = task.service_name == "web" or any(map(_PORT_VARIABLE.search, task.spec.container_spec.args))
     return slot_port(task.spec, task.slot) if is_server and task.status.state is TaskState.RUNNING else 0
