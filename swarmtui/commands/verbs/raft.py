@@ -12,6 +12,7 @@ from swarmtui.commands.framework.errors import CommandFailed, TryLater
 from swarmtui.commands.framework.output import Column, Document, Line, Listing, Note, Row
 from swarmtui.commands.query.targets import resolve_node
 from swarmtui.commands.query.views import fetch, fetch_view
+from swarmtui.commands.waiting.transfer import wait_for_transfer
 from swarmtui.health.quorum import PRE_VOTE
 from swarmtui.objects.states import MountType
 from swarmtui.objects.templates import VOLUMES_DIRECTORY
@@ -34,8 +35,6 @@ if TYPE_CHECKING:
     from swarmtui.objects.specs import TaskSpec
 
 ENTRIES_DEFAULT = 20
-NEW_LEADER_TIMEOUT_S = 2.0  # the leader gives a transfer up after one second, and the election takes less
-POLL_INTERVAL_S = 0.05
 REPORT_TIMEOUT_S = 2.0  # for `snapshot save --stale` to fetch the manager's last log index
 
 STATE_COLUMNS = (
@@ -172,29 +171,8 @@ async def run_transfer(context: Context, arguments: Arguments) -> None:
     if answer.refused:
         raise CommandFailed(answer.refused)
     wanted = target.name if target is not None else ""
-    new_leader = await _wait_for_new_leader(context, view.status.leader, wanted)
-    if not new_leader and not await _is_in_slow_motion(context, view.status.leader):
-        raise CommandFailed(f"{wanted or 'the chosen follower'} did not become the leader; see: swarmtui status")
+    new_leader = await wait_for_transfer(context, view.status.leader, wanted)
     context.out.show(Line(answer.text or new_leader or wanted or "transferred", "Text"))
-
-
-async def _wait_for_new_leader(context: Context, old_leader: str, wanted: str) -> str:
-    """Return the name of the new leader, or "" if none is reported in time. If `wanted` is given, no other counts."""
-    deadline = trio.current_time() + NEW_LEADER_TIMEOUT_S
-    while True:
-        is_last_check = trio.current_time() >= deadline
-        leader = (await context.cluster.status()).leader
-        if leader is not None and leader != old_leader and wanted in ("", leader):
-            return leader
-        if is_last_check:
-            return ""
-        await trio.sleep(POLL_INTERVAL_S)
-
-
-async def _is_in_slow_motion(context: Context, node: str) -> bool:
-    """Whether the node's clock is slowed down or stopped, so that a transfer can take any length of time."""
-    report = await context.cluster.report(node)
-    return report is not None and report.pace > 1
 
 
 async def run_snapshot(context: Context, arguments: Arguments) -> None:
