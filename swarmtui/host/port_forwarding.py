@@ -8,7 +8,8 @@ hang. A connection that finds no task waits briefly, so replacing a task causes 
 drains a task here before stopping it. A connection that a network fault cuts off from every task waits until the fault
 ends (`network.proxy`).
 
-A connection that has waited in vain goes to a task that is not healthy, if there is one (`unhealthy_callers`).
+A connection that has waited in vain goes to a task that is not healthy, if there is one (`unhealthy_callers`). If
+that task is still starting in place of a healthy one, the caller must be a task too.
 
 An injected kill is not hidden by waiting: until a task has accepted a connection again, those that find no task are
 reset at once.
@@ -30,6 +31,7 @@ from swarmtui.host.port_targets import PortTarget, is_usable, select_targets, se
 from swarmtui.host.unhealthy_callers import UnhealthyCallers
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.states import TaskState
+from swarmtui.objects.traffic import OUTSIDE_PLACE
 from swarmtui.util import loopback
 from swarmtui.wire.host_calls import CONNECTION_DRAIN_S, Power
 
@@ -192,6 +194,8 @@ class PortForwarder:
         if caller and await self._proxy.is_abandoned(connection):
             self._unhealthy.note_given_up(caller, unhealthy)
             self._proxy.wake()  # its next attempt may be waiting already
+        if await self._proxy.identify_caller(connection) in (OUTSIDE_PLACE, None):
+            return [target for target in unhealthy if not target.is_for_tasks_only]
         return unhealthy
 
     async def _find_unhealthy_caller(self, connection: ProxiedConnection) -> str:

@@ -27,6 +27,15 @@ class PortTarget(Struct, frozen=True):
         """Whether the task's health check has no result yet, so that it may not be listening."""
         return _is_starting(self.task)
 
+    @property
+    def is_for_tasks_only(self) -> bool:
+        """Whether it is still starting in place of a healthy task, so that callers from outside must not reach it.
+
+        They expect the answers that its predecessor gave, and it may not have loaded its data yet. Other tasks may
+        reach it, because it may need its peers to become healthy.
+        """
+        return self.is_starting and self.task.replaces_healthy
+
 
 def is_forwarded(config: PortConfig) -> bool:
     """Whether the host process listens on this published port. Otherwise the program or its engine does."""

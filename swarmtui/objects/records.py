@@ -114,6 +114,8 @@ class UpdateStatus:
 
     `failure` names the task that paused the update or caused the rollback, and briefly how it failed. It is "" for a
     manual rollback, and None if only `message` can tell.
+
+    `is_retrying` means that the update was paused, and now replaces no other task until its failed slots have passed.
     """
 
     state: UpdateState
@@ -125,6 +127,7 @@ class UpdateStatus:
     slots: int = 0
     placed: int | None = None
     failure: str | None = None
+    is_retrying: bool = False
 
 
 @attrs.frozen(kw_only=True)
@@ -292,6 +295,7 @@ class Task(_Object):
     first_failure: str = ""  # the ID of the task that began the slot's failures; a restart does not end them
     backoff_s: float = 0.0  # by how much the slot's restart delays have grown, in total; kept only for a restart window
     must_keep_running: bool = False  # whether it replaces a server's running task, so that exit code 0 is a failure
+    replaces_healthy: bool = False  # whether an update or a restart gave up a healthy task for it
     on_trial: bool = False  # whether other tasks are replaced once it is healthy, and it has no health check
     by_update: bool = False  # whether an update created this task; inherited by the replacement of a lost task
     monitor_s: float = 0.0  # how long a task created by an update must stay healthy; 0 if not monitored

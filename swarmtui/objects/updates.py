@@ -127,12 +127,27 @@ def awaits_update(service: Service) -> bool:
     before = service.previous_spec
     if before is None or service.version != service.spec_version or service.restarted or service.is_job:
         return False
-    old = before.task_template
-    new = service.spec.task_template
-    if old.force_update != new.force_update:  # Version 0.6.0 recorded `start` only in `force_update`.
-        return False
-    if with_placement(old, new.placement) == new and before.endpoint_spec == service.spec.endpoint_spec:
+    if before.task_template.force_update != service.spec.task_template.force_update:
+        return False  # Version 0.6.0 recorded `start` only in `force_update`.
+    if _has_same_tasks_but_for_placement(before, service.spec):
         return False  # A change of placement alone may need no update.
+    return _lacks_status_for_spec(service)
+
+
+def has_unreported_placement(service: Service) -> bool:
+    """Whether the last change was to the tasks' placement alone, and no update's status has reported it yet."""
+    before = service.previous_spec
+    if before is None or before.task_template.placement == service.spec.task_template.placement:
+        return False
+    return _has_same_tasks_but_for_placement(before, service.spec) and _lacks_status_for_spec(service)
+
+
+def _has_same_tasks_but_for_placement(before: ServiceSpec, after: ServiceSpec) -> bool:
+    moved = with_placement(before.task_template, after.task_template.placement)
+    return moved == after.task_template and before.endpoint_spec == after.endpoint_spec
+
+
+def _lacks_status_for_spec(service: Service) -> bool:
     status = service.update_status
     return status is None or status.tasks != tasks_digest(service.spec)
 
@@ -141,6 +156,12 @@ def is_rolling_back(service: Service) -> bool:
     """Whether a rollback is running or paused."""
     status = current_update(service)
     return status is not None and status.state.is_rollback
+
+
+def is_retrying(service: Service) -> bool:
+    """Whether a paused update is being tried again, and its failed slots have yet to pass (`apply_retry`)."""
+    status = current_update(service)
+    return status is not None and status.state.is_under_way and status.is_retrying
 
 
 def is_automatic_rollback(status: UpdateStatus) -> bool:
@@ -220,6 +241,17 @@ def apply_resume(service: Service, since: int = 0) -> Service:
     resumed = _with_rollback_status(service) if was_rolling_back else _with_update_status(service)
     assert resumed.update_status is not None
     return attrs.evolve(resumed, update_status=attrs.evolve(resumed.update_status, since=max(since, service.version)))
+
+
+def apply_retry(service: Service) -> Service:
+    """Apply `resume`, but keep the working tasks until the failed slots have passed.
+
+    `up` does this. It cannot know whether the cause is fixed, and repeating it must not cost a replica each time.
+    """
+    resumed = apply_resume(service)
+    if resumed is service or resumed.update_status is None:
+        return service
+    return attrs.evolve(resumed, update_status=attrs.evolve(resumed.update_status, is_retrying=True))
 
 
 def apply_rollback(service: Service, wall: float, why: str = "", brief_why: str = "") -> Service:

@@ -11,7 +11,7 @@ from swarmtui.objects.health import UNHEALTHY
 from swarmtui.objects.records import Task, TaskStatus
 from swarmtui.objects.specs import ContainerSpec, PortConfig, TaskSpec
 from swarmtui.objects.stacks import STACK_LABEL
-from swarmtui.objects.states import Runtime, TaskState
+from swarmtui.objects.states import Runtime, TaskCause, TaskState
 
 CONTAINER = TaskSpec(ContainerSpec(), runtime=Runtime.CONTAINER)
 COMPOSE = attrs.evolve(CONTAINER, container_spec=ContainerSpec(labels={COMPOSE_LABEL: "true"}))
@@ -67,3 +67,11 @@ def test_unhealthy_targets_exclude_a_stacks_containers_and_stopping_tasks() -> N
     tasks = [container(1, TaskState.STARTING, CONTAINER), container(2, TaskState.STARTING, stack)]
     tasks.append(attrs.evolve(container(3, TaskState.STARTING, CONTAINER), desired_state=TaskState.SHUTDOWN))
     assert [target.port for target in select_unhealthy_targets(tasks, WEB)] == [20001]
+
+
+def test_a_replacement_that_has_turned_unhealthy_is_open_to_all_callers() -> None:
+    starting = container(1, TaskState.STARTING, CONTAINER)
+    running = container(2, TaskState.RUNNING, CONTAINER)
+    unhealthy = attrs.evolve(running, status=attrs.evolve(running.status, cause=TaskCause.CHECK_FAILED.value))
+    tasks = [attrs.evolve(task, replaces_healthy=True) for task in (starting, unhealthy)]
+    assert [target.is_for_tasks_only for target in select_unhealthy_targets(tasks, WEB)] == [True, False]

@@ -210,3 +210,37 @@ async def test_an_update_that_fits_no_node_advises_a_rollback(world, order):
     assert advice in await world.must("status")
     await world.must("service rollback shop")
     await wait_running(world, 4)
+
+
+@simulated
+async def test_only_updates_and_restarts_mark_a_task_as_replacing_a_healthy_one(world: World):
+    def newest() -> Task:
+        return max(world.store.tasks(), key=lambda task: task.spec_version)
+
+    await create(world, "--health-cmd 'sh check.sh' --update-monitor 1s --rollback-monitor 1s")
+    assert not newest().replaces_healthy
+    for line in ("service update --env-add A=1 shop", "restart -y shop", "restart -y shop.1"):
+        await world.must(line)
+        assert newest().replaces_healthy, line
+
+    await world.must_fail("service update --env-add BAD=1 shop")
+    await world.until(lambda: newest().restarts == 2, 30, "two more attempts")
+    assert newest().replaces_healthy
+    await world.must("service rollback shop")
+    assert newest().replaces_healthy
+
+    await world.must("stop -y shop")
+    await world.must("start shop")
+    assert not newest().replaces_healthy
+
+
+@pytest.mark.parametrize("mode", ["replicated", "global"])
+@simulated
+async def test_a_change_of_constraints_that_replaces_no_task_is_a_completed_update(world: World, mode: str):
+    before = await create(world, f"--mode {mode} --health-cmd 'sh check.sh'")
+    await world.must("service update --label-add team=a shop")
+    assert shop(world).update_status is None
+    await world.must("service update --constraint-add node.hostname!=n1 shop")
+    (inspected,) = json.loads(await world.must("service inspect shop"))
+    assert inspected["UpdateStatus"]["State"] == "completed"
+    assert running(world) == before

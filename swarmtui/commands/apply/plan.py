@@ -5,7 +5,8 @@ Each service that the command selects gets the first action that applies:
     REJECT      it lacks a secret, cannot become what the file says, or the store has refused it
     CREATE      the cluster does not have it
     UPDATE      its entry in the file has changed, or the value of one of its secrets or configs has
-    RUN_AGAIN   it has finished or failed for good, an earlier `up` left it out, or it is stopped and is to start
+    RUN_AGAIN   it has finished or failed for good, an earlier `up` left it out, or it is stopped and is to start;
+                or, unless one of the next two applies, its update is paused
     RECREATE    its image's tag names a newer image, or --force-recreate was given
     RESTART     this shell's PATH leads to another program
     LEAVE       otherwise
@@ -52,7 +53,7 @@ from swarmtui.objects.records import Service
 from swarmtui.objects.run_state import RunState
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.stacks import stack_of
-from swarmtui.objects.updates import tasks_digest
+from swarmtui.objects.updates import current_update, tasks_digest
 from swarmtui.project.compose.modes import with_setting
 
 
@@ -215,11 +216,23 @@ def _action_for_same_spec(
         action = Action.RESTART
         reason = f"its command now resolves to {program}"
     run_again = replace(run_again, replaces_running=action is not Action.LEAVE)
+    if action is Action.LEAVE and _can_retry_update(verdict):
+        action = Action.RUN_AGAIN
+        reason = "its update is paused"
+        run_again = replace(run_again, retries_update=True)
 
     # As in Compose, a finished migration runs again. `up --restore`, however, keeps what the backup had completed.
     if verdict.has_ended and not (request.is_restore and verdict.has_completed):
         return Action.RUN_AGAIN, "it has ended", replace(run_again, tasks_to_revive=verdict.tasks)
     return action, reason, run_again
+
+
+def _can_retry_update(verdict: ServiceVerdict) -> bool:
+    """Whether an update is paused, and a slot is left in which its version can be tried at no cost."""
+    update = current_update(verdict.service)
+    if update is None or not update.state.is_paused:
+        return False
+    return any(slot.is_wanted and slot.attempts for slot in verdict.slots)
 
 
 # ---- the whole project ----

@@ -5,6 +5,7 @@ of its own, which all releases read:
 
 the tasks that have ended run again    `revived` if the others can stay as they are, or else `force_update`
 the running tasks are replaced         `force_update` and `restarted`; with a newer image, `image_id` and an update
+a paused update is tried again         `update_status`
 new containers or anonymous volumes    `container_token` and `volumes_token`
 a service that was left out starts     `run_state`
 """
@@ -25,7 +26,7 @@ from swarmtui.objects.records import Service, Task
 from swarmtui.objects.run_state import RunState
 from swarmtui.objects.specs import ServiceSpec, with_forced_update
 from swarmtui.objects.states import TaskState
-from swarmtui.objects.updates import apply_recreate, apply_resume, with_newer_image, with_spec
+from swarmtui.objects.updates import apply_recreate, apply_resume, apply_retry, with_newer_image, with_spec
 
 
 def needs_write(decision: ServiceDecision) -> bool:
@@ -62,7 +63,7 @@ def _changed(service: Service, spec: ServiceSpec, run_again: RunAgain) -> Servic
     if spec.task_template != before.spec.task_template:  # this replaces every task
         return run_again.renewal.apply(with_current_image(service))
     if not run_again.replaces_running:
-        return service
+        return apply_retry(service) if run_again.retries_update and spec.mode == before.mode else service
     if spec.endpoint_spec.ports != before.spec.endpoint_spec.ports:
         # New ports start an update. Marking it as a restart would keep the leader from monitoring it.
         service = attrs.evolve(service, image_id=run_again.image_id or service.image_id)

@@ -30,6 +30,7 @@ class RunAgain(Struct, frozen=True, kw_only=True):
     """Which tasks a service gets again, whether or not its spec changes. The default is none."""
 
     tasks_to_revive: Sequence[Task] | None = None  # all its tasks, if those that have ended run again
+    retries_update: bool = False  # whether a paused update is tried again, beginning with the slots that failed
     replaces_running: bool = False  # whether the tasks that run are replaced
     image_id: str = ""  # a newer image for them
     renewal: Renewal = NO_RENEWAL  # whether they get new containers and anonymous volumes

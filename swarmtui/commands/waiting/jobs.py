@@ -96,7 +96,7 @@ def _find_endless_retries(service: Service, slots: Sequence[SlotAccount]) -> Cra
         if streak is None or slot.final is not None or not slot.exits:
             continue
         if streak.count >= EXITS_MIN and streak.count > max_attempts + 1:
-            return CrashLoop(streak.count, streak.since, slot.exits[-1])
+            return CrashLoop.of(slot, streak, slot.exits[-1])
     return None
 
 

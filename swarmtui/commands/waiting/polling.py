@@ -14,6 +14,8 @@ from swarmtui.objects.health import HealthTiming, enabled_health_check, health_t
 from swarmtui.objects.records import Task
 from swarmtui.objects.slots.crash_loops import EXITS_MIN
 from swarmtui.objects.slots.exits import unrequested_exit
+from swarmtui.objects.slots.lifecycle import is_running
+from swarmtui.objects.slots.outcomes import AttemptOutcome, task_outcome
 from swarmtui.objects.specs import HealthConfig
 from swarmtui.objects.states import TaskState
 
@@ -37,7 +39,7 @@ class Poller:
         self._pause_s = first_pause_s
         self._has_polled = False
         self._last_snapshot: frozenset[Hashable] = frozenset()
-        self._starting_since: dict[str, float] = {}  # by task ID
+        self._slow_until: dict[tuple[str, TaskState], float] = {}  # until when each task may stay in its state
         self._earlier_exit_ids: set[str] | None = None  # the IDs of the tasks that had exited at the first poll
         self._exit_ids_by_slot: defaultdict[str, set[str]] = defaultdict(set)  # those that exited later
 
@@ -60,16 +62,14 @@ class Poller:
         """Record a poll's result. Any change counts as progress, except in a slot whose tasks keep exiting.
 
         `others` are further values whose change is progress, such as the leader's name. A slow start counts too: a
-        health check that still has time left, or a one-shot service that is still running.
+        health check or a monitor period that still has time left, or a one-shot service that is still running.
         """
         now = trio.current_time()
         tasks = self._without_failing_slots(list(tasks))
         snapshot = frozenset([*others, *((task.id, task.status.state, _pull_progress(task)) for task in tasks)])
-        starting = [task for task in tasks if task.status.state is TaskState.STARTING]
-        self._starting_since = {task.id: self._starting_since.get(task.id, now) for task in starting}
-        is_slow = is_one_shot_running or any(
-            now - self._starting_since[task.id] < _max_start_time_s(task) for task in starting
-        )
+        allowed_s = {(task.id, task.status.state): _max_time_in_state_s(task) for task in tasks}
+        self._slow_until = {key: self._slow_until.get(key, now + span_s) for key, span_s in allowed_s.items() if span_s}
+        is_slow = is_one_shot_running or any(now < until for until in self._slow_until.values())
         if snapshot != self._last_snapshot or (is_slow and self._allows_slow_starts):
             self._last_snapshot = snapshot
             self.progress_at = now
@@ -89,6 +89,13 @@ class Poller:
 def _pull_progress(task: Task) -> str:
     """Return the message of a task that is being prepared, which changes while its image is pulled."""
     return task.status.message if task.status.state is TaskState.PREPARING else ""
+
+
+def _max_time_in_state_s(task: Task) -> float:
+    """Return how long the task may need to pass its health check or its monitor period, or 0 if it awaits neither."""
+    if task.status.state is TaskState.STARTING:
+        return _max_start_time_s(task)
+    return task.monitor_s if is_running(task) and task_outcome(task) is AttemptOutcome.PENDING else 0.0
 
 
 def _max_start_time_s(task: Task) -> float:

@@ -29,6 +29,7 @@ from swarmtui.objects.slots.lifecycle import creation_order, has_ended, is_runna
 from swarmtui.objects.slots.restart_rule import ReplacementCause, restart_cause
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.stopping import time_to_stop_s
+from swarmtui.objects.updates import is_retrying, update_start_version
 from swarmtui.store import Change, Store
 
 STOP_WAIT_S = 60.0
@@ -59,7 +60,8 @@ class Releaser(Reconciler):
                     self._recheck_dependents(task.service_name)
             case Service() as service:
                 self._recheck_dependents(service.name)
-                if isinstance(change.before, Service) and change.before.awaited != service.awaited:
+                awaits_others = isinstance(change.before, Service) and change.before.awaited != service.awaited
+                if awaits_others or is_retrying(service):
                     self.mark_dirty(task.id for task in self.store.tasks(service_id=service.id) if _is_waiting(task))
             case Node() as node:
                 was_down = isinstance(change.before, Node) and is_down(change.before)
@@ -112,7 +114,7 @@ class Releaser(Reconciler):
             return None
         old_tasks = self._non_runnable_slot_tasks(task)
         first_seen, delay_ends_at = self._first_seen_and_release_times(task, old_tasks, moment)
-        if moment.now < delay_ends_at:
+        if moment.now < delay_ends_at and not self._is_retried(task):
             self.requeue_at(key, delay_ends_at)
             return None
         stopping = [other for other in old_tasks if not is_stopped(other, self._lost_its_node(other))]
@@ -124,6 +126,11 @@ class Releaser(Reconciler):
         if self._is_blocked(task, moment):
             return None
         return Decision((key,), (Advance(task_id=key, desired_state=TaskState.RUNNING),))
+
+    def _is_retried(self, task: Task) -> bool:
+        """Whether the user has asked to retry an update since the task began to wait, which ends its restart delay."""
+        service = self.store.get(Service, task.service_id)
+        return service is not None and is_retrying(service) and task.spec_version <= update_start_version(service)
 
     def _is_blocked(self, task: Task, moment: Moment) -> bool:
         """Whether an unmet dependency blocks the task. If so, arrange to recheck it when a dependency changes."""

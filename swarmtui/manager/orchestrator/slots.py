@@ -16,7 +16,7 @@ from swarmtui.manager.reconciler import BATCH_SIZE, Moment, Narration
 from swarmtui.manager.tasks import is_stopped, new_task, set_all_desired, set_desired, task_name, why_ended
 from swarmtui.objects.dependencies import names_to_complete
 from swarmtui.objects.fixed_ports import has_one_task
-from swarmtui.objects.health import HEALTHY_AFTER_S, enabled_health_check
+from swarmtui.objects.health import HEALTHY_AFTER_S, enabled_health_check, is_unhealthy
 from swarmtui.objects.matching import matches_spec
 from swarmtui.objects.node_states import is_down
 from swarmtui.objects.operations import Create, Operation
@@ -229,6 +229,7 @@ class Slots:
             data_owner=DataOwner.ANYONE if start_first or overlaps else self._data_owner,
             backoff_s=self._total_backoff_s(slot, task),
             must_keep_running=self._replaces_server(slot),
+            replaces_healthy=self._replaces_healthy_task(slot),
             on_trial=self._is_on_trial(slot, is_replacement=by_update or start_first or overlaps),
         )
         if self.should_skip_monitoring or not (by_update or self._is_updating):
@@ -254,14 +255,31 @@ class Slots:
     def _replaces_server(self, slot: Slot) -> bool:
         """Whether the next task replaces the running task of a server (`_is_server`), or retries such a replacement.
 
-        If so, it has failed if it exits at once, even with exit code 0.
+        If so, it has failed if it exits at once, even with exit code 0. That does not apply to a restart, whose new
+        task runs the same version, and may just find that no work is left.
         """
         if not slot.tasks:
             return False
         last = slot.tasks[-1]
         is_retry = last.must_keep_running and not self._has_been_running(last)
         is_replacement = any(is_running(task) and self._has_been_running(task) for task in slot.runnable)
-        return (is_retry or is_replacement) and self._is_server
+        is_restart = is_plain_restart(self.service) and not self.matches_spec(last)
+        return (is_retry or (is_replacement and not is_restart)) and self._is_server
+
+    def _replaces_healthy_task(self, slot: Slot) -> bool:
+        """Whether an update or a restart replaces a healthy task with the next one, or retries such a replacement."""
+        if not slot.tasks:
+            return False
+        last = slot.tasks[-1]
+        if last.status.ended_by_user and last.status.healthy_s:  # as in the restart of a single replica
+            return True
+        failed_to_start = ended_by_itself(last) and not last.status.healthy_s
+        if last.replaces_healthy and (failed_to_start or last.status.state < TaskState.RUNNING):
+            return True
+        return any(self._is_healthy(task) and not self.matches_spec(task) for task in slot.runnable)
+
+    def _is_healthy(self, task: Task) -> bool:
+        return task.status.state is TaskState.RUNNING and not is_unhealthy(task) and not self.needs_replacement(task)
 
     def _has_been_running(self, task: Task) -> bool:
         """Whether the task has shown that its program does not exit at once."""

@@ -8,6 +8,7 @@ slot's stage, `update_outcomes` whether it has passed, and `update_status` the s
     is only being restarted      replace slots in turn and write no status; a failing slot blocks the rest
     has a paused update          replace no more slots; complete the update if every slot recovers
     has too many failed slots    pause, or restore the previous spec, which is then rolled out in the same way
+    retries a paused update      replace only the slots that failed, until each of them has an outcome
     has outdated slots           replace slots in turn; complete when each has an outcome and no old task runs
 
 A service may have more replicas than fit on the nodes. If N slots had no node before the update, up to N slots may stay
@@ -38,7 +39,7 @@ from swarmtui.manager.orchestrator.update_slots import (
     tasks_to_shut_down,
     waits_for_dependency,
 )
-from swarmtui.manager.orchestrator.update_status import begin_update, complete_update, pause_or_roll_back
+from swarmtui.manager.orchestrator.update_status import begin_update, complete_update, end_retry, pause_or_roll_back
 from swarmtui.manager.tasks import set_all_desired
 from swarmtui.objects.health import HEALTHY_AFTER_S, awaits_trial
 from swarmtui.objects.quantities import SECOND_NS
@@ -51,6 +52,7 @@ from swarmtui.objects.updates import (
     active_update_config,
     current_update,
     has_open_update,
+    is_retrying,
     is_under_way,
     update_start_version,
     with_pending_status,
@@ -176,7 +178,7 @@ class _Rollout:
         if self._are_old_tasks_at_risk:
             busy |= {slot for slot in self._all_slots if is_failing(slots, slot)}
         busy |= {slot for slot in self._restarting if any(map(slots.matches_spec, slot.runnable))}
-        steps, deadline = self._start_replacements(len(busy))
+        steps, deadline = self._start_replacements(self._next_slots, len(busy))
         # The restart begins with these steps if no slot's newest task is up to date yet.
         is_first = not any(slots.matches_spec(task) for slot in self._all_slots for task in slot.tasks[-1:])
         return UpdatePlan(steps, deadline=deadline, begins=is_first)
@@ -194,9 +196,15 @@ class _Rollout:
         affected_count = outdated_count or len(outcomes.pending) + len(outcomes.failed)
         begun_service = begin_update(slots, self.status, affected_count, placed_count) if affected_count else None
         is_in_progress = bool(not self.is_all_new or busy_count or self._steps or begun_service)
-        if not is_in_progress and not _must_wait_for_slots(outcomes.pending, unplaced_max, len(self._all_slots)):
+        awaits_outcomes = _must_wait_for_slots(outcomes.pending, unplaced_max, len(self._all_slots))
+        if not is_in_progress and not awaits_outcomes:
             return UpdatePlan(service=complete_update(slots))
-        steps, deadline = self._start_replacements(busy_count)
+        next_slots = self._next_slots
+        if is_retrying(slots.service):
+            next_slots = [slot for slot in next_slots if slots.matches_spec(slot.tasks[-1])]
+            if not (next_slots or awaits_outcomes or begun_service):
+                return UpdatePlan(service=end_retry(slots.service))
+        steps, deadline = self._start_replacements(next_slots, busy_count)
         return UpdatePlan(steps, begun_service, deadline, begins=begun_service is not None and outdated_count > 0)
 
     def outcomes(self) -> Outcomes:
@@ -228,23 +236,25 @@ class _Rollout:
         surplus = tasks_to_shut_down(slots, slot, new, self.config)
         return SlotStep(set_all_desired(surplus, TaskState.SHUTDOWN)) if surplus else NO_STEP
 
-    def _start_replacements(self, busy_count: int) -> tuple[tuple[SlotStep, ...], float | None]:
+    def _start_replacements(
+        self, next_slots: Sequence[Slot], busy_count: int
+    ) -> tuple[tuple[SlotStep, ...], float | None]:
         """Start as many replacements as `parallelism` allows. Return all steps and the time to start more, if any.
 
         `busy_count` is the number of replacements that are already under way.
         """
         delay_end_times = self._update_delay_end_times()
         busy_count += self._count_overdue_trials()
-        start_count = len(self._next_slots)
+        start_count = len(next_slots)
         if self.config.parallelism:
             start_count = max(0, self.config.parallelism - busy_count - len(delay_end_times))
         steps = list(self._steps)
-        for position, slot in enumerate(self._next_slots):
+        for position, slot in enumerate(next_slots):
             # Tasks that wait for a dependency are replaced at once, regardless of `parallelism`. They are not running
             # yet, and would otherwise start with the old version.
             if position < start_count or waits_for_dependency(self._slots, slot):
                 steps.append(replace_outdated(self._slots, slot, self.config))
-        deadline = min(delay_end_times, default=None) if len(self._next_slots) > start_count else None
+        deadline = min(delay_end_times, default=None) if len(next_slots) > start_count else None
         return tuple(steps), deadline
 
     # ---- pace

@@ -21,6 +21,7 @@ from swarmtui.objects.updates import (
     current_update,
     failure_message,
     has_open_update,
+    has_unreported_placement,
     is_automatic_rollback,
     tasks_digest,
     update_start_version,
@@ -58,11 +59,11 @@ def begin_update(slots: Slots, status: UpdateStatus | None, outdated: int, place
 
 
 def complete_update(slots: Slots) -> Service | None:
-    """Return the service with its open update completed, or None if it has none."""
+    """Return the service with its update completed, or None if there is nothing to report."""
     service = slots.service
     status = service.update_status
     if status is None or not has_open_update(service):
-        return None
+        return _complete_at_once(slots) if has_unreported_placement(service) else None
     is_rollback = status.state.is_rollback and current_update(service) is not None
     state, message = COMPLETED[UpdateState.ROLLBACK_STARTED if is_rollback else UpdateState.UPDATING]
     if status.state is UpdateState.ROLLBACK_STARTED and is_automatic_rollback(status):
@@ -72,6 +73,23 @@ def complete_update(slots: Slots) -> Service | None:
     if status.state is not UpdateState.ROLLBACK_STARTED and status.failure:
         completed = attrs.evolve(completed, failure="")  # the failure that paused the update no longer applies
     return attrs.evolve(service, update_status=completed)
+
+
+def _complete_at_once(slots: Slots) -> Service:
+    """Return the service with the status of an update that had no task to replace."""
+    service = slots.service
+    state, message = COMPLETED[UpdateState.UPDATING]
+    wall = slots.moment.wall
+    # The tasks stay, so their earlier failures still count (`restart_rule.is_attempt`).
+    since = service.update_status.since if service.update_status else 0
+    status = UpdateStatus(state, wall, wall, message, tasks_digest(service.spec), since)
+    return attrs.evolve(service, update_status=status)
+
+
+def end_retry(service: Service) -> Service:
+    """Return the service with an update that may replace working tasks again."""
+    assert service.update_status is not None
+    return attrs.evolve(service, update_status=attrs.evolve(service.update_status, is_retrying=False))
 
 
 def pause_or_roll_back(failed: Task, slots: Slots, status: UpdateStatus, config: UpdateConfig) -> Service:

@@ -13,10 +13,11 @@ from collections.abc import Iterable, Sequence
 
 from msgspec import Struct
 
-from swarmtui.objects.records import Service
+from swarmtui.objects.records import FailureStreak, Service
 from swarmtui.objects.slots.account import SlotAccount
 from swarmtui.objects.slots.exits import STREAK_ENDS_AFTER_S, TaskExit
 from swarmtui.objects.slots.lifecycle import is_running
+from swarmtui.objects.states import TaskState
 
 WINDOW_S = STREAK_ENDS_AFTER_S
 QUIET_S = 60.0  # a crash loop ends after this long without an exit; must exceed any restart delay
@@ -25,17 +26,27 @@ RECOVERED_AFTER_S = 10.0  # the shortest run that ends a crash loop
 
 
 class CrashLoop(Struct, frozen=True):
-    """A crash loop: its number of restarts, its start time and its latest exit."""
+    """A crash loop: its number of exits, its start time and its latest exit."""
 
-    restarts: int
+    exits: int
     since: float
     last: TaskExit
+    waiting: int = 0  # the slots whose program has not been started again since its last exit
+
+    @classmethod
+    def of(cls, slot: SlotAccount, streak: FailureStreak, last: TaskExit) -> CrashLoop:
+        is_restarted = any(TaskState.STARTING <= task.status.state <= TaskState.RUNNING for task in slot.attempts[-1:])
+        return cls(streak.count, streak.since, last, waiting=0 if is_restarted else 1)
+
+    @property
+    def restarts(self) -> int:
+        return self.exits - self.waiting
 
     def text(self, now: float) -> str:
         """Describe the loop, as in `crashing: 9 restarts in 40 s: KeyError: 'database'`."""
         span = _format_span(now - self.since)
         if not self.last.ran:
-            return f"not starting: {self.restarts} attempts in {span}: {self.last.why}"
+            return f"not starting: {self.exits} attempts in {span}: {self.last.why}"
         label = "crashing" if self.last.failed else "exiting repeatedly"
         text = f"{label}: {self.restarts} restarts in {span}"
         return f"{text}: {self.last.why}" if self.last.why else text
@@ -60,7 +71,8 @@ def find_crash_loop(slots: Iterable[SlotAccount], now: float) -> CrashLoop | Non
     if not loops:
         return None
     last = max((loop.last for loop in loops), key=lambda task_exit: (task_exit.failed, task_exit.at))
-    return CrashLoop(sum(loop.restarts for loop in loops), min(loop.since for loop in loops), last)
+    since = min(loop.since for loop in loops)
+    return CrashLoop(sum(loop.exits for loop in loops), since, last, sum(loop.waiting for loop in loops))
 
 
 def recent_crash_loop(slot: SlotAccount, now: float) -> CrashLoop | None:
@@ -78,7 +90,7 @@ def recent_crash_loop(slot: SlotAccount, now: float) -> CrashLoop | None:
     age_s = now - crashes[-1].at  # negative if the clock was set back
     if not -WINDOW_S <= age_s <= QUIET_S:
         return None
-    return CrashLoop(streak.count, streak.since, crashes[-1])
+    return CrashLoop.of(slot, streak, crashes[-1])
 
 
 def _latest_crashes(slot: SlotAccount) -> list[TaskExit]:

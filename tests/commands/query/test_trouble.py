@@ -34,7 +34,7 @@ command = "sleep 100"
 scale = 2
 """
 KEY_ERROR = "task: non-zero exit (1): KeyError: 'DATABASE'"
-CRASHING = "web is crashing: 3 restarts in 3 s: KeyError: 'DATABASE'"
+CRASHING = "web is crashing: 2 restarts in 3 s: KeyError: 'DATABASE'"
 
 
 def crash(
@@ -98,7 +98,7 @@ async def test_up_fails_at_once_on_a_crash_loop(run_command, empty, tmp_path, au
     with pytest.raises(SomeFailed):
         await run_command("up -d")
     assert texts(run_command.out)[-2:] == [
-        "web is crashing: 4 restarts in 3 s: KeyError: 'DATABASE'; see: swarmtui logs web",
+        "web is crashing: 3 restarts in 3 s: KeyError: 'DATABASE'; see: swarmtui logs web",
         "dev is running, but there are problems with web: leader n1, 4 of 4 nodes ready, 2 tasks running",
     ]
     assert trio.current_time() < 5
@@ -139,7 +139,7 @@ async def test_service_create_fails_on_a_crash_loop(run_command, cluster, autoju
     crash_after(cluster, 0.5)
     with trio.fail_after(20), pytest.raises(CommandFailed) as failed:
         await run_command("service create --name web -- ./app")
-    assert str(failed.value) == "web is crashing: 3 restarts in 2 s: KeyError: 'DATABASE'; see: swarmtui logs web"
+    assert str(failed.value) == "web is crashing: 2 restarts in 2 s: KeyError: 'DATABASE'; see: swarmtui logs web"
     await run_command("service scale web=3")  # earlier crashes do not fail a later command
 
 
@@ -277,7 +277,7 @@ async def test_only_services_of_the_file_fail_up(run_command, empty, tmp_path, a
     crash(empty.cluster, "old")
     assert texts(await run_command("up -d")) == [
         "old is no longer in the file and keeps running; remove it with: swarmtui service rm old",
-        "old is crashing: 3 restarts in 3 s: KeyError: 'DATABASE'; see: swarmtui logs old",
+        "old is crashing: 2 restarts in 3 s: KeyError: 'DATABASE'; see: swarmtui logs old",
         "dev is up: leader n1, 4 of 4 nodes ready, 3 tasks running",
     ]
 
@@ -364,15 +364,16 @@ def update_status(cluster: FakeCluster, state: UpdateState, why: str) -> None:
 FAILED = "due to failure or early termination of task web.1: exit status 1"
 
 
-async def test_a_paused_update_is_reported_by_service_ls_and_fails_up(run_command, empty, tmp_path, autojump_clock):
+async def test_a_paused_update_is_reported_by_service_ls_and_retried_by_up(
+    run_command, empty, tmp_path, autojump_clock
+):
     (tmp_path / "cluster.toml").write_text(FILE)
     await run_command("up -d")
     update_status(empty.cluster, UpdateState.PAUSED, f"update paused {FAILED}")
     said = f"web: update paused {FAILED}; resume with: swarmtui service update web"
     assert said in texts(await run_command("service ls"))
-    with pytest.raises(SomeFailed):
-        await run_command("up -d")
-    assert said in texts(run_command.out)
+    await run_command("up -d")
+    assert said not in texts(await run_command("service ls"))
 
 
 async def test_a_paused_forced_update_offers_no_rollback(run_command, cluster):

@@ -94,3 +94,17 @@ async def test_after_a_kill_the_port_opens_only_for_members_that_are_stuck(
     assert await web.outcome() == "reset"
     await scene.call(member, "hello")
     await scene.until_received(b"hello")
+
+
+@pytest.mark.parametrize("replaces_healthy", [True, False], ids=["a replacement", "a first start"])
+async def test_only_tasks_reach_the_starting_replacement_of_a_healthy_task(
+    scene: Scene, monkeypatch: pytest.MonkeyPatch, replaces_healthy: bool
+) -> None:
+    monkeypatch.setattr(port_forwarding, "TARGET_TIMEOUT_S", QUIET_S)
+    tasks = scene.web.view.tasks
+    tasks["t1"] = attrs.evolve(tasks["t1"], replaces_healthy=replaces_healthy)
+    set_state(scene, "t1", TaskState.STARTING)
+    await scene.web.get(b"outside")
+    await scene.call(await scene.start("app"), "task")
+    expected = [b"task"] if replaces_healthy else [b"outside", b"task"]
+    await scene.until_received(*expected)

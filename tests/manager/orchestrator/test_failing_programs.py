@@ -8,9 +8,10 @@ import pytest
 from swarmtui.objects.operations import Create
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Service
-from swarmtui.objects.specs import Dependency, EndpointSpec, PortConfig, RestartPolicy, UpdateConfig
+from swarmtui.objects.slots.outcomes import has_completed
+from swarmtui.objects.specs import Dependency, EndpointSpec, PortConfig, RestartPolicy, UpdateConfig, with_forced_update
 from swarmtui.objects.states import DependencyCondition, FailureAction, RestartCondition, UpdateOrder, UpdateState
-from swarmtui.objects.updates import apply_restart, with_spec
+from swarmtui.objects.updates import apply_force, apply_restart, with_spec
 from tests.manager.minicluster import MiniCluster, Program, make_spec
 from tests.manager.orchestrator.update_helpers import (
     NEVER_RESTART,
@@ -84,11 +85,20 @@ def test_a_script_that_has_ended_may_complete_again_whatever_its_update_config(c
     assert status_of(cluster).state is UpdateState.COMPLETED
 
 
-def test_a_restart_stops_at_a_server_that_exits_with_0(cluster):
-    start_server(cluster, update=ROLL_BACK)
+@pytest.mark.parametrize("update", [ROLL_BACK, START_FIRST])
+def test_a_task_that_exits_with_0_after_a_restart_has_completed(cluster, update):
+    start_server(cluster, update=update)
     cluster.programs["web old"] = PRINTS_USAGE
     change_service(cluster, apply_restart, 30.0)
-    assert versions(cluster) == ["old"] * 2
+    assert versions(cluster) == []
+    assert sum(map(has_completed, cluster.tasks())) == 3
+
+
+def test_a_forced_update_stops_at_a_server_that_exits_with_0(cluster):
+    start_server(cluster, update=ROLL_BACK)
+    cluster.programs["web old"] = PRINTS_USAGE
+    change_service(cluster, lambda service: apply_force(service, with_forced_update(service.spec)), 30.0)
+    assert (status_of(cluster).state, versions(cluster)) == (UpdateState.PAUSED, ["old"] * 2)
 
 
 @pytest.mark.parametrize("restart", [NEVER_RESTART, RestartPolicy(max_attempts=1)])

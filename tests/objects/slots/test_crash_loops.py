@@ -45,22 +45,28 @@ def loop_of(tasks: list[Task], now: float, service=WEB) -> CrashLoop | None:
 )
 def test_a_crash_loop_lasts_from_the_third_exit_until_a_quiet_minute(times, now, found) -> None:
     loop = loop_of(crashes(*times), now)
-    assert (None if loop is None else (loop.restarts, loop.since)) == found
+    assert (None if loop is None else (loop.exits, loop.since)) == found
 
 
 def test_restart_delays_do_not_hide_a_crash_loop() -> None:
     times = (0, 30, 62, 95)
     loop = loop_of([failed(WEB, at) for at in times], 120)
-    assert (loop.restarts, loop.since) == (4, 0)
+    assert (loop.exits, loop.since) == (4, 0)
     assert loop_of([failed(WEB, at, healthy_s=16.0) for at in times], 120) is None
 
 
 def test_a_crash_loops_text_has_the_count_and_the_error() -> None:
-    assert loop_of(crashes(*range(0, 36, 4)), 40).text(40) == "crashing: 9 restarts in 40 s: KeyError: 'database'"
+    assert loop_of(crashes(*range(0, 36, 4)), 40).text(40) == "crashing: 8 restarts in 40 s: KeyError: 'database'"
     assert CrashLoop(3, 0, TaskExit("t", 1, "")).text(5) == "crashing: 3 restarts in 5 s"
-    assert loop_of([exited(WEB, at) for at in (0, 1, 299)], 300).text(300) == "exiting repeatedly: 3 restarts in 5 min"
+    assert loop_of([exited(WEB, at) for at in (0, 1, 299)], 300).text(300) == "exiting repeatedly: 2 restarts in 5 min"
     silent = [task(WEB, TaskStatus(TaskState.FAILED, at, error="task: non-zero exit (3)")) for at in (1, 2, 3)]
     assert loop_of(silent, 4).last.why == "exit 3"
+
+
+def test_a_restart_counts_once_its_program_has_started() -> None:
+    for state, restarts in [(TaskState.READY, 2), (TaskState.STARTING, 3), (TaskState.RUNNING, 3)]:
+        tasks = [*crashes(1, 2, 3), task(WEB, TaskStatus(state, 4), desired_state=TaskState.RUNNING)]
+        assert loop_of(tasks, 4).restarts == restarts
 
 
 def test_replicas_that_each_fail_once_or_twice_form_no_loop() -> None:
@@ -71,7 +77,7 @@ def test_replicas_that_each_fail_once_or_twice_form_no_loop() -> None:
 def test_the_loops_of_several_slots_are_added_up() -> None:
     tasks = [*crashes(1, 2, 3), *crashes(2, 3, 4, 5, slot=2), *crashes(0, slot=3)]
     loop = loop_of(tasks, 6, web(replicas=3))
-    assert (loop.restarts, loop.since, loop.last.at) == (7, 1, 5)
+    assert (loop.exits, loop.since, loop.last.at) == (7, 1, 5)
 
 
 def test_a_loops_count_and_duration_survive_the_pruning_of_old_tasks() -> None:
@@ -80,7 +86,7 @@ def test_a_loops_count_and_duration_survive_the_pruning_of_old_tasks() -> None:
         failed(WEB, 16_000.0, streak=FailureStreak(0.0, 552)),
         failed(WEB, 16_030.0, streak=FailureStreak(0.0, 553)),
     ]
-    assert loop_of(tasks, 16_040).text(16_040).startswith("crashing: 554 restarts in 4 h")
+    assert loop_of(tasks, 16_040).text(16_040).startswith("crashing: 553 restarts in 4 h")
 
 
 @pytest.mark.parametrize(("lived_s", "count"), [(5, 3), (100, 1)])
@@ -127,7 +133,7 @@ def test_a_loop_needs_the_last_three_exits_within_30_healthy_seconds(times: list
     if loop is None:
         assert len(times) < 3 or not -30 <= now - times[-1] <= 60 or times[-1] - times[-3] > 29.99
     else:
-        counted = times[-loop.restarts :]
+        counted = times[-loop.exits :]
         assert counted[0] == loop.since
         assert counted[-1] - counted[-3] < 30.01
         assert all(second - first <= 30 for first, second in pairwise(counted))

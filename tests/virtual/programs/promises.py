@@ -99,6 +99,11 @@ class Judge:
             allowed = int(case.parallelism) + math.floor(float(case.ratio) * NODES)
         assert len(ended) <= allowed, f"the update ended {len(ended)} working processes, and may end {allowed}"
 
+    def check_retry_cost(self, old_runs: list[Run]) -> None:
+        """Retrying a paused update with a version that never works ends no old process."""
+        if self._case.program in NEVER_WORK:
+            assert all(run.is_alive for run in old_runs), "the retry ended a working process"
+
     async def check_reports(self) -> None:
         """The counts of `status` and `service ls` are those of the processes, and HEALTHY means that all work."""
         await self._world.until(self._is_quiet, 30, "a moment in which no process starts or ends")
@@ -143,8 +148,9 @@ class Judge:
         counted = re.search(r"crashing: (\d+) restarts", status)
         is_first_loop = self._case.then == "fix" and not self._application.is_repaired
         if counted and is_first_loop:  # the other steps may begin a new count
-            exits = sum(run.version == version and run.exit_code is not None for run in self._application.runs)
-            assert self._case.has_check or int(counted[1]) == exits, f"there were {exits} exits, but: {status}"
+            slots = [run.slot for run in self._application.runs if run.version == version]
+            restarts = len(slots) - len(set(slots))
+            assert self._case.has_check or int(counted[1]) == restarts, f"there were {restarts} restarts, but: {status}"
 
     def check_recovered(self, line: str, result: Result, version: str) -> None:
         assert result.code == 0, f"the cause is gone, but `{line}` exited with {result.code}: {result.error}"

@@ -10,7 +10,7 @@ import trio
 from tests.virtual.commands import Result
 from tests.virtual.programs.behaviours import MISSING_PROGRAM, Application
 from tests.virtual.programs.cases import Case
-from tests.virtual.programs.deployment import MISSING_LABEL, Deployment
+from tests.virtual.programs.deployment import MISSING_LABEL, NODES, Deployment
 from tests.virtual.programs.promises import Judge
 from tests.virtual.world import World, simulate
 
@@ -76,7 +76,7 @@ class Scenario:
         case = self._case
         name = self._deployment.name
         if case.then == "repeat":
-            await self._run_and_check(self._deployment.command_for(TESTED, case.program), TESTED)
+            await self._repeat()
         elif case.then == "rollback" and self._deployment.stored.previous_spec is not None:
             version = _version_of(self._deployment.stored.previous_spec)
             await self._run_and_check(f"service rollback {name}", version)
@@ -92,6 +92,19 @@ class Scenario:
         else:
             return
         await self._settle()
+
+    async def _repeat(self) -> None:
+        """Apply the same version again while its cause remains."""
+        old_runs = [run for run in self._application.alive() if run.version == GOOD]
+        is_retry = self._is_paused and self._case.command != "update"
+        await self._run_and_check(self._deployment.command_for(TESTED, self._case.program), TESTED)
+        if is_retry:
+            self._judge.check_retry_cost(old_runs)
+
+    @property
+    def _is_paused(self) -> bool:
+        status = self._deployment.stored.update_status
+        return status is not None and status.state.is_paused
 
     async def _recover(self) -> None:
         await self._restore_nodes()
@@ -138,7 +151,8 @@ class Scenario:
         if _version_of(service.spec) != TESTED:
             # `up` keeps a rollback that was made by hand, and advises --reset.
             return f"{line} --reset {service.name}" if line.startswith("up") and self._case.then == "rollback" else line
-        if service.update_status is not None and service.update_status.state.is_paused:
+        # `up` and `stack deploy` retry a paused update by themselves, unless its failed slots were scaled away.
+        if self._is_paused and (self._case.command == "update" or self._deployment.replicas < NODES):
             return f"service update {service.name}"
         if self._case.command == "update":  # As in Docker, an update that changes nothing replaces no task.
             return f"service update --force {service.name}"

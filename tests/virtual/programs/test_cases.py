@@ -9,6 +9,7 @@ from tests.virtual.programs.scenario import check
 
 SOAK_CASES = 300
 FINDINGS = {
+    Case(program="fails-at-once", restart="none", command="up", then="repeat"): "up retries a paused update",
     Case(program="turns-unhealthy", restart="none", command="up", parallelism="2"): "up replaces unhealthy tasks",
     Case(program="unplaceable", mode="global-job", command="up"): "up says why a global job has no tasks",
     Case(program="unplaceable", mode="global", restart="none", then="rollback"): "a rollback restores a global service",
