@@ -177,7 +177,7 @@ class Agent:
         return not (self._leader_session.is_open and self._reports.is_all_acknowledged)
 
     def output(
-        self, task_id: str, tail: int = 1000, follow: bool = False, since: float = 0.0
+        self, task_id: str, tail: int = 1000, follow: bool = False, since: float = 0.0, backlog_max: int = 0
     ) -> AsyncIterator[OutputLines]:
         """Stream a task's last `tail` lines, omitting those older than `since`. With `follow`, go on until it exits."""
         try:
@@ -194,7 +194,14 @@ class Agent:
             return "" if self._launcher is None else self._launcher.output_failure(task_id)
 
         return read_output(
-            task_id, directory.output, tail, follow, lambda: task_id in self._runners, since, output_failure
+            task_id,
+            directory.output,
+            tail,
+            follow,
+            lambda: task_id in self._runners,
+            since,
+            output_failure,
+            backlog_max,
         )
 
     # ---- running ----

@@ -41,6 +41,7 @@ OPTIONAL = frozenset(
         "Service.update_status",
         "ListRecords.omit_values",  # only saves time
         "PowerNode.order",  # only groups faults in the console
+        "TaskOutput.backlog_max",  # only saves time
         "TaskOutput.since",  # the client filters the answer too
         "WatchRecords.after",  # the client compares snapshots instead
         "WatchRecords.each",

@@ -87,7 +87,7 @@ class Answers:
                 self._require_manager()
                 return self.observers.watch_records(call)
             case TaskOutput():
-                return self.agent.output(call.task_id, call.tail, call.follow, call.since)
+                return self.agent.output(call.task_id, call.tail, call.follow, call.since, call.backlog_max)
             case node_calls.StreamState():
                 timeout_s = min(call.timeout_s, 2 * self.election_timeout_s)
                 manager = self._require_manager()

@@ -6,6 +6,7 @@ import attrs
 from msgspec import Struct
 
 OUTPUT_TAIL_MAX = 10_000_000  # more lines than a task's output files can hold
+LOST_TO_ROTATION = "some lines were lost to log rotation before they could be read"
 
 
 class TaskOutput(Struct, frozen=True):
@@ -15,6 +16,7 @@ class TaskOutput(Struct, frozen=True):
     follow: bool = False
     tail: int = 1000  # lines
     since: float = 0.0  # seconds since the epoch; earlier lines are omitted
+    backlog_max: int = 0  # if more new lines than this wait to be sent, skip the older ones; 0 skips none
 
 
 @attrs.frozen
@@ -41,6 +43,7 @@ class OutputLines:
     missing: str = ""  # the reason, if no output is available
     caught_up: bool = False  # this item completes the requested tail; later items are new output
     is_loss: bool = False  # `missing` is about output that certainly existed
+    skipped: int = 0  # the number of lines before these that were skipped because of `backlog_max`
 
 
 class SignalTask(Struct, frozen=True):

@@ -18,14 +18,17 @@ import trio
 from swarmtui.agent.launcher.output import LINE_BYTES_MAX, OUTPUT_FILES_MAX, OUTPUT_NAME, PARTIAL
 from swarmtui.util.screen_text import one_line
 from swarmtui.util.threads import run_in_thread
-from swarmtui.wire.task_calls import OutputLine, OutputLines
+from swarmtui.wire.task_calls import LOST_TO_ROTATION, OutputLine, OutputLines
 
 FOLLOW_PAUSE_S = 0.1
 CHUNK_BYTES = 32 * 1024  # per read and per message; about 500 short lines
+# The rate for a reader that prefers skipping to falling behind. Lines that were sent can no longer be skipped, so this
+# must stay below what the console can take in.
+SKIPPING_LINES_PER_S = 20_000
 LOOK_BACK_BYTES = 256 * 1024
 PARTIAL_ENDING = f"{PARTIAL}}}\n".encode()
 """The suffix that marks a stored line as partial. The line's text cannot contain it, because quotes are escaped."""
-LOST_TO_ROTATION = "some lines were lost to log rotation before they could be read"
+_PARTIAL_END = PARTIAL_ENDING.rstrip()  # the same for a line without its newline
 
 _decode = msgspec.json.Decoder(OutputLine).decode
 
@@ -38,11 +41,13 @@ async def read_output(
     is_running: Callable[[], bool],
     since: float = 0.0,
     failure: Callable[[], str] = lambda: "",
+    backlog_max: int = 0,
 ) -> AsyncIterator[OutputLines]:
     """Yield the task's last `tail` lines in chunks, omitting those older than `since`.
 
     With `follow`, continue until the task has exited and everything is read. At least one chunk is always yielded.
-    `failure` returns why some output could not be stored, which is reported once.
+    `failure` returns why some output could not be stored, which is reported once. With `backlog_max`, new output
+    is sent at a limited rate, and all but that many of the newest lines are skipped whenever more are waiting.
     """
     reader = OutputReader(directory / OUTPUT_NAME)
     try:
@@ -54,7 +59,7 @@ async def read_output(
             lines = [line for line in lines if line.time >= since]
             if lines or missing:
                 sent_caught_up = reader.caught_up
-                yield OutputLines(task_id, tuple(lines), missing, caught_up=sent_caught_up)
+                yield OutputLines(task_id, tuple(lines), missing, caught_up=sent_caught_up, is_loss=bool(missing))
         if not sent_caught_up:
             missing = "" if was_running or reader.exists else "the task has no output, or its output was deleted"
             yield OutputLines(task_id, (), missing, caught_up=True)
@@ -72,9 +77,12 @@ async def read_output(
             if was_running and version == finished_version:  # a thread for each poll would cost more than the rest
                 await trio.sleep(FOLLOW_PAUSE_S)
                 continue
+            skipped = await run_in_thread(reader.skip_backlog, backlog_max) if backlog_max else 0
             lines, missing = await run_in_thread(reader.read_chunk)
-            if lines or missing:
-                yield OutputLines(task_id, tuple(lines), missing)
+            if lines or missing or skipped:
+                yield OutputLines(task_id, tuple(lines), missing, is_loss=bool(missing), skipped=skipped)
+                if backlog_max:
+                    await trio.sleep(len(lines) / SKIPPING_LINES_PER_S)
             elif not was_running:
                 return
             else:
@@ -101,6 +109,8 @@ class OutputReader:
         self._newer_files: deque[BinaryIO] = deque()  # open files to read after `_file`
         self._unfinished_line = b""
         self._backlog_bytes = 0  # bytes that existed at `seek_tail` and are still unread
+        self._kept_lines: deque[bytes] = deque()  # those that `skip_backlog` has left for `read_chunk`
+        self._kept_loss = ""  # the loss that `skip_backlog` came across
 
     @property
     def exists(self) -> bool:
@@ -138,8 +148,44 @@ class OutputReader:
                 break
         return newest_first[::-1]
 
+    def skip_backlog(self, count: int) -> int:
+        """Skip all but the newest `count` unread lines, without decoding them. Return how many were skipped.
+
+        Do nothing until the lines that the last call has kept are read, so that those have no gap.
+        """
+        if self._kept_lines:
+            return 0
+        skipped = 0
+        while True:
+            stored_lines, missing = self._read_stored_lines()
+            if not stored_lines and not missing:
+                return skipped
+            self._kept_loss = missing or self._kept_loss
+            self._kept_lines += stored_lines
+            while len(self._kept_lines) > count:
+                skipped += not self._kept_lines.popleft().endswith(_PARTIAL_END)
+
     def read_chunk(self) -> tuple[list[OutputLine], str]:
         """Return the next chunk of lines, and a message if lines were lost to rotation."""
+        while True:
+            has_kept = self._kept_lines or self._kept_loss
+            stored_lines, missing = self._take_kept_lines() if has_kept else self._read_stored_lines()
+            lines = [line for line in map(parse_line, stored_lines) if line is not None]
+            if lines or missing or not stored_lines:
+                return lines, missing
+
+    def _take_kept_lines(self) -> tuple[list[bytes], str]:
+        lines = []
+        size = 0
+        while self._kept_lines and size < CHUNK_BYTES:
+            lines.append(self._kept_lines.popleft())
+            size += len(lines[-1])
+        missing = self._kept_loss
+        self._kept_loss = ""
+        return lines, missing
+
+    def _read_stored_lines(self) -> tuple[list[bytes], str]:
+        """Like `read_chunk`, but return the lines as they are in the files."""
         while True:
             if self._file is None:
                 self._file = self._open(0)
@@ -169,6 +215,7 @@ class OutputReader:
                 file.close()
         self._file = None
         self._newer_files.clear()
+        self._kept_lines.clear()
         self._unfinished_line = b""
 
     def _open(self, number: int) -> BinaryIO | None:
@@ -193,17 +240,16 @@ class OutputReader:
                 return number
         return None
 
-    def _read(self) -> list[OutputLine]:
+    def _read(self) -> list[bytes]:
         """Read the next complete lines, keeping an unfinished one for the next call."""
         assert self._file is not None
-        lines: list[OutputLine] = []
+        lines: list[bytes] = []
         while not lines:
             data = self._file.read(CHUNK_BYTES)
             if not data:
                 return []
             self._backlog_bytes -= len(data)
-            *whole_lines, self._unfinished_line = (self._unfinished_line + data).split(b"\n")
-            lines = [line for line in map(parse_line, whole_lines) if line is not None]
+            *lines, self._unfinished_line = (self._unfinished_line + data).split(b"\n")
         return lines
 
 

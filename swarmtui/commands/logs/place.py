@@ -23,6 +23,10 @@ class ReadPosition:
     def expect_repeated_lines(self) -> None:
         self._to_skip = self.count
 
+    def has_gap_before(self, lines: Sequence[OutputLine]) -> bool:
+        """Whether a new connection begins after the last line that was read, so that the node no longer has it."""
+        return bool(self._to_skip and lines) and lines[0].time > self.time
+
     def advance(self, lines: Sequence[OutputLine]) -> list[OutputLine]:
         """Advance the position and return the lines that were not read before."""
         new_lines = []

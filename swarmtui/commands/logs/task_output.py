@@ -30,7 +30,7 @@ from swarmtui.commands.query.time_span import SINCE, UNTIL
 from swarmtui.commands.query.views import fetch, fetch_view, paused_nodes
 from swarmtui.objects.states import TaskState
 from swarmtui.util.errors import ExpectedError
-from swarmtui.wire.task_calls import OUTPUT_TAIL_MAX, OutputLine, OutputLines, TaskOutput
+from swarmtui.wire.task_calls import LOST_TO_ROTATION, OUTPUT_TAIL_MAX, OutputLine, OutputLines, TaskOutput
 
 NEW_TASKS_POLL_S = 0.25
 FIRST_RESPONSE_TIMEOUT_S = 2.0  # for each node's first response; a paused node never sends one
@@ -272,6 +272,11 @@ class _MissingOutputNotes:
     def record_output(self, source: LogSource) -> None:
         self._ids_with_output.update((source.task.id, source.task.service_id))
 
+    def report_gap(self, source: LogSource, why: str) -> None:
+        """Print that lines were lost. Unlike the other notes, this one is repeated for each gap."""
+        self.has_noted_running_task |= source.task.status.state is TaskState.RUNNING
+        self._context.out.show(Note(f"{source.prefix}: {why}"))
+
     async def report(self, source: LogSource, missing: str) -> None:
         """Note that some of the task's output is missing. `missing` says why."""
         if self._held_notes is None or source.task.id in self._ids_with_output:
@@ -329,10 +334,14 @@ async def _stream_task_output(
             async for answer in stream(source.node_name, call):
                 if request.follow:
                     notes.forget_unread(source)
+                if position.has_gap_before(answer.lines):
+                    notes.report_gap(source, LOST_TO_ROTATION)
                 lines = position.advance(answer.lines)
                 if lines or answer.is_loss:
                     notes.record_output(source)
-                if answer.missing and (answer.is_loss or not ended_earlier):
+                if answer.is_loss:
+                    notes.report_gap(source, answer.missing)
+                elif answer.missing and not ended_earlier:
                     await notes.report(source, answer.missing)
                 yield attrs.evolve(answer, lines=tuple(line for line in lines if line.time in request.span))
             return

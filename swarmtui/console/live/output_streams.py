@@ -12,10 +12,12 @@ from swarmtui.client.errors import ClientError
 from swarmtui.commands.logs.place import ReadPosition
 from swarmtui.console.backend import Sink
 from swarmtui.console.model.observations import OutputSeen
+from swarmtui.console.model.output_buffer import OUTPUT_LINES_MAX
 from swarmtui.wire.rpc import CallFailed
-from swarmtui.wire.task_calls import OUTPUT_TAIL_MAX, OutputLines, TaskOutput
+from swarmtui.wire.task_calls import OutputLines, TaskOutput
 
 OUTPUT_TAIL = 200  # earlier lines to fetch per task: at least this many here, and at most this many from a Docker swarm
+OPENING_LINES_MAX = 10 * OUTPUT_LINES_MAX  # earlier lines of all tasks together; any one of them may have the newest
 RETRY_S = 1.0
 
 
@@ -52,13 +54,12 @@ class OutputStreams:
 
     async def _follow(self, node: str, task_id: str, scope: trio.CancelScope) -> None:
         position = ReadPosition(0.0)
-        stream_count = max(1, len(self._wanted_tasks))
+        share = max(OUTPUT_TAIL, OPENING_LINES_MAX // max(1, len(self._wanted_tasks)))
         with scope:
             while True:
-                # The first request shares the limit with the other tasks. After a reconnection, ask for as many of the
-                # missed lines as possible.
-                tail = OUTPUT_TAIL_MAX if position.count else max(OUTPUT_TAIL, OUTPUT_TAIL_MAX // stream_count)
-                call = TaskOutput(task_id, follow=True, tail=tail, since=position.time)
+                # After a reconnection, ask for as many of the missed lines as the pane keeps.
+                tail = OUTPUT_LINES_MAX if position.count else min(OUTPUT_LINES_MAX, share)
+                call = TaskOutput(task_id, follow=True, tail=tail, since=position.time, backlog_max=OUTPUT_LINES_MAX)
                 try:
                     async for lines in self._cluster.stream(node, call):
                         if isinstance(lines, OutputLines):

@@ -36,6 +36,7 @@ class SwarmOutput:
         self._lines_to_deliver: deque[SwarmLogLine] = deque(maxlen=OUTPUT_LINES_MAX)
         # Holds lines from tasks that are not followed yet, because a new task can print before a poll finds it.
         self._unfollowed_lines: deque[SwarmLogLine] = deque(maxlen=OUTPUT_LINES_MAX)
+        self._skipped = Counter[str]()  # the lines that newer ones displaced before their delivery, by task ID
         nursery.start_soon(self._deliver)
 
     def follow(self, task_ids: Collection[str], snapshot: Snapshot, *, restart: bool) -> None:
@@ -81,6 +82,8 @@ class SwarmOutput:
 
     def _queue(self, line: SwarmLogLine) -> None:
         queue = self._lines_to_deliver if line.task_id in self._task_ids else self._unfollowed_lines
+        if queue is self._lines_to_deliver and len(queue) == queue.maxlen:
+            self._skipped[queue[0].task_id] += 1
         queue.append(line)
 
     async def _deliver(self) -> None:
@@ -91,10 +94,11 @@ class SwarmOutput:
         """
         while True:
             await trio.sleep(DELIVER_S)
-            batches: dict[str, list[OutputLine]] = {}
+            batches: dict[str, list[OutputLine]] = {task_id: [] for task_id in self._skipped}
             while self._lines_to_deliver:
                 line = self._lines_to_deliver.popleft()
                 stream = "stdout" if line.stream == STDOUT else "stderr"
                 batches.setdefault(line.task_id, []).append(OutputLine(line.time, stream, line.text))
             for task_id, lines in batches.items():
-                self._sink(OutputSeen(NO_NODE, OutputLines(task_id, tuple(lines))))
+                skipped = self._skipped.pop(task_id, 0)
+                self._sink(OutputSeen(NO_NODE, OutputLines(task_id, tuple(lines), skipped=skipped)))

@@ -37,6 +37,7 @@ class OutputBuffer:
         self.rows: deque[OutputRow] = deque(maxlen=OUTPUT_LINES_MAX)
         self.target = ""
         self.left_out = 0  # the number of the target's tasks that are not followed
+        self.skipped = 0  # the number of lines that came too fast to be shown
         self.label_width = 0
         self.missing: dict[str, str] = {}  # why a task's output is unavailable, by label
         self._labels: dict[str, tuple[str, int]] = {}  # (label, colour number) by task ID
@@ -54,6 +55,7 @@ class OutputBuffer:
         self._added_marks.clear()
         self._start_rows.clear()
         self.target = target
+        self.skipped = 0
         self.label_width = 0
 
     def clear(self) -> None:
@@ -63,6 +65,7 @@ class OutputBuffer:
             self._cleared_until = dict(list(cleared.items())[-LABELS_MAX:])
         self.rows.clear()
         self._partial_lines.clear()
+        self.skipped = 0
 
     def set_label(self, task_id: str, label: str, ink: int) -> None:
         self._labels.pop(task_id, None)
@@ -111,6 +114,10 @@ class OutputBuffer:
             self.missing[label] = lines.missing
         if lines.lines:
             self._keep_start_above(lines.task_id, lines.lines[0].time)
+        if lines.skipped:
+            self.skipped += lines.skipped
+            for stream in ("stdout", "stderr"):  # the rest of an unfinished line may be among those skipped
+                self._partial_lines.pop((lines.task_id, stream), None)
         for line in lines.lines:
             if self._is_cleared(lines.task_id, line.time):
                 continue

@@ -58,6 +58,7 @@ class OutputView(StreamPane):
         self.key_hints: list[Span] = []  # shown in the frame while it has nothing else to say
         self._target = ""
         self._unfollowed_task_count = 0
+        self._skipped_line_count = 0
         self._label_width = 0
         self._line_count = 0
         self._is_buffer_full = False  # whether older lines may have been dropped
@@ -70,6 +71,7 @@ class OutputView(StreamPane):
         output = view.output
         self._target = output.target
         self._unfollowed_task_count = output.left_out
+        self._skipped_line_count = output.skipped
         self._utc = view.utc
         self._missing = [f"{label}: {why}" for label, why in output.missing.items()]
         self._label_width = min(LABEL_WIDTH_MAX, output.label_width, self.size.width // LABEL_SHARE)
@@ -167,6 +169,8 @@ class OutputView(StreamPane):
         is_at_oldest = not self.following and self.top == 0
         if self._is_buffer_full and (query_count or is_at_oldest):
             detail.insert(query_count, (" older: swarmtui logs ", "warn"))  # a narrow frame drops the last spans
+        if self._skipped_line_count:
+            detail.append((f" {counted(self._skipped_line_count, 'line')} skipped ", "warn"))
         return [*left_out, *detail] or self.key_hints
 
     def empty_text(self) -> str:

@@ -338,3 +338,29 @@ async def test_the_last_chunk_of_existing_output_is_marked_caught_up(tmp_path: P
 async def test_missing_output_is_reported(tmp_path: Path) -> None:
     chunks = [chunk async for chunk in read_output("t1", tmp_path, 10, True, lambda: False)]
     assert [chunk.missing for chunk in chunks] == ["the task has no output, or its output was deleted"]
+
+
+@pytest.mark.parametrize(("backlog_max", "skipped"), [(0, 0), (60, 0), (59, 1), (10, 50)])
+async def test_a_follower_skips_only_the_lines_beyond_its_backlog(
+    tmp_path: Path, pipes: Pipes, backlog_max: int, skipped: int
+) -> None:
+    pipes.write(b"before\n")
+    stream = read_output("t1", tmp_path, 10, True, lambda: False, backlog_max=backlog_max)
+    await anext(stream)
+    for number in range(60):  # enough to rotate the file
+        pipes.write(f"{number}\n".encode())
+    chunks = [chunk async for chunk in stream]
+    assert [int(line.text) for chunk in chunks for line in chunk.lines] == list(range(skipped, 60))
+    assert sum(chunk.skipped for chunk in chunks) == skipped
+
+
+@pytest.mark.parametrize("backlog_max", [0, 10])
+async def test_lines_that_rotation_has_deleted_are_a_loss(tmp_path: Path, pipes: Pipes, backlog_max: int) -> None:
+    pipes.write(b"before\n")
+    stream = read_output("t1", tmp_path, 10, True, lambda: False, backlog_max=backlog_max)
+    await anext(stream)
+    for number in range(400):
+        pipes.write(f"{number}\n".encode())
+    chunks = [chunk async for chunk in stream]
+    assert [chunk.missing for chunk in chunks if chunk.is_loss] == [output.LOST_TO_ROTATION]
+    assert chunks[-1].lines[-1].text == "399"

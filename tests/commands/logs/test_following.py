@@ -30,7 +30,7 @@ from swarmtui.objects.records import Task
 from swarmtui.objects.states import TaskState
 from swarmtui.util.exception_groups import primary_error
 from swarmtui.wire.host_calls import Power
-from swarmtui.wire.task_calls import OUTPUT_TAIL_MAX, OutputLine, OutputLines, TaskOutput
+from swarmtui.wire.task_calls import LOST_TO_ROTATION, OUTPUT_TAIL_MAX, OutputLine, OutputLines, TaskOutput
 from tests.commands.fake_answers import NOW
 from tests.commands.fakes import FakeCluster
 
@@ -387,3 +387,20 @@ async def test_missing_output_is_not_noted_for_a_task_that_ended_before_since(
         failed = attrs.evolve(task.status, state=TaskState.FAILED, timestamp=NOW, pid=0)
         cluster.write(Advance(task.id, failed, TaskState.SHUTDOWN))
     assert bool(await followed_items(0.1, since=lambda _: since)) == is_noted
+
+
+@pytest.mark.parametrize(("resumes_at", "gaps"), [(NOW, 2), (NOW + 1, 3)], ids=["resumed", "rotated while away"])
+async def test_each_gap_is_reported(followed_items, streams, cluster, monkeypatch, autojump_clock, resumes_at, gaps):
+    async def stream(node, call):
+        assert not call.backlog_max
+        if call.since == NOW:
+            yield _response(call, resumes_at, "line")
+            return
+        for _ in range(2):
+            yield OutputLines(call.task_id, (), LOST_TO_ROTATION, is_loss=True)
+        yield _response(call, NOW, "line", caught_up=True)
+        raise NotReached(node, "connection lost")
+
+    monkeypatch.setattr(cluster, "stream", stream)
+    items = await followed_items(2.0, ("web.1",))
+    assert items.count(Note(f"web.1@n1: {LOST_TO_ROTATION}")) == gaps

@@ -7,6 +7,7 @@ import trio
 
 from swarmtui.client.errors import ClientError
 from swarmtui.console.live.output_streams import OutputStreams
+from swarmtui.console.model.output_buffer import OUTPUT_LINES_MAX, OutputBuffer
 from swarmtui.wire.task_calls import OutputLine, OutputLines
 
 
@@ -41,3 +42,22 @@ async def test_no_line_is_lost_or_repeated(autojump_clock, times, breaks_after):
         await trio.sleep(10)
         nursery.cancel_scope.cancel()
     assert [line for one in seen for line in one.lines.lines] == lines
+
+
+async def test_only_the_lines_that_the_pane_keeps_are_fetched(autojump_clock):
+    lines = [OutputLine(number, "stdout", "line") for number in range(OUTPUT_LINES_MAX + 10)]
+    seen = []
+    async with trio.open_nursery() as nursery:
+        OutputStreams(Node(lines, None), seen.append, nursery).follow([("n1", "task")], restart=True)
+        await trio.sleep(10)
+        nursery.cancel_scope.cancel()
+    assert [line for one in seen for line in one.lines.lines] == lines[10:]
+
+
+def test_skipped_lines_are_counted_and_end_an_unfinished_line():
+    output = OutputBuffer()
+    output.add(OutputLines("task", (OutputLine(1, "stdout", "begun", partial=True),), skipped=5))
+    output.add(OutputLines("task", (OutputLine(2, "stdout", "later"),), skipped=7))
+    assert ([row.text for row in output.rows], output.skipped) == (["begun…", "later"], 12)
+    output.clear()
+    assert output.skipped == 0
