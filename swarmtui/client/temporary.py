@@ -21,6 +21,7 @@ from typing import TYPE_CHECKING, Any
 import attrs
 import trio
 
+from swarmtui.client.allowed_uses import AllowedUses
 from swarmtui.client.arguments import as_names, as_text, wrong_type
 from swarmtui.client.cluster import Cluster, connect_to
 from swarmtui.client.connection import Connection
@@ -65,6 +66,7 @@ class StartWarning:
     text: str
     port: int = 0  # the first port that it is about, if any
     served_ports: tuple[int, ...] = ()  # the replaced ports at which another program serves the tasks
+    is_allowed_use: bool = False  # it is about data that the user has allowed, and is issued only at the end
 
     def as_warning(self) -> Warning:
         return OldPortWarning(self.text, self.port) if self.port else UserWarning(self.text)
@@ -78,6 +80,7 @@ class StartReply:
     error: str = ""
     warning: StartWarning | None = None
     fixed_ports: tuple[int, ...] = ()  # the ports that the cluster holds because they cannot be replaced
+    replaced_ports: tuple[int, ...] = ()  # the project's ports, in place of which the cluster has others
     notes: tuple[str, ...] = ()  # what `up` would have printed to standard error
     cautions: tuple[str, ...] = ()  # shown even if the test passes
 
@@ -171,6 +174,11 @@ def warn_without_failing(warning: Warning) -> None:
         warnings.showwarning(warning, type(warning), __file__, 0)
 
 
+def warn_of_allowed_uses(lines: Iterable[str]) -> None:
+    for line in sorted(lines):
+        warn_without_failing(UserWarning(line))
+
+
 @attrs.frozen
 class _Caller:
     """Who entered a `start` block. `task` is None for a plain `with`, which blocks its whole thread."""
@@ -190,7 +198,10 @@ _callers_by_connection: dict[TemporaryConnection, _Caller] = {}
 
 
 class TemporaryConnection(Connection):
-    """What `start` returns. The pytest plugin sets `request`, `directory`, `inherited` and `warn` before entering."""
+    """What `start` returns.
+
+    The pytest plugin sets `request`, `directory`, `inherited`, `warn` and `report_allowed_uses` before entering.
+    """
 
     _caller: _Caller
     port_uses: OldPortReader  # set once the cluster runs; the uses that no one has taken are reported at the end
@@ -201,6 +212,8 @@ class TemporaryConnection(Connection):
         self.directory = Path.cwd()
         self.inherited: Mapping[str, str] = dict(os.environ)
         self.warn: Callable[[StartWarning], None] = _warn
+        self.allowed_uses = AllowedUses()
+        self.report_allowed_uses: Callable[[Iterable[str]], None] = warn_of_allowed_uses
         self.fixed_ports: tuple[int, ...] = ()
         self.notes: tuple[str, ...] = ()
         self._error: BaseException | None = None
@@ -240,7 +253,10 @@ class TemporaryConnection(Connection):
         )
         try:
             while (reply := await _read_reply(owner)).warning is not None:
-                self.warn(reply.warning)
+                if reply.warning.is_allowed_use:
+                    self.allowed_uses.lines.add(reply.warning.text)
+                else:
+                    self.warn(reply.warning)
             if reply.error:
                 raise StartFailed(reply.error)
             for text in reply.cautions:
@@ -249,10 +265,12 @@ class TemporaryConnection(Connection):
             _callers_by_connection[self] = self._caller
             self.notes = reply.notes
             self.port_uses = OldPortReader(Path(reply.directory))
+            self.allowed_uses.watch_ports(Path(reply.directory), set(reply.replaced_ports) & set(request.accept_ports))
             async with connect_to(Path(reply.directory), warns=True, is_temporary=True) as cluster:
                 try:
                     yield cluster
                 finally:
+                    self.allowed_uses.check_ports()
                     cluster.host._injected.warns = self._error is None  # a filter can make a warning replace the error
                     if self._error is not None and _is_failure(self._error):
                         notes = [f"note: {note}" for note in (*self.notes, *self.port_uses.take())]
@@ -265,6 +283,7 @@ class TemporaryConnection(Connection):
             _callers_by_connection.pop(self, None)
             with trio.CancelScope(shield=True):
                 error = await _remove_cluster(owner)
+            self.report_allowed_uses(self.allowed_uses.lines)
         if error:  # not reached if the block raised, so that its exception takes precedence
             raise ClientError(f"the temporary cluster was not removed, and the next start will try again: {error}")
 

@@ -11,7 +11,8 @@ from typing import Any
 import attrs
 
 from swarmtui.client import BlockingCluster, StartFailed, start
-from swarmtui.client.temporary import TemporaryConnection
+from swarmtui.client.allowed_uses import AllowedUses
+from swarmtui.client.temporary import TemporaryConnection, warn_of_allowed_uses
 from swarmtui.datadir.old_port_uses import OldPortReader
 from swarmtui.pytest_plugin.old_ports import OldPorts
 from swarmtui.pytest_plugin.reset import Resetter
@@ -37,6 +38,7 @@ class RunningCluster:
     is_shared: bool  # whether later tests may use it
     port_uses: OldPortReader
     old_ports: OldPorts
+    allowed_uses: AllowedUses
     notes: Sequence[str]  # what `up` would have printed to standard error
 
 
@@ -49,6 +51,7 @@ class Clusters:
         self._stack = ExitStack()
         self._running: RunningCluster | None = None
         self._start_error = ""
+        self._allowed_uses: set[str] = set()  # of all clusters so far
 
     def shared(self) -> RunningCluster:
         """Return the shared cluster, and start it if necessary. Raises StartFailed."""
@@ -70,6 +73,13 @@ class Clusters:
         self._running = None
         self._stack.close()
 
+    def close(self) -> None:
+        """Remove the last cluster, and say once what the clusters have used despite an exception."""
+        try:
+            self.remove()
+        finally:
+            warn_of_allowed_uses(self._allowed_uses)
+
     def _start(self, files: Sequence[Path | str], options: Mapping[str, Any], *, is_shared: bool) -> RunningCluster:
         defaults = {"build": True, "strict": self._settings.is_strict}
         connection = start(*(files or self._settings.files), **{**defaults, **options})
@@ -80,6 +90,7 @@ class Clusters:
         connection.inherited = self._variables
         old_ports = OldPorts(accepted_ports)
         connection.warn = old_ports.warn
+        connection.report_allowed_uses = self._allowed_uses.update
         self.remove()
         cluster = self._stack.enter_context(connection)
         # A service may use an old port only while it starts. No test would then see that use, and all would pass
@@ -95,6 +106,7 @@ class Clusters:
             is_shared and not blocks_other_workers,
             connection.port_uses,
             old_ports,
+            connection.allowed_uses,
             connection.notes,
         )
         return self._running

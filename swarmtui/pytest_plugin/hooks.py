@@ -32,6 +32,7 @@ class _Test:
 
     def judge_new_port_uses(self) -> str:
         """Keep the new uses for the report, and return why they fail the test, or ""."""
+        self.running.allowed_uses.check_ports()
         new_uses = self.running.port_uses.take()
         self.port_uses += new_uses
         return self.running.old_ports.judge(new_uses, self.running.cluster.directory)
@@ -63,7 +64,7 @@ class FixtureHooks:
             pytest.fail(f"the cluster did not recover from this test: {test.reset_error}", pytrace=False)
 
     def close(self) -> None:
-        self._clusters.remove()
+        self._clusters.close()
 
     @pytest.hookimpl(wrapper=True)
     def pytest_runtest_call(self, item: pytest.Item) -> Generator[None, object, object]:

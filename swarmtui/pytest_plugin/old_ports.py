@@ -6,22 +6,16 @@ The evidence is a task that the development cluster has refused, or a task's ope
 from __future__ import annotations
 
 from collections.abc import Collection, Sequence
-from contextlib import suppress
-from ipaddress import ip_address
 from pathlib import Path
 
-import psutil
-
 from swarmtui.client import OldPortWarning
+from swarmtui.client.allowed_uses import connected_ports
 from swarmtui.client.temporary import StartWarning, warn_without_failing
-from swarmtui.datadir.host_info import running_host
 from swarmtui.datadir.old_port_uses import OldPortUse
-from swarmtui.platforms.connections import sockets_by_process
-from swarmtui.platforms.psutil_errors import UNREADABLE
 
 
 class OldPorts:
-    """The replaced ports of one cluster. Those in `accepted` cause neither a failure nor a warning."""
+    """The replaced ports of one cluster. Those in `accepted` are left to `client.allowed_uses`."""
 
     def __init__(self, accepted: Collection[int]) -> None:
         self._accepted = accepted
@@ -45,7 +39,7 @@ class OldPorts:
                 text = f"{use}; if no service uses that port, {_how_to_accept(use.port)}"
                 warn_without_failing(OldPortWarning(text, use.port))
         if self._unguarded_ports:
-            for port in sorted(self._unguarded_ports & _connected_ports(directory)):
+            for port in sorted(self._unguarded_ports & connected_ports(directory)):
                 problems[port] = (
                     f"a task of the test is connected to the old port {port} and can change the data there, "
                     "so take the address from a variable"
@@ -55,13 +49,3 @@ class OldPorts:
 
 def _how_to_accept(port: int) -> str:
     return f"add {port} to swarmtui_accept_ports in pytest's settings"
-
-
-def _connected_ports(directory: Path) -> set[int]:
-    """Return the loopback ports that the cluster's processes are connected to. This needs no node to answer."""
-    pids = []
-    if host := running_host(directory):
-        with suppress(*UNREADABLE):
-            pids = [process.pid for process in psutil.Process(host.pid).children(recursive=True)]
-    sockets = [ends for process_sockets in sockets_by_process(pids).values() for ends in process_sockets or ()]
-    return {ends.remote[1] for ends in sockets if ends.remote and ip_address(ends.remote[0]).is_loopback}

@@ -167,6 +167,7 @@ from urllib.request import urlopen
 
 def test_both_databases_are_empty(swarmtui_cluster):
     assert urlopen(f"http://{swarmtui_cluster.services.address('web')}").read() == b"[1, 1]"
+    assert urlopen(f"http://{swarmtui_cluster.services.address('later')}").read() == b"[2, 2]"
 """
 DEVELOPMENT = """
 services:
@@ -190,7 +191,7 @@ def test_the_recipe_for_a_procfile_leaves_the_running_development_databases_alon
         try:
             cluster.run("up", "-d", "-f", "Procfile", "-f", "development.yaml")
             assert urlopen("http://127.0.0.1:5500").read() == b"[1, 1]"
-            code, output = run_project({}, directory)
+            code, output = run_project({"Procfile": files["Procfile"] + "later: python app.py $PORT\n"}, directory)
             assert (code, "warning" in output) == (0, False), output
             assert urlopen("http://127.0.0.1:5500").read() == b"[2, 2]"
         finally:

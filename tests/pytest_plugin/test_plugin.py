@@ -277,8 +277,9 @@ def test_another_program_on_a_replaced_port_fails_the_tests_of_a_task_that_conne
     with socket.create_server(("127.0.0.1", port)):
         run = run_pytest(tmp_path, tests, "-Wignore", "-o", "swarmtui_accept_ports=1", files=files)
         assert [f"add {port} to swarmtui_accept_ports" in text for text in run.problems.values()] == [True, True]
-        run = run_pytest(tmp_path, tests, "-o", f"swarmtui_accept_ports=1 {port}", files=files)
+        run = run_pytest(tmp_path, tests, "-Werror", "-o", f"swarmtui_accept_ports=1 {port}", files=files)
         assert run.passed == 2
+        assert run.output.count(f"connected to the accepted port {port}") == 1
         assert "OldPortWarning" not in run.output
 
 

@@ -31,15 +31,27 @@ def reachable_databases(file: ClusterFile, project: Path, spared: Collection[Pat
 
     `spared` are the real paths of data that no process will use.
     """
+    shared = (path for path in find_writable_databases(file, project, spared) if not is_allowed(path, file, project))
+    return sorted(shown_path(path, project) for path in shared)
+
+
+def find_writable_databases(file: ClusterFile, project: Path, spared: Collection[Path] = ()) -> set[Path]:
+    """Return the real paths of the databases, whether or not they are allowed."""
     databases: set[Path] = set()
     for directory in _working_directories(file, project):
         databases.update(path for path in _find_databases(directory) if path not in spared)
     for source in _written_mounts(file, project):
         databases.update(_find_databases(source))
+    return databases
+
+
+def is_allowed(database: Path, file: ClusterFile, project: Path) -> bool:
+    return any(database.is_relative_to(real_path(project, path)) for path in file.allow_volumes)
+
+
+def shown_path(path: Path, project: Path) -> str:
     root = real_path(project, ".")
-    allowed = [real_path(project, path) for path in file.allow_volumes]
-    shared = (path for path in databases if not any(map(path.is_relative_to, allowed)))
-    return sorted(str(path.relative_to(root) if path.is_relative_to(root) else path) for path in shared)
+    return str(path.relative_to(root) if path.is_relative_to(root) else path)
 
 
 def _working_directories(file: ClusterFile, project: Path) -> set[Path]:

@@ -31,6 +31,7 @@ from swarmtui.commands.selection.project import select
 from swarmtui.commands.selection.resolved import ResolvedProject, resolve_project
 from swarmtui.commands.selection.scopes import Scope
 from swarmtui.commands.selection.variables import read_dot_env
+from swarmtui.commands.temporary.allowed_data import describe_used_databases
 from swarmtui.commands.temporary.isolation import isolate_project
 from swarmtui.commands.temporary.old_ports import old_port_warnings
 from swarmtui.commands.temporary.ports import (
@@ -141,6 +142,8 @@ async def start_project(
     for warning in old_port_warnings(moved_file, tcp_port_changes(file, free_ports=request.free_ports), inherited):
         if warning.port not in request.accept_ports:
             warn(warning)
+    for text in describe_used_databases(moved_file, directory, inherited):
+        warn(StartWarning(text, is_allowed_use=True))
     loaded = LoadedProject(base, with_own_redis_data(moved_file, directory, base), project.paths)
     recorder = CollectedOutput()
     context = attrs.evolve(context, out=recorder)
@@ -157,6 +160,7 @@ async def start_project(
     return StartReply(
         directory=str(loaded.directory),
         fixed_ports=tuple(fixed_ports(file, free_ports=request.free_ports)),
+        replaced_ports=tuple(sharing.replaced_ports),
         notes=tuple(item.text for item in recorder.items if isinstance(item, Note)),
         cautions=(*deployment.shared_data, *early_exits),
     )

@@ -59,11 +59,12 @@ class _Command:
 
 @attrs.frozen
 class _Server:
-    """A Redis that can be moved to another directory. `directory` and `files` are where its data is otherwise."""
+    """A Redis process. `directory` and `files` are where its data is, unless it is moved."""
 
     command: _Command
     directory: Path
     files: frozenset[Path]
+    is_movable: bool  # whether it would work the same in another directory
 
 
 def with_own_redis_data(file: ClusterFile, project: Path, directory: Path) -> ClusterFile:
@@ -92,19 +93,26 @@ def spared_redis_files(file: ClusterFile, project: Path) -> set[Path]:
     return {path for server in isolated.values() for path in server.files}
 
 
+def shared_redis_files(file: ClusterFile, project: Path) -> dict[str, frozenset[Path]]:
+    """Return the real paths of the data of each service whose Redis gets no new directory."""
+    isolated = _servers_to_isolate(file, project)
+    servers = {name: _find_server(spec, project) for name, spec in file.services.items() if name not in isolated}
+    return {name: server.files for name, server in servers.items() if server is not None}
+
+
 def _servers_to_isolate(file: ClusterFile, project: Path) -> dict[str, _Server]:
     # "." is commonly listed for the sake of other data, so it does not name a Redis's directory.
     allowed = {real_path(project, path) for path in file.allow_volumes} - {real_path(project, ".")}
     servers = {}
     for name, spec in file.services.items():
-        server = _movable_server(spec, project)
-        if server is not None and allowed.isdisjoint({server.directory, *server.files}):
+        server = _find_server(spec, project)
+        if server is not None and server.is_movable and allowed.isdisjoint({server.directory, *server.files}):
             servers[name] = server
     return servers
 
 
-def _movable_server(spec: ServiceSpec, project: Path) -> _Server | None:
-    """Return the service's Redis, or None if it runs none that would work the same in another directory."""
+def _find_server(spec: ServiceSpec, project: Path) -> _Server | None:
+    """Return the service's Redis, or None if it runs none whose data is known to be outside the volumes."""
     container = spec.task_template.container_spec
     is_in_volume = "{{" in container.dir
     if spec.task_template.is_container or is_in_volume:
@@ -113,18 +121,15 @@ def _movable_server(spec: ServiceSpec, project: Path) -> _Server | None:
     if command is None:
         return None
     options = [_unquoted(word) for word in command.options]
-    if _has_path(options):
-        return None
     working_directory = real_path(project, container.dir)
     try:
         config = _read_config(working_directory, command)
     except OSError:
         return None
-    if _RELATIVE_PATH.search(config):
-        return None
+    is_movable = not _has_path(options) and not _RELATIVE_PATH.search(config)
     settings = dict(_settings(config, options))
     directory = real_path(working_directory, settings.get("dir", "."))
-    return _Server(command, directory, _data_files(directory, settings))
+    return _Server(command, directory, _data_files(directory, settings), is_movable)
 
 
 def _parse_command(args: Sequence[str]) -> _Command | None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import socket
+import warnings
 from collections.abc import Iterator
 from contextlib import ExitStack
 from pathlib import Path
@@ -13,7 +14,7 @@ import swarmtui
 from swarmtui.client import StartFailed
 from tests.cluster.conftest import RealCluster
 from tests.cluster.projects.test_start import project  # noqa: F401  (a fixture)
-from tests.commands.temporary.test_databases import create
+from tests.commands.temporary.projects import create
 from tests.pytest_plugin.test_plugin import run_pytest
 from tests.support.ports import free_port
 
@@ -55,8 +56,14 @@ def test_a_strict_start_lists_what_a_test_could_share_and_starts_once_that_is_ac
     assert f"accept_ports={ports}" in str(refusal.value)
     assert "allow_volumes=['db.sqlite3', 'tmp/pg']" in str(refusal.value)
     assert "sesame" not in str(refusal.value)
-    with swarmtui.start(strict=True, accept_ports=ports, allow_volumes=["db.sqlite3", "tmp/pg"]):
-        assert Path("started").exists()
+    exceptions = {"accept_ports": ports, "allow_volumes": ["db.sqlite3", "tmp/pg"]}
+    with warnings.catch_warnings(record=True, action="error", category=UserWarning) as shown:
+        with swarmtui.start(strict=True, environment={"SQLITE": "db.sqlite3"}, **exceptions):
+            assert Path("started").exists()
+            assert not shown
+        assert [str(warning.message) for warning in shown] == [
+            "a test may have changed db.sqlite3, which is in allow_volumes, through SQLITE of app, SQLITE of cache"
+        ]
 
 
 @pytest.mark.filterwarnings("error")

@@ -6,13 +6,7 @@ import attrs
 import pytest
 
 from swarmtui.commands.temporary.databases import reachable_databases
-from tests.commands.temporary.test_isolation import read
-
-
-def create(directory: Path, *paths: str) -> None:
-    for path in paths:
-        (directory / path).parent.mkdir(parents=True, exist_ok=True)
-        (directory / path).touch()
+from tests.commands.temporary.projects import create, read
 
 
 @pytest.mark.parametrize(

@@ -14,12 +14,8 @@ from swarmtui.commands.temporary.old_ports import old_port_warnings
 from swarmtui.commands.temporary.ports import fixed_ports, tcp_port_changes, with_own_ports
 from swarmtui.objects.addresses import published_address
 from swarmtui.objects.specs import ContainerSpec
-from swarmtui.project.cluster_file import ClusterFile, parse_project
-from swarmtui.project.file_text import FileText
-
-
-def read(text: str, name: str = "compose.yaml") -> ClusterFile:
-    return parse_project([FileText(name, text)], environment={}, name="shop")
+from swarmtui.project.cluster_file import ClusterFile
+from tests.commands.temporary.projects import read
 
 
 def moved(file: ClusterFile, inherited: Mapping[str, str] = {}, *, free_ports: bool = True) -> ClusterFile:
