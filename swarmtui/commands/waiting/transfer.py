@@ -6,10 +6,10 @@ import trio
 
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.raft.options import RaftOptions
 from swarmtui.util.errors import ExpectedError
 
 POLL_INTERVAL_S = 0.05
+CATCH_UP_S = 1.0  # the leader gives the transfer up after this long (`RaftOptions.transfer_timeout_s`)
 SLOW_MOTION_WAIT_S = 2.0
 ELECTIONS_MAX = 10  # how many elections to wait for while the old leader has stepped down and no one has won
 
@@ -20,7 +20,7 @@ async def wait_for_transfer(context: Context, old_leader: str, wanted: str) -> s
     In slow motion a transfer can take any length of time, so return "" if it is not over soon.
     """
     # The leader first brings the follower up to date, and then sends it the request to begin an election.
-    request_s = RaftOptions().transfer_timeout_s + await _longest_link_delay_s(context)
+    request_s = CATCH_UP_S + await _longest_link_delay_s(context)
     election_s = 2 * context.cluster.manifest.raft.election_timeout_s  # the most that a candidate waits for votes
     began = trio.current_time()
     while True:
