@@ -13,14 +13,14 @@ pytestmark = pytest.mark.slow
 LONG_MONITOR_S = 40  # exceeds the time that `up` waits without progress
 
 
-def write_project(world: World, version: str, restart: str, monitor_s: int) -> None:
+def write_project(world: World, version: str, restart: str, monitor_s: int, **keys) -> None:
     service = {
         "command": "sh app.sh",
         "restart": restart,
         "environment": {"VERSION": version},
         "deploy": {"replicas": 4, "update_config": {"monitor": f"{monitor_s}s"}},
     }
-    world.write("compose.yaml", json.dumps({"services": {"web": service}}))
+    world.write("compose.yaml", json.dumps({"services": {"web": service | keys}}))
 
 
 @pytest.mark.parametrize(("restart", "monitor_s"), [("no", LONG_MONITOR_S), ("always", 5)])
@@ -57,3 +57,29 @@ async def test_up_starts_the_failed_slot_again_before_it_replaces_others(world: 
     await world.must("up -d")
     assert [task.environment["VERSION"] for task in world.running()] == ["2"] * 4
     assert all(monitor_s < task.ended_at - began < monitor_s + 4 for task in working)
+
+
+@simulated
+async def test_up_goes_on_once_an_unhealthy_new_task_has_recovered(world: World):
+    is_fixed = False
+
+    async def app(task: TaskProcess) -> int:
+        await trio.sleep_forever()
+
+    async def check(task: TaskProcess) -> int:
+        return 0 if task.environment["VERSION"] == "1" or is_fixed else 1
+
+    world.programs |= {"app.sh": app, "check.sh": check}
+    healthcheck = {"test": ["CMD", "sh", "check.sh"], "interval": "1s", "retries": 1}
+    write_project(world, "1", "no", 1, healthcheck=healthcheck)
+    await world.must("up -d")
+    write_project(world, "2", "no", 1, healthcheck=healthcheck)
+    await world.must_fail("up -d")
+    before = world.running()
+    result = await world.run("up -d")
+    assert (result.code, "started web" in result.out, world.running()) == (1, False, before)
+
+    is_fixed = True
+    await trio.sleep(2)  # for the next health check
+    await world.must("up -d")
+    assert [task.environment["VERSION"] for task in world.running()] == ["2"] * 4

@@ -49,8 +49,10 @@ from swarmtui.engine.one_writer import how_to_allow
 from swarmtui.health.verdict import ServiceVerdict
 from swarmtui.objects.dependencies import dependency_graph, starting_order, topological_groups
 from swarmtui.objects.fixed_ports import why_limited_to_one_task
+from swarmtui.objects.health import fails_health_check
 from swarmtui.objects.records import Service
 from swarmtui.objects.run_state import RunState
+from swarmtui.objects.slots.lifecycle import is_runnable
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.stacks import stack_of
 from swarmtui.objects.updates import current_update, tasks_digest
@@ -232,7 +234,9 @@ def _can_retry_update(verdict: ServiceVerdict) -> bool:
     update = current_update(verdict.service)
     if update is None or not update.state.is_paused:
         return False
-    return any(slot.is_wanted and slot.attempts for slot in verdict.slots)
+    attempts = [task for slot in verdict.slots if slot.is_wanted for task in slot.attempts]
+    # A task that still fails its health check would pause the update again at once.
+    return bool(attempts) and not any(is_runnable(task) and fails_health_check(task) for task in attempts)
 
 
 # ---- the whole project ----
