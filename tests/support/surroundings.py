@@ -37,8 +37,7 @@ KEPT_VARIABLES = (
     "DYLD_*",
     "PYTHONHOME",
     # pytest and its plugins pass these to the workers.
-    "PYTEST_XDIST_*",
-    "PYTEST_VERSION",
+    "PYTEST_*",
     "TEXTUAL_SNAPSHOT_TEMPDIR",
     # .ci/run sets this to speed up Docker's programs.
     "GOGC",
@@ -153,6 +152,11 @@ def pytest_configure(config: pytest.Config) -> None:
     tempfile.tempdir = None
     time.tzset()
     sys.dont_write_bytecode = False
+
+
+def pytest_collectstart() -> None:
+    """The workers have read these options by now, and they are not meant for a pytest that a test starts."""
+    os.environ.pop("PYTEST_ADDOPTS", None)
 
 
 @pytest.fixture(scope="module", autouse=True)
