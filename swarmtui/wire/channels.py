@@ -27,6 +27,11 @@ class Channel(enum.IntEnum):
     OUTPUT = 5  # task output and backups
 
 
+def is_reliable(channel: int) -> bool:
+    """Whether the channel's frames must arrive without a gap. Raft tolerates loss."""
+    return channel not in (Channel.RAFT, Channel.CONTROL)
+
+
 class QueueLimits(Struct, frozen=True):
     """The size limits of one channel's send queue on one connection."""
 

@@ -26,6 +26,10 @@ def encode_frame(channel: int, body: bytes) -> bytes:
     return _HEAD.pack(_HEAD_BYTES_IN_LENGTH + len(body), FRAME_FORMAT, channel) + body
 
 
+def channel_of(frame: bytes) -> int:
+    return frame[HEAD_BYTES - 1]
+
+
 class FrameReader:
     """An incremental frame parser: call `feed(data)`, then `next_frame()` until it returns None.
 

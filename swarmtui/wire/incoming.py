@@ -6,7 +6,7 @@ from collections.abc import Callable
 
 from swarmtui.wire.admission import Admission, WrongChannel
 from swarmtui.wire.calls import PROTOCOL_VERSION
-from swarmtui.wire.channels import Channel
+from swarmtui.wire.channels import Channel, is_reliable
 from swarmtui.wire.codec import MalformedMessage, Message, decode_message
 from swarmtui.wire.frames import FRAME_BYTES_MAX, BadFrame, FrameReader
 from swarmtui.wire.messages import Goodbye, Hello
@@ -35,6 +35,7 @@ class IncomingFrames:
         self._admission = admission
         self._on_forged = on_forged
         self._on_dropped = on_dropped
+        self._has_gap = False  # a frame of a reliable channel was dropped, so no later one may be delivered
         self._reader = FrameReader(FRAME_BYTES_MAX)
 
     @property
@@ -50,8 +51,10 @@ class IncomingFrames:
                 frame = self._reader.next_frame()
                 if frame is None:
                     break
-                if cut:
-                    self._on_dropped(frame[0])
+                channel = frame[0]
+                if cut or (self._has_gap and is_reliable(channel)):
+                    self._has_gap |= is_reliable(channel)
+                    self._on_dropped(channel)
                 else:
                     self._decode_frame(frame, messages)
         except BadFrame as error:

@@ -11,8 +11,9 @@ from msgspec.structs import replace
 
 from swarmtui.stretched_clock import NODE_CLOCK
 from swarmtui.wire.certificates import Identity
-from swarmtui.wire.channels import Channel
+from swarmtui.wire.channels import Channel, is_reliable
 from swarmtui.wire.faults import LinkFaults
+from swarmtui.wire.frames import channel_of
 from swarmtui.wire.queues import Budget, Queue, Statistics, make_queues
 
 SEND_BYTES_MAX = 128 * 1024  # per write, which bounds the delay of a higher-priority frame
@@ -72,9 +73,9 @@ class OutgoingFrames:
     def record_loss(self, channel: int) -> None:
         """Record that a fault dropped a frame.
 
-        Raft tolerates loss. The other data channels are reliable, so the connection closes once the link works again.
+        If its channel is reliable, the connection closes once the link works again.
         """
-        if channel not in (Channel.RAFT, Channel.CONTROL):
+        if is_reliable(channel):
             self.lost_frames = True
 
     def take(self) -> list[bytes]:
@@ -98,6 +99,8 @@ class OutgoingFrames:
                 if is_cut:
                     self.record_loss(queue.channel)
                     continue
+                if self.lost_frames and is_reliable(channel_of(frame)):
+                    continue  # the peer would take it for the next frame, and never notice the gap
                 frames.append(frame)
                 size += len(frame)
             if queue.frames:

@@ -191,6 +191,24 @@ async def test_a_connection_closes_after_a_cut_dropped_a_frame_of_a_reliable_cha
         assert right.ended == FRAMES_LOST
 
 
+@pytest.mark.parametrize("cut_at", ["sender", "receiver"])
+async def test_no_frame_of_a_reliable_channel_arrives_after_one_that_was_dropped(cut_at, nursery):
+    left, right = memory_pair(MANAGER_1, MANAGER_2)
+    if cut_at == "sender":
+        faults = set_faults(left, LinkFaults([LinkFault(N2, cut_out=True)]))
+    else:
+        faults = set_faults(right, LinkFaults([LinkFault(N1, cut_in=True)]))
+    received = []
+    async with left, right:
+        nursery.start_soon(right.receive_loop, received.extend)
+        left.send_soon(Channel.AGENT, Beat("dropped"))
+        await trio.testing.wait_all_tasks_blocked()
+        faults.set([])
+        left.send_soon(Channel.AGENT, Beat("after the gap"))
+        await trio.testing.wait_all_tasks_blocked()
+        assert (received, right.ended) == ([], FRAMES_LOST)
+
+
 async def test_loss_only_delays_frames_of_a_reliable_channel(autojump_clock):
     left, right = memory_pair(MANAGER_1, MANAGER_2)
     set_faults(left, LinkFaults([LinkFault(N2, loss=1.0)]))
