@@ -337,7 +337,7 @@ async def stream_state(
         if refusal:
             raise CallRejected(NO_QUORUM, f"cannot save the state without confirmation from a quorum: {refusal}")
     frozen = consensus.store.freeze()
-    chunks = frozen.chunks()
+    chunks = frozen.without_history().chunks()
     try:
         while (data := await run_in_thread(next, chunks, b"")) != b"":
             yield node_calls.StatePiece(frozen.index, frozen.term, data)

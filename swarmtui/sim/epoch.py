@@ -11,8 +11,6 @@ from __future__ import annotations
 import random
 from collections.abc import Iterable
 
-import attrs
-
 from swarmtui.raft.changes import AddVoter
 from swarmtui.raft.entries import Entry, EntryKind
 from swarmtui.raft.errors import require
@@ -127,7 +125,7 @@ class NewEpoch:
 
         def snapshot_chunks(index: int, term: int) -> Iterable[bytes]:
             machine.index = index
-            return [machine.snapshot_header(), *attrs.evolve(frozen, index=index, term=term).chunks()]
+            return [machine.snapshot_header(), *frozen.in_new_epoch(index, term).chunks()]
 
         try:
             mark = disk.begin_epoch(member, snapshot_chunks)

@@ -20,7 +20,7 @@ Other modules:
 
     tables                 records and indexes; `shards` and `ordered` let the key table scale to a million
     transaction_rules      the rules of each operation
-    watch                  the change stream
+    watch, history         the change stream; the recent changes that it can start from
     snapshot               serialization
     describe, differences  text for display
 

@@ -7,6 +7,9 @@ holds the number of objects, so that truncation is detected. The stream may be s
 Rows of `kv` are arrays [key, version, created_at, updated_at, value, lease], sorted by key so that they load quickly;
 any other order is accepted too. `sessions` encodes the client sessions, and `objects.codec` all other records. Format
 1, without client sessions and leases, is read but never written.
+
+The header may also have the recent changes of keys (`history`). They are there because releases up to 0.10.0 ignore an
+unknown field of the header, but refuse an unknown section.
 """
 
 from __future__ import annotations
@@ -22,6 +25,7 @@ import msgspec
 
 from swarmtui.objects import codec
 from swarmtui.objects.records import TABLES, KeyValue, Lease, Record
+from swarmtui.store.history import FrozenHistory, decode_key_history, encode_key_history
 from swarmtui.store.sessions import FrozenSessions, decode_session_row
 from swarmtui.store.shards import FrozenShards, Shards
 from swarmtui.store.tables import KV
@@ -29,6 +33,7 @@ from swarmtui.store.tables import KV
 SNAPSHOT_FORMAT = 2
 OLDEST_FORMAT = 1  # the oldest snapshot format that can be read
 SESSIONS = "sessions"
+KEY_HISTORY = "key_history"
 BLOCK_BYTES = 256 * 1024  # target size
 BLOCK_BYTES_MAX = 16 * 1024 * 1024  # a longer block is treated as malformed
 RECORDS_PER_BLOCK = 64
@@ -57,17 +62,11 @@ class Frozen:
     tables: Mapping[str, Mapping[str, Any]]
     sessions: FrozenSessions = FrozenSessions()
     leased: tuple[str, ...] = ()  # the keys that belong to leases
+    key_history: FrozenHistory | None = None
 
     def chunks(self) -> Iterator[bytes]:
         """Yield the serialized snapshot in chunks of a few hundred KiB."""
-        head = {
-            "format": SNAPSHOT_FORMAT,
-            "index": self.index,
-            "term": self.term,
-            "feature_level": self.feature_level,
-            SESSIONS: [self.sessions.clock, self.sessions.floor],
-        }
-        yield _encode_block("head", head)
+        yield from self._header_chunks()
         count = len(self.sessions.sessions)
         for body in _session_blocks(self.sessions):
             yield _encode_block(SESSIONS, body)
@@ -77,6 +76,30 @@ class Frozen:
             for body in bodies:
                 yield _encode_block(name, body)
         yield _encode_block("end", count)
+
+    def _header_chunks(self) -> Iterator[bytes]:
+        head = {
+            "format": SNAPSHOT_FORMAT,
+            "index": self.index,
+            "term": self.term,
+            "feature_level": self.feature_level,
+            SESSIONS: [self.sessions.clock, self.sessions.floor],
+        }
+        block = _encode_block("head", head)
+        if self.key_history is not None:
+            full_block = _encode_block("head", {**head, KEY_HISTORY: encode_key_history(self.key_history)})
+            if len(full_block) <= BLOCK_BYTES_MAX:  # the history's limit does not count the keys that leases deleted
+                block = full_block
+        for start in range(0, len(block), BLOCK_BYTES):
+            yield block[start : start + BLOCK_BYTES]
+
+    def without_history(self) -> Frozen:
+        """Return a copy without the recent changes of keys, and so without any overwritten or deleted value."""
+        return attrs.evolve(self, key_history=None)
+
+    def in_new_epoch(self, index: int, term: int) -> Frozen:
+        """Return the state that a recovery starts from. Writes may have been lost, so every watch must get a gap."""
+        return attrs.evolve(self.without_history(), index=index, term=term)
 
     def without_leases(self) -> Frozen:
         """Return a copy without leases and their keys. In a restored cluster, no client could renew them."""
@@ -187,7 +210,11 @@ def _read_header(block: tuple[str, msgspec.Raw] | None) -> Frozen:
         sessions = FrozenSessions(float(clock), int(floor))
     except (KeyError, TypeError, ValueError, OverflowError) as error:
         raise MalformedSnapshot(f"the header is missing {error}") from None
-    return Frozen(index, term, level, {}, sessions)
+    try:
+        key_history = decode_key_history(head[KEY_HISTORY]) if KEY_HISTORY in head else None
+    except msgspec.ValidationError as error:
+        raise MalformedSnapshot(f"in the history of keys: {error}") from None
+    return Frozen(index, term, level, {}, sessions, key_history=key_history)
 
 
 def _load_key_rows(

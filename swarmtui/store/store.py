@@ -13,11 +13,12 @@ from swarmtui.objects.operations import Result, Transaction, Verdict
 from swarmtui.objects.records import Config, KeyValue, Node, Record, Secret, Service, Task
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.transactions import decode_transactions
+from swarmtui.store.history import FrozenHistory, History, changes_of_keys
 from swarmtui.store.sessions import Sessions
 from swarmtui.store.snapshot import Frozen, read_snapshot
 from swarmtui.store.tables import KV, NamedTable, Tables
 from swarmtui.store.transaction_rules import apply_transaction
-from swarmtui.store.watch import WATCH_CHANGES_MAX, Change, History, Watch
+from swarmtui.store.watch import WATCH_CHANGES_MAX, Change, Watch
 
 R = TypeVar("R", bound=Record)
 
@@ -38,6 +39,7 @@ class Store:
         self._tables = Tables()
         self._sessions = Sessions()
         self._history = History()
+        self._key_history = History()
         self._watches: list[Watch] = []
 
     # ---- the log
@@ -64,6 +66,8 @@ class Store:
             changes += written
         if changes:
             self._history.add(index, changes, len(data), without_effect)
+            if key_changes := changes_of_keys(changes):
+                self._key_history.add(index, key_changes, len(data))
             for watch in tuple(self._watches):
                 watch.offer(index, changes, len(data))
         return results
@@ -147,9 +151,10 @@ class Store:
         watch = Watch(self._remove_watch, tables, limit)
         self._watches.append(watch)
         if after is not None and after < self.index:
-            retained = self._history.since(after)
+            history = self._key_history if set(tables or ()) == {KV} else self._history
+            retained = history.since(after)
             if retained is None:
-                watch.force_resync(self.index, f"the change history starts at index {self._history.begins_after + 1}")
+                watch.force_resync(self.index, f"the change history starts at index {history.begins_after + 1}")
             else:
                 for index, changes in retained:
                     watch.offer(index, changes)
@@ -179,7 +184,8 @@ class Store:
         """Return an immutable view of the store for a snapshot. No record is copied."""
         tables = {name: table.freeze(self.index) for name, table in self._tables.by_name.items()}
         leased = self._tables.kv.leased_keys()
-        return Frozen(self.index, self.term, self.feature_level, tables, self._sessions.freeze(), leased)
+        sessions = self._sessions.freeze()
+        return Frozen(self.index, self.term, self.feature_level, tables, sessions, leased, self._key_history.freeze())
 
     def restore(self, chunks: Iterable[bytes]) -> None:
         """Replace the contents with a serialized snapshot. On MalformedSnapshot nothing changes."""
@@ -197,6 +203,7 @@ class Store:
         self.term = frozen.term
         self.feature_level = frozen.feature_level
         self._history.restart(self.index)
+        self._key_history.load(frozen.key_history or FrozenHistory(self.index, ()))
         for watch in tuple(self._watches):
             watch.force_resync(self.index, f"a snapshot of index {self.index} replaced the store")
 

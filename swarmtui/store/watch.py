@@ -1,6 +1,6 @@
 """Streams store changes from any retained index, and tells a watcher when it has missed some.
 
-Changes are published once their whole entry is applied, so a watcher always sees a store that includes them. `History`
+Changes are published once their whole entry is applied, so a watcher always sees a store that includes them. `history`
 retains recent changes, so that a watch can start at the index of an earlier read.
 
 A watcher gets one `Resync` instead of changes if it falls behind, starts too far back, or a snapshot replaces the
@@ -9,9 +9,7 @@ store. It must then reread the store before any further entry is applied, and ca
 
 from __future__ import annotations
 
-from collections import deque
 from collections.abc import Callable, Collection, Sequence
-from itertools import takewhile
 
 import attrs
 
@@ -19,8 +17,6 @@ from swarmtui.objects.records import Record
 
 WATCH_CHANGES_MAX = 10_000  # queued in one watch
 WATCH_BYTES_MAX = 64 * 1024 * 1024  # total size of the entries whose changes are queued in one watch
-HISTORY_CHANGES_MAX = 8_192
-HISTORY_BYTES_MAX = 8 * 1024 * 1024  # total size of the entries whose changes are retained
 
 
 @attrs.define
@@ -130,45 +126,3 @@ class Watch:
 
 def _do_nothing() -> None:
     """Do nothing: the default callback, for watchers that poll."""
-
-
-class History:
-    """The most recent changes, so that a watch can start in the past."""
-
-    def __init__(self) -> None:
-        # (index, changes, size in bytes), oldest first.
-        self._entries: deque[tuple[int, Sequence[Change], int]] = deque()
-        self._change_count = 0
-        self._bytes = 0
-        self.begins_after = 0  # all changes after this index are retained
-        self.without_effect: dict[int, Sequence[int]] = {}  # `add`'s argument of that name, by the entry's index
-
-    def add(self, index: int, changes: Sequence[Change], size: int, without_effect: Sequence[int] = ()) -> None:
-        """Retain an entry's changes, evicting the oldest beyond the limits.
-
-        `size` is the entry's size, and `without_effect` has the positions of its transactions that changed nothing.
-        """
-        if without_effect:
-            self.without_effect[index] = without_effect
-        self._entries.append((index, changes, size))
-        self._change_count += len(changes)
-        self._bytes += size
-        while self._change_count > HISTORY_CHANGES_MAX or self._bytes > HISTORY_BYTES_MAX:
-            self.begins_after, evicted, size = self._entries.popleft()
-            self.without_effect.pop(self.begins_after, None)
-            self._change_count -= len(evicted)
-            self._bytes -= size
-
-    def since(self, after: int) -> list[tuple[int, Sequence[Change]]] | None:
-        """Return the changes after index `after`, or None if some are no longer retained."""
-        if after < self.begins_after:
-            return None
-        newest_first = takewhile(lambda entry: entry[0] > after, reversed(self._entries))
-        return [(index, changes) for index, changes, _ in newest_first][::-1]
-
-    def restart(self, index: int) -> None:
-        """Drop all retained changes, because a snapshot at `index` has replaced the store."""
-        self._entries.clear()
-        self.without_effect.clear()
-        self._change_count = self._bytes = 0
-        self.begins_after = index

@@ -85,7 +85,7 @@ async def test_changes_missing_from_the_history_are_reconstructed_and_marked_mis
     await cluster.kv.delete("q/1")
     await cluster.kv.delete("q/before")
     last = world.store.index
-    world.store._history.restart(last)
+    world.store._key_history.restart(last)
     await until(lambda: len(received) == 4)
     assert seen(received[:2]) == [z, a]
     assert sorted(seen(received[2:])) == [("q/1", last), ("q/before", last)]
@@ -114,7 +114,7 @@ async def test_a_deletion_that_cannot_be_named_is_reported_as_a_gap(world, clust
     listed = await cluster.kv.list("q/")
     await cluster.kv.delete("q/1")
     puts = await write(cluster, 3) if with_put else []
-    world.store._history.restart(world.store.index)
+    world.store._key_history.restart(world.store.index)
     changes = cluster.kv.watch("q/", after=listed.version)
     with trio.fail_after(10):
         assert seen([await anext(changes) for _ in puts]) == puts

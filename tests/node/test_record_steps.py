@@ -76,7 +76,7 @@ async def test_resuming_before_the_start_of_the_history_yields_a_reset():
     store = Store()
     for number in range(3):
         write(store, Put("a", bytes([number])))
-    store._history.restart(2)
+    store._key_history.restart(2)
     steps = Observers("n1", Events("n1"), store=store).watch_records(WatchRecords((TABLE,), after=1, each=True))
     with trio.fail_after(10):
         step = await anext(steps)

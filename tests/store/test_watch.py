@@ -9,7 +9,6 @@ from swarmtui.objects.operations import Create, Put, Remove, Transaction, Verdic
 from swarmtui.objects.records import KeyValue, Lease, Node
 from swarmtui.objects.specs import NodeSpec
 from swarmtui.store import Change, Resync, Watch
-from swarmtui.store import watch as watch_module
 
 if TYPE_CHECKING:
     import pytest
@@ -93,7 +92,7 @@ def test_a_watch_starts_after_the_given_index(log: Log) -> None:
 
 
 def test_a_watch_from_a_forgotten_index_begins_with_a_resync(log: Log, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(watch_module, "HISTORY_CHANGES_MAX", 2)
+    monkeypatch.setattr("swarmtui.store.history.HISTORY_CHANGES_MAX", 2)
     for key in "abcd":
         log.do(Put(key, b"1"))
     assert log.store.watch(after=1).take() == Resync(4, "the change history starts at index 3")
@@ -101,7 +100,7 @@ def test_a_watch_from_a_forgotten_index_begins_with_a_resync(log: Log, monkeypat
 
 
 def test_the_history_limit_counts_changes_and_not_entries(log: Log, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(watch_module, "HISTORY_CHANGES_MAX", 4)
+    monkeypatch.setattr("swarmtui.store.history.HISTORY_CHANGES_MAX", 4)
     for keys in ("ab", "cd", "ef"):
         log.entry(*[Transaction((Put(key, b"1"),)) for key in keys])
     assert log.store.watch(after=0).take() == Resync(3, "the change history starts at index 2")
@@ -128,7 +127,7 @@ def test_a_watch_counts_changes_until_they_are_taken(log: Log) -> None:
 
 
 def test_the_history_holds_a_bounded_number_of_bytes(log: Log, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(watch_module, "HISTORY_BYTES_MAX", 100)
+    monkeypatch.setattr("swarmtui.store.history.HISTORY_BYTES_MAX", 100)
     for key in "abcd":
         log.do(Put(key, bytes(60)))
     assert isinstance(log.store.watch(after=2).take(), Resync)

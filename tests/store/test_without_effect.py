@@ -7,7 +7,6 @@ from typing import TYPE_CHECKING
 import pytest
 
 from swarmtui.objects.operations import Put, Verdict
-from swarmtui.store import watch as watch_module
 
 if TYPE_CHECKING:
     from .conftest import Log
@@ -22,7 +21,7 @@ def test_a_refused_write_changed_nothing(log: Log) -> None:
 
 
 def test_entries_before_the_history_are_not_reported(log: Log, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(watch_module, "HISTORY_CHANGES_MAX", 1)
+    monkeypatch.setattr("swarmtui.store.history.HISTORY_CHANGES_MAX", 1)
     for version in (None, 7, None, 7):
         log.do(Put("a", b"1", expected=version))
     assert log.store.indexes_without_effect(1, 4) == {2, 4}

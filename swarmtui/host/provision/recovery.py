@@ -150,7 +150,7 @@ def force_new_cluster(directory: Path, name: str) -> Epoch:
                 frozen = replay_log(storage)
 
                 def state(index: int, term: int) -> Iterable[bytes]:
-                    return attrs.evolve(frozen, index=index, term=term).chunks()
+                    return frozen.in_new_epoch(index, term).chunks()
 
                 mark = begin_epoch(storage, member, state, wall_time())
             finally:

@@ -177,7 +177,7 @@ def initial_state(state: Frozen, manifest: Manifest, old_manifest: Manifest) -> 
         Node.TABLE: table(*(_node_record(entry, old_manifest, state) for entry in manifest.nodes)),
         Task.TABLE: {id: _restored_task(task, node_ids, created_at) for id, task in state.tables[Task.TABLE].items()},
     }
-    return attrs.evolve(state, index=index, term=GENESIS_TERM, tables=tables, sessions=FrozenSessions())
+    return attrs.evolve(state.in_new_epoch(index, GENESIS_TERM), tables=tables, sessions=FrozenSessions())
 
 
 def _restored_task(task: Task, node_ids: Mapping[str, str], now: float) -> Task:
