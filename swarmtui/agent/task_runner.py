@@ -161,8 +161,9 @@ class TaskRunner:
         finally:
             if self._workload is not None:
                 self._workload.release()
-            if self._claims is not None:
-                self._claims.release(self.task)
+            if self._claims is not None and self._claims.has_claim(self.task):
+                with trio.CancelScope(shield=True):
+                    await run_in_thread(self._claims.release, self.task)
 
     async def _kill_workload(self) -> None:
         with contextlib.suppress(TaskFailed):

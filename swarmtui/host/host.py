@@ -266,6 +266,7 @@ class Host:
             self.layout.node(node.name),
             spawn=self._spawn,
             check=self._prepare_node,
+            files_lock=self.node_registry.files_lock,
             find_marked=self._find_marked,
             calls=self._node_client,
             events=self.events,
@@ -330,7 +331,7 @@ class Host:
                     supervisor.trim_log()
             with trio.move_on_after(POLL_INTERVAL_S):
                 await self._shutdown.done.wait()
-        self._journal.write()
+        await self._journal.write()
         await trio.sleep(LAST_RESPONSE_DELAY_S)
 
     def _is_node_usable(self, node_id: str) -> bool:

@@ -54,7 +54,7 @@ class HostJournal:
                 nursery.start_soon(self._follow_events)
                 while True:
                     self._changed = trio.Event()
-                    self.write()
+                    await self.write()
                     await self._changed.wait()
                     await trio.sleep(BATCH_DELAY_S)
 
@@ -62,9 +62,9 @@ class HostJournal:
         async for _ in self._events.read(-1):
             self.on_change()
 
-    def write(self) -> None:
+    async def write(self) -> None:
         """Append everything that has changed since the last write."""
-        self._journal.write(time.time(), self._new_items(), self._full_state)
+        await self._journal.write(time.time(), self._new_items(), self._full_state)
 
     def _full_state(self) -> Iterator[Timed]:
         """Return all facts and records again, and not only the changed ones, for the start of a new journal file."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable
+from typing import TypeVar, TypeVarTuple
 
 import trio
 
@@ -11,12 +12,16 @@ from swarmtui.datadir.layout import Layout
 from swarmtui.host.events import YOU, EventRing
 from swarmtui.host.feed import Feed
 from swarmtui.host.node_control import NodeControl
-from swarmtui.host.provision.node_directories import NodeChangeRefused, forget_node, make_node, move_node
+from swarmtui.host.provision.node_directories import NodeChangeRefused, change_role, forget_node, make_node, move_node
 from swarmtui.host.roles import RoleCalls, RoleKeeper
 from swarmtui.host.supervisor import NodeSupervisor
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.records import Node
+from swarmtui.util.threads import run_in_thread
 from swarmtui.wire.host_calls import ForgetNode, MakeNode, MoveNode, Power
+
+T = TypeVar("T")
+Arguments = TypeVarTuple("Arguments")
 
 
 class NodeRegistry:
@@ -30,6 +35,7 @@ class NodeRegistry:
         self.manifest = manifest
         self._events = events
         self._lock = trio.Lock()  # held during each change of the manifest, also by `roles`
+        self.files_lock = trio.Lock()  # keeps a node from starting while the nodes' files are half changed
         # `set_dependencies` assigns the following attributes.
         self._power: NodeControl
         self._feed: Feed
@@ -67,6 +73,10 @@ class NodeRegistry:
         """Return the addresses of the local managers by node ID. Each node receives them at startup."""
         return {node.id: node.address for node in self.manifest.managers}
 
+    async def write_role(self, entry: NodeEntry, record: Node) -> Manifest:
+        """Write the role in a node's record to its files, and return the new manifest. Raises NodeChangeRefused."""
+        return await self._change_files(change_role, entry, record.role, record.promotions, record.version)
+
     def on_entry_changed(self, manifest: Manifest, entry: NodeEntry) -> None:
         """Adopt a new manifest in which a node's `entry` has a new role or address, and pass that change on."""
         self.manifest = manifest
@@ -77,12 +87,18 @@ class NodeRegistry:
 
     # --------------------------------------------------------------------------------------------------------- commands
 
+    async def _change_files(self, change: Callable[[Layout, Manifest, *Arguments], T], *arguments: *Arguments) -> T:
+        """Run a function of `node_directories` in a thread, because its many fsyncs would stall published ports."""
+        async with self.files_lock:
+            return await run_in_thread(change, self.layout, self.manifest, *arguments)
+
     async def add_node(self, call: MakeNode) -> str:
         """Create and start a node, and return its address. Raises NodeChangeRefused, PowerRefused."""
         async with self._lock:
-            self.manifest, entry = make_node(self.layout, self.manifest, call.entry)
-            supervisor = self._power.add(entry)
-            await self._start_supervisor(supervisor)
+            with trio.CancelScope(shield=True):  # a node whose files exist must also get a supervisor
+                self.manifest, entry = await self._change_files(make_node, call.entry)
+                supervisor = self._power.add(entry)
+                await self._start_supervisor(supervisor)
             self._feed.set_managers(self.manifest.managers)
             self._events.emit("host", f"{entry.name} was created with address {entry.address}", by=YOU, about=entry.id)
         await supervisor.start()
@@ -97,8 +113,8 @@ class NodeRegistry:
             supervisor = self._power.supervisors[entry.name]
             await supervisor.remove()
             await kill_marked(self.manifest.id, entry.id)  # kill any task processes that have outlived the node
+            self.manifest = await self._change_files(forget_node, entry)
             self._power.remove_node(entry)
-            self.manifest = forget_node(self.layout, self.manifest, entry)
             self._feed.set_managers(self.manifest.managers)
         text = f"{entry.name} was removed and its directory deleted"
         self._events.emit("host", text, by=YOU, about=entry.id, data={"node": entry.name})
@@ -115,7 +131,7 @@ class NodeRegistry:
                     f"cannot change the address of {entry.name} while it is running; "
                     f"stop it first: swarmtui stop {entry.name}"
                 )
-            manifest, moved = move_node(self.layout, self.manifest, entry, call.address)
+            manifest, moved = await self._change_files(move_node, entry, call.address)
             self.on_entry_changed(manifest, moved)
         self._events.emit("host", f"{moved.name} changed its address to {moved.address}", by=YOU, about=moved.id)
         return moved.address

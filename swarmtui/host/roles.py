@@ -14,9 +14,8 @@ from typing import Protocol
 
 import trio
 
-from swarmtui.datadir.layout import Layout
 from swarmtui.host.events import EventRing
-from swarmtui.host.provision.node_directories import NodeChangeRefused, change_role
+from swarmtui.host.provision.node_directories import NodeChangeRefused
 from swarmtui.host.supervisor import NodeCallFailed
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.records import Node
@@ -34,11 +33,11 @@ class RoleCalls(Protocol):
 class HostForRoles(Protocol):
     """The parts of the host that RoleKeeper uses."""
 
-    layout: Layout
     manifest: Manifest
 
     def node_record(self, node_id: str) -> Node | None: ...
     def power_state(self, node_id: str) -> Power | None: ...
+    async def write_role(self, entry: NodeEntry, record: Node) -> Manifest: ...
     def on_entry_changed(self, manifest: Manifest, entry: NodeEntry) -> None:
         """Adopt a new manifest in which `entry` has changed."""
 
@@ -83,7 +82,7 @@ class RoleKeeper:
             entry = self._host.manifest.node(node_id)
             record = self._host.node_record(node_id)
             if entry is not None and record is not None and has_new_role(entry, record):
-                self._write_role(entry, record)
+                await self._write_role(entry, record)
         entry = self._host.manifest.node(node_id)
         if entry is not None and node_id in self._unnotified and self._host.power_state(node_id) is Power.RUNNING:
             try:
@@ -92,10 +91,10 @@ class RoleKeeper:
                 return  # the node is starting or unresponsive; `run` retries
             self._unnotified.discard(node_id)
 
-    def _write_role(self, entry: NodeEntry, record: Node) -> None:
+    async def _write_role(self, entry: NodeEntry, record: Node) -> None:
         host = self._host
         try:
-            manifest = change_role(host.layout, host.manifest, entry, record.role, record.promotions, record.version)
+            manifest = await host.write_role(entry, record)
         except NodeChangeRefused as error:
             if self._failed.get(entry.id) != str(error):
                 self._events.emit("host", f"{error}; retrying", about=entry.id)

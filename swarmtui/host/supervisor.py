@@ -83,6 +83,7 @@ class NodeSupervisor:
         *,
         spawn: Spawn,
         check: Callable[[NodeEntry], ErrorWithAdvice | None],
+        files_lock: trio.Lock,
         find_marked: FindMarked,
         calls: NodeCalls,
         events: EventRing,
@@ -94,6 +95,7 @@ class NodeSupervisor:
         self._layout = layout
         self._spawn_process = spawn
         self._check = check
+        self._files_lock = files_lock
         self._problem = ""  # `_text` without its advice
         self._find_marked = find_marked
         self._calls = calls
@@ -215,9 +217,11 @@ class NodeSupervisor:
     # -------------------------------------------------------------------------------------------------------- lifecycle
 
     async def _start(self) -> None:
-        if self._nursery is None:
-            raise PowerRefused("the host is shutting down")
-        if why := self._why_cannot_start():
+        async with self._files_lock:
+            if self._nursery is None:
+                raise PowerRefused("the host is shutting down")
+            why = self._why_cannot_start()
+        if why:
             self._set_power(Power.REFUSED, why)
             raise PowerRefused(f"{self.node.name} is refused: {why.problem}", advice=why.advice)
         self.trim_log()

@@ -44,11 +44,11 @@ class NodeJournal:
                     await wakeup.wait()
                     await trio.sleep(WRITE_DELAY_S)
                 wakeup.clear()
-                self.write()
+                await self.write()
 
-    def write(self) -> None:
+    async def write(self) -> None:
         """Write everything that happened since the last write."""
-        self._journal.write(time.time(), self._new_items(), self._full_state_items)
+        await self._journal.write(time.time(), self._new_items(), self._full_state_items)
 
     def _full_state_items(self) -> Iterator[Timed]:
         yield time.time(), self._answers.report()

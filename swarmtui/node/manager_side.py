@@ -43,6 +43,7 @@ from swarmtui.storage.worker import DiskWorker
 from swarmtui.store import Frozen, Store
 from swarmtui.store.snapshot import MalformedSnapshot, read_snapshot
 from swarmtui.stretched_clock import NODE_CLOCK
+from swarmtui.util.threads import run_in_thread
 
 READ_ONLY_RESERVE_SHARE = 1 / 8  # on a read-only disk, this share of the last log segment is reserved for votes
 VOTES_RESERVE_SHARE = 1 / 4  # this share of `disk_reserve` is for votes; the rest keeps services and locks going
@@ -427,4 +428,4 @@ class ManagerSide:
         if seen != recorded:
             self.recovered.seen = seen
             with suppress(OSError):  # a failing disk is reported by the log's own writes
-                await self._log_worker.run(record_progress, self.recovered.storage.path.parent, seen)
+                await run_in_thread(record_progress, self.recovered.storage.path.parent, seen)

@@ -128,5 +128,5 @@ async def run_with_journal(node: RunningNode, journal: NodeJournal) -> None:
     async with trio.open_nursery() as nursery:
         nursery.start_soon(journal.run)
         await node.run()
-        journal.write()
+        await journal.write()
         nursery.cancel_scope.cancel()

@@ -13,8 +13,11 @@ from collections.abc import Callable, Iterable, Iterator
 from pathlib import Path
 from typing import BinaryIO
 
+import trio
+
 from swarmtui.objects.events import KEPT_S
 from swarmtui.objects.timed_lines import encode_line
+from swarmtui.util.threads import run_in_thread
 
 NEWER = "journal.jsonl"
 OLDER = "journal.old.jsonl"
@@ -35,16 +38,26 @@ class Journal:
         self._file: BinaryIO | None = None
         self._began = 0.0  # the time of the current file's first line
         self._size = 0
+        self._lock = trio.Lock()
 
-    def write(self, now: float, new_events: Iterable[Timed], state: Callable[[], Iterable[Timed]]) -> None:
-        """Append events. In a new file or after a failed write, also append the full `state()`."""
-        data = _encode_lines(new_events)
+    async def write(self, now: float, new_events: Iterable[Timed], state: Callable[[], Iterable[Timed]]) -> None:
+        """Append events. In a new file or after a failed write, also append the full `state()`.
+
+        Both are read in the calling thread. Another one writes them, so that a slow disk stalls no event loop.
+        """
+        async with self._lock:
+            data = _encode_lines(new_events)
+            has_state = self._file is None or self._needs_rotation(now, data)
+            if has_state:
+                data = b"\n" + data + _encode_lines(state())  # the previous line may be incomplete
+            await run_in_thread(self._append, now, data, has_state)
+
+    def _append(self, now: float, data: bytes, has_state: bool) -> None:
         try:
             if shutil.disk_usage(self._directory).free < self._reserve_bytes + len(data):
                 self.close()
                 return
-            if self._file is None or self._needs_rotation(now, data):
-                data = b"\n" + data + _encode_lines(state())  # the previous line may be incomplete
+            if has_state:
                 self._open(now)
                 if self._needs_rotation(now, data):
                     os.replace(self._directory / NEWER, self._directory / OLDER)

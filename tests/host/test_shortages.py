@@ -145,6 +145,7 @@ def make_supervisor(
         NodeLayout(directory),
         spawn=spawn,
         check=check,
+        files_lock=trio.Lock(),
         find_marked=lambda node_id: [],
         calls=NoCalls(),
         events=events,

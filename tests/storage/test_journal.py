@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+import shutil
 from pathlib import Path
+
+import trio
 
 from swarmtui.client.journals import FetchedJournal
 from swarmtui.objects.events import KEPT_S, Event
@@ -10,8 +13,11 @@ from swarmtui.storage.journal import NEWER, Journal, read_journal
 
 
 def write(journal: Journal, now: float, text: str) -> None:
-    journal.write(
-        now, [(now, Event(now, "n1", 1, "task", text))], lambda: [(now, Event(now, "n1", 0, "node", "state"))]
+    trio.run(
+        journal.write,
+        now,
+        [(now, Event(now, "n1", 1, "task", text))],
+        lambda: [(now, Event(now, "n1", 0, "node", "state"))],
     )
 
 
@@ -63,3 +69,17 @@ def test_a_failed_write_loses_only_its_own_events(tmp_path: Path) -> None:
 def test_the_reserve_of_the_disk_is_left_to_the_log(tmp_path: Path) -> None:
     write(Journal(tmp_path, 2**62), 1.0, "lost")
     assert not list(tmp_path.iterdir())
+
+
+async def test_the_event_loop_goes_on_while_the_disk_stalls(tmp_path: Path, monkeypatch) -> None:
+    real_disk_usage = shutil.disk_usage
+
+    def wait_for_the_event_loop(path: Path):
+        trio.from_thread.run(trio.lowlevel.checkpoint)
+        return real_disk_usage(path)
+
+    monkeypatch.setattr(shutil, "disk_usage", wait_for_the_event_loop)
+    journal = Journal(tmp_path, 0)
+    await journal.write(1.0, [(1.0, Event(1.0, "n1", 1, "task", "late"))], list)
+    journal.close()
+    assert texts(tmp_path) == ["late"]

@@ -103,6 +103,9 @@ class VolumeClaims:
             self.release(task)
         return conflict
 
+    def has_claim(self, task: Task) -> bool:
+        return task.id in self._locked_files
+
     def release(self, task: Task) -> None:
         if (file := self._locked_files.pop(task.id, None)) is not None:
             with file, suppress(OSError):
