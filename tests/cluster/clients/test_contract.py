@@ -1,0 +1,303 @@
+"""The promises of locks and watches, on a real cluster, in trio, asyncio and plain code.
+
+`other` is another program's connection. `tests/virtual/coordination/` checks the same promises under random faults.
+"""
+
+from __future__ import annotations
+
+import functools
+import inspect
+import threading
+from contextlib import suppress
+
+import pytest
+
+import swarmtui
+from swarmtui.client import ClientError, Conflict, LockHeld, LockLost, NoHost, NoQuorum, Refused
+from swarmtui.objects.operations import Remove, Transaction
+from tests.cluster.clients.styles import Asyncio, Plain, Trio
+from tests.cluster.conftest import PATIENCE_S, RealCluster, ended
+
+pytestmark = pytest.mark.cluster
+LONG_S = 3000
+
+
+@pytest.fixture(scope="module")
+def real(tmp_path_factory):
+    real = RealCluster(tmp_path_factory.mktemp("contract"))
+    real.up(managers=1)
+    yield real
+    ended(real)
+
+
+@pytest.fixture
+def other(real):
+    with swarmtui.connect(real.directory) as cluster:
+        cluster.kv.put("key", "first")
+        yield cluster
+        assert cluster.kv.list("locks/") == []
+
+
+@pytest.fixture
+def rare_renewals(monkeypatch):
+    """The holder of a long lease then does not notice its loss, like one that is paused or cut off."""
+    monkeypatch.setattr("swarmtui.client.locks.lease.RENEWAL_INTERVAL_MAX_S", LONG_S)
+
+
+def in_styles(*styles):
+    """Run the test in each style. Its first parameters get the style and the `kv` of a connection in that style."""
+
+    def decorate(test):
+        def run(style, real, **parameters):
+            async def main():
+                async with style.connect(real.directory) as cluster:
+                    await test(style, cluster.kv, **parameters)
+
+            style.run(main)
+
+        names = ["style", "real", *inspect.signature(functools.partial(test, None, None)).parameters]
+        run.__signature__ = inspect.Signature(
+            [inspect.Parameter(name, inspect.Parameter.KEYWORD_ONLY) for name in names]
+        )
+        return pytest.mark.parametrize("style", [pytest.param(style(), id=style.__name__) for style in styles])(run)
+
+    return decorate
+
+
+in_every_style = in_styles(Trio, Asyncio, Plain)
+
+
+def end_lease(other, lock="job"):
+    other.transact(Transaction((Remove("lease", other.kv.get(f"locks/{lock}").lease),)))
+
+
+async def wait(style, event):
+    assert await style.run_blocking(event.wait, PATIENCE_S)
+
+
+async def hold_until_lost(kv, body):
+    with pytest.raises(LockLost, match="lock job was lost"):
+        async with kv.lock("job", ttl_s=LONG_S) as fence:
+            await body(fence)
+
+
+@in_every_style
+async def test_an_old_holder_cannot_change_a_key(style, kv, other, rare_renewals):
+    async def try_each_write(version):
+        for write in (lambda: kv.put("key", "old"), lambda: kv.cas("key", version, "old"), lambda: kv.delete("key")):
+            with pytest.raises(LockLost):
+                await write()
+
+    async def body(fence):
+        end_lease(other)
+        with other.kv.lock("job"):
+            version = other.kv.put("key", "new")
+            await try_each_write(version)
+            assert fence.left_s() <= 0
+        await try_each_write(version)
+
+    await hold_until_lost(kv, body)
+    assert other.kv.get("key").value == b"new"
+
+
+@in_every_style
+async def test_a_write_needs_the_outer_lock_too(style, kv, other, rare_renewals):
+    async def body(fence):
+        async with kv.lock("inner"):
+            end_lease(other)
+            await kv.put("key", "old")
+
+    await hold_until_lost(kv, body)
+    assert other.kv.get("key").value == b"first"
+
+
+@in_styles(Trio, Asyncio)
+async def test_a_task_that_the_holder_starts_is_protected(style, kv, other, rare_renewals):
+    async def write():
+        with pytest.raises(LockLost):
+            await kv.put("key", "old")
+
+    async def body(fence):
+        end_lease(other)
+        async with style.background() as start:
+            start(write)
+
+    await hold_until_lost(kv, body)
+
+
+@in_every_style
+async def test_the_holders_own_mistakes_keep_their_errors(style, kv, other):
+    async with kv.lock("job") as fence:
+        with pytest.raises(Conflict) as conflict:
+            await kv.cas("key", fence.version, "second")
+        assert conflict.value.found == other.kv.get("key").version
+        with pytest.raises(Refused, match="no such key: never"):
+            await kv.delete("never")
+        await kv.delete("key")
+        assert fence.left_s() > 0
+    assert fence.left_s() <= 0
+
+
+@in_every_style
+async def test_unrelated_and_later_writes_succeed_after_a_loss(style, kv, other, rare_renewals):
+    lost, written, left = threading.Event(), threading.Event(), threading.Event()
+
+    async def unrelated():
+        await wait(style, lost)
+        await kv.put("key", "unrelated")
+        written.set()
+
+    async def outlives_the_block():
+        await wait(style, left)
+        await kv.put("key", "later")
+
+    async def body(fence):
+        start(outlives_the_block)
+        end_lease(other)
+        other.kv.put("key", "on another connection")
+        lost.set()
+        await wait(style, written)
+        await kv.put("key", "old")
+
+    async with style.background() as start:
+        start(unrelated)
+        await hold_until_lost(kv, body)
+        assert other.kv.get("key").value == b"unrelated"
+        await kv.put("key", "after the block")
+        left.set()
+    assert other.kv.get("key").value == b"later"
+
+
+@in_every_style
+async def test_clean_up_after_lock_lost_succeeds(style, kv, other, rare_renewals):
+    async def body(fence):
+        end_lease(other)
+        try:
+            await kv.put("key", "old")
+        finally:
+            await kv.delete("key")
+
+    await hold_until_lost(kv, body)
+    assert other.kv.get("key") is None
+
+
+@in_styles(Trio, Asyncio)
+async def test_clean_up_after_the_cancellation_succeeds(style, kv, other, monkeypatch):
+    async def clean_up():
+        await kv.delete("key")
+
+    async def body(fence):
+        end_lease(other)
+        try:
+            await style.sleep_forever()
+        finally:
+            assert fence.left_s() <= 0
+            await style.shielded(clean_up)
+
+    monkeypatch.setattr("swarmtui.client.locks.lease.RENEWAL_INTERVAL_MAX_S", 0.05)
+    await hold_until_lost(kv, body)
+    assert other.kv.get("key") is None
+
+
+@in_every_style
+async def test_concurrent_increments_are_each_applied_once(style, kv, other):
+    async def increment():
+        for _ in range(3):
+            async with kv.lock("job"):
+                await kv.put("key", (await kv.get("key")).value + b"+")
+
+    async with style.background() as start:
+        for _ in range(3):
+            start(increment)
+    assert other.kv.get("key").value == b"first" + 9 * b"+"
+
+
+@in_every_style
+async def test_closing_the_connection_ends_its_locks_and_watches(style, kv, other):
+    fences = []
+    held, closed = threading.Event(), threading.Event()
+
+    async def hold():
+        with suppress(ClientError):
+            async with cluster.kv.lock("job", ttl_s=LONG_S) as fence:
+                fences.append(fence)
+                held.set()
+                await wait(style, closed)
+
+    async with style.background() as start:
+        async with style.connect(other.directory) as cluster:
+            changes = cluster.kv.watch("key")
+            start(hold)
+            await wait(style, held)
+        assert fences[0].left_s() <= 0
+        async with kv.lock("job", timeout_s=0):
+            closed.set()
+    with pytest.raises(ClientError, match="the connection is closed"):
+        await anext(changes)
+
+
+@in_every_style
+async def test_a_watch_has_the_writes_after_its_call_and_outlasts_an_interrupted_read(style, kv, other):
+    changes = kv.watch("key")
+    version = await kv.put("key", "second")
+    assert (await anext(changes)).version == version
+    for _ in range(2):
+        await style.interrupt(anext(changes))
+    version = other.kv.put("key", "third")
+    assert (await anext(changes)).version == version
+    with pytest.raises(KeyError):
+        await changes.athrow(KeyError())
+    with pytest.raises(StopAsyncIteration):
+        await anext(changes)
+
+
+@in_every_style
+async def test_closing_a_watch_ends_a_read_elsewhere(style, kv, other):
+    changes = kv.watch("key")
+    has_read = threading.Event()
+
+    async def read():
+        await anext(changes)
+        has_read.set()
+        with pytest.raises(StopAsyncIteration):
+            await anext(changes)
+
+    async with style.background() as start:
+        start(read)
+        await kv.put("key", "second")
+        await wait(style, has_read)
+        await kv.get("key")
+        await changes.aclose()
+
+
+@pytest.mark.slow
+@in_every_style
+async def test_a_timeout_ends_the_wait_for_a_holder_and_for_a_paused_cluster(style, kv, other):
+    async def try_lock():
+        async with kv.lock("job", timeout_s=0.05):
+            pytest.fail("acquired")
+
+    with other.kv.lock("job"), pytest.raises(LockHeld):
+        await try_lock()
+    other.host.power("n1", "pause")
+    try:
+        with pytest.raises(NoQuorum):
+            await try_lock()
+    finally:
+        other.host.heal()
+
+
+@pytest.mark.slow
+@in_every_style
+async def test_a_watch_ends_with_its_cluster_and_a_release_outlasts_it(style, kv, other, request):
+    real = request.getfixturevalue("real")
+    changes = kv.watch("never")
+    async with kv.lock("job", ttl_s=LONG_S):
+        await style.run_blocking(real.run, "down")
+    try:
+        with pytest.raises(NoHost):
+            await anext(changes)
+    finally:
+        await style.run_blocking(real.run, "up", "-d")
+    async with kv.lock("job", timeout_s=PATIENCE_S) as fence:
+        assert fence.left_s() > 0
