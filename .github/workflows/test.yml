@@ -52,7 +52,7 @@ jobs:
         os: [ubuntu-latest, macos-latest]
         python: ["3.11", "3.14", "3.15"]
         exclude:
-          - { os: ubuntu-latest, python: "3.11" } # .ci/run runs the README's test command there
+          - { os: ubuntu-latest, python: "3.11" } # .ci/run runs the README's commands there
     runs-on: ${{ matrix.os }}
     timeout-minutes: 45
     env:
@@ -67,10 +67,18 @@ jobs:
         run: |
           python3 -m venv .venv && .venv/bin/pip install -q -e . && .venv/bin/swarmtui up -d
           curl --fail --silent --show-error http://127.0.0.1:8080
-          .venv/bin/swarmtui down --volumes
-      - name: Run the tests
+          .venv/bin/swarmtui kv put before-the-tests kept
+      - name: Run the tests beside the demo
         run: |
           python3 -m venv .venv && .venv/bin/pip install -q -e '.[test]' && .venv/bin/python -m pytest -q -n 4
+      - name: Check that the demo is healthy and has its data
+        run: |
+          .venv/bin/swarmtui status
+          curl --fail --silent --show-error http://127.0.0.1:8080
+          test "$(.venv/bin/swarmtui kv get before-the-tests)" = kept
+      - name: Stop the demo
+        if: ${{ !cancelled() }}
+        run: .venv/bin/swarmtui down --volumes
       - name: Run the demo with its console and faults
         if: ${{ !cancelled() && runner.os == 'macOS' }}
         run: .venv/bin/python -m pytest -q -m slow tests/platforms
