@@ -10,6 +10,7 @@ import attrs
 from swarmtui.objects.events import Event
 from swarmtui.objects.membership import majority
 from swarmtui.objects.records import Cluster, Node, Record, Service, Task
+from swarmtui.objects.reported_ends import ReportedEnds
 from swarmtui.util.durations import clock_text
 
 
@@ -57,8 +58,11 @@ class Facts:
 
     @cached_property
     def tasks(self) -> Mapping[str, Task]:
-        """The tasks by ID, oldest first."""
-        tasks = (record for record in self.records if isinstance(record, Task))
+        """The tasks by ID, oldest first, with the ends that their nodes have reported but no leader has recorded."""
+        ends = ReportedEnds()
+        for event in self.events:
+            ends.apply_event(event)
+        tasks = (ends.with_end(record) for record in self.records if isinstance(record, Task))
         return {task.id: task for task in sorted(tasks, key=lambda task: (task.spec_version, task.slot, task.id))}
 
     @cached_property

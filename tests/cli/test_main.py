@@ -197,7 +197,7 @@ def test_a_stale_view_exits_with_0_and_warns_on_standard_error(swarmtui, machine
     outcome = swarmtui("service ls --format json")
     assert outcome.code == 0
     assert outcome.out.rstrip().endswith('"Stale":true}')
-    assert outcome.error.startswith("stale: no quorum, ")
+    assert outcome.error.startswith("stale: no leader yet, ")
     assert swarmtui("service ls --consistent").code == 4
 
 

@@ -51,3 +51,25 @@ async def test_a_finished_promotion_leaves_no_progress_message_in_the_console(wo
     async with connect_to(world.cluster_directory) as cluster:
         answer = await run_captured(cluster, ("node", "promote", "n2"))
     assert (answer.exit_code, answer.error) == (0, "")
+
+
+@simulated
+async def test_explain_knows_of_a_task_that_ended_without_a_quorum(world: World):
+    await world.must("up -d --managers 2 --workers 1")
+    await world.must("service create --name web --constraint node.role==worker -- sleep infinity")
+    await world.must("kill --yes n1")
+    await world.until(lambda: not world.leader, 10, "the leader to step down")
+    await world.must("kill --yes web.1")
+    text = " ".join((await world.must("explain web.1")).split())
+    assert "web.1 ended on n3" in text
+    assert "Its replacement is due, but there is no leader" in text
+
+
+@simulated
+async def test_a_late_answer_is_not_called_a_lost_quorum(world: World):
+    await world.must("up -d --managers 3 --timing classroom")
+    for delay in ("1s", "2s"):  # in two steps, so that the leader never goes an election timeout without an answer
+        for pair in ("n1 n2", "n1 n3", "n2 n3"):
+            await world.must(f"link --yes {pair} delay={delay}")
+        await world.must("kv put writes work")
+    assert "stale: the majority's answer was late, 3 of 3" in (await world.run("explain")).error

@@ -127,7 +127,13 @@ def stale_warning(status: ClusterStatus, records: Records) -> str:
         return f"stale: state as of index {records.index}, because {records.frozen}"
     quorum = status.quorum
     managers = f"{quorum.reachable} of {quorum.voters} managers reachable, {quorum.needed} needed"
-    return f"stale: no quorum, {managers}; state as of index {records.index}"
+    if quorum.reachable < quorum.needed:
+        cause = "no quorum"
+    elif status.leader:
+        cause = "the majority's answer was late"
+    else:
+        cause = "no leader yet"
+    return f"stale: {cause}, {managers}; state as of index {records.index}"
 
 
 async def paused_nodes(cluster: client.Cluster) -> set[str]:

@@ -74,7 +74,7 @@ async def _choose_explainer(context: Context, words: Sequence[str], facts: Facts
                 case ServiceTarget(service):
                     return partial(explain_service, service)
                 case TaskTarget(task):
-                    return partial(explain_task, task)
+                    return partial(explain_task, facts.tasks[task.id])
     raise WrongUsage("expected one subject, for example: explain web, web.2, n3, 41, term 7, event n4 refused")
 
 

@@ -27,7 +27,6 @@ from swarmtui.console.model.node_rows import node_rows
 from swarmtui.console.model.output_buffer import OutputBuffer
 from swarmtui.console.model.reasons import Reasons, collect_facts
 from swarmtui.console.model.record_cache import RecordCache
-from swarmtui.console.model.reported_ends import ReportedEnds
 from swarmtui.console.model.service_colours import ServiceColours
 from swarmtui.console.model.service_table import NodeContext, ServiceRows
 from swarmtui.console.model.swarm_assessment import SWARM_PROFILE, SwarmAssessment
@@ -39,6 +38,7 @@ from swarmtui.explain.event_fields import event_subtype
 from swarmtui.objects.events import Event
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.records import Cluster, Node, Service, Task
+from swarmtui.objects.reported_ends import ReportedEnds
 from swarmtui.objects.states import Availability, UpdateState
 from swarmtui.objects.updates import rollback_reason
 from swarmtui.wire.host_calls import HostReport

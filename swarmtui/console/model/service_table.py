@@ -12,7 +12,6 @@ import attrs
 from msgspec.structs import replace
 
 from swarmtui.console.model.record_cache import RecordCache
-from swarmtui.console.model.reported_ends import ReportedEnds
 from swarmtui.console.model.services import (
     Outages,
     ServiceRow,
@@ -36,6 +35,7 @@ from swarmtui.objects.dependencies import make_lookup, why_not_running
 from swarmtui.objects.health import is_paused
 from swarmtui.objects.jobs import JobRun, describe_job, run_progress
 from swarmtui.objects.records import Node, Service, Task
+from swarmtui.objects.reported_ends import ReportedEnds
 from swarmtui.objects.slots.account import SlotAccount
 from swarmtui.objects.slots.crash_loops import find_crash_loop
 from swarmtui.objects.specs import GlobalMode
