@@ -57,6 +57,10 @@ def test_a_write_is_committed_with_the_mouse(size):
             await pilot.click(offset=(line.index(text) + 1, y))
         assert app.lab.run.steps[1].move == "deliver n2>n3"
         assert "write x=1 to n2: acknowledged" in screen_text(app)
+        assert "t heartbeat" in screen_text(app)
+        assert "x=0" in screen_text(app)
+        await pilot.press("t", "a")
+        assert "x=0" not in screen_text(app)
 
     drive(Script(), user, size)
 

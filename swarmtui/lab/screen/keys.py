@@ -92,6 +92,9 @@ def _move_keys(view: LabView) -> Iterator[KeyHint]:
         yield from (("c", f"restart {node.id}"), ("tab", "node"), network_hint)
     else:
         if node.is_leader:
+            commits = [other.core.log.commit for other in run.cluster.nodes.values() if other.core is not None]
+            if min(commits) < node.core.log.commit:  # a follower learns of a commit only from the next message
+                yield "t", "heartbeat"
             yield from (("w", f"write to {node.id}"), ("r", "read"))
         else:
             yield "t", f"timeout {node.id}"
