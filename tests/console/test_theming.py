@@ -11,6 +11,7 @@ import pytest
 from textual.color import Color, rgb_to_lab
 
 from swarmtui.console.drawing.styles import CELL_STRENGTH, INKS, nearest_of_256, resolve_style
+from swarmtui.console.terminal.sixteen_colours import in_16_colours
 from swarmtui.console.theming import (
     DEFAULT_THEME,
     REQUIRED_COLOURS,
@@ -224,6 +225,22 @@ def test_no_term_has_the_hue_of_a_failure(name: str) -> None:
 
 def test_a_dark_grey_background_stays_grey_in_256_colours() -> None:
     assert in_256_colours(load_themes().themes[0]).panel == "#1C1C1C"
+
+
+@pytest.mark.parametrize("name", sorted(SHIPPED - {"mono"}))
+def test_in_16_colours_the_roles_differ_and_no_task_is_grey_on_grey(name: str) -> None:
+    theme = next(theme for theme in load_themes().themes if theme.name == name)
+    variables = {**theme.to_color_system().generate(), **theme.variables}
+    background, cursor = Color.parse(theme.background), Color.parse(variables["cursor"])
+    shown = {ink: in_16_colours(resolve_style(ink, variables), background, cursor) for ink in INKS}
+    greys = {0, 7, 8, 15}
+    roles = {shown[ink].bgcolor.number for ink in ("leader-fill", "warn-fill", "bad-fill")}
+    assert len(roles - greys) == 3
+    assert shown["cursor"].bgcolor != shown["strong"].bgcolor
+    for ink, style in shown.items():
+        assert style.color != style.bgcolor, ink
+        if ink.endswith("-tint"):
+            assert style.bgcolor == shown["strong"].bgcolor, ink
 
 
 def test_the_style_sheet_has_no_colour_of_its_own() -> None:

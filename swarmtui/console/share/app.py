@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import TYPE_CHECKING, ClassVar
 
 from textual import on
 from textual.binding import Binding, BindingType
 from textual.events import Ready
+from textual.filter import LineFilter
 
+from swarmtui.console.terminal.sixteen_colours import filters_for_terminal
 from swarmtui.console.terminal.textual_internals import FilteredApp, rebind
 
 if TYPE_CHECKING:
@@ -22,6 +25,9 @@ class ShareableApp(FilteredApp):
     BINDINGS: ClassVar[list[BindingType]] = [Binding("ctrl+z", "suspend_process", show=False, priority=True)]
 
     share: Share | None = None
+
+    def get_line_filters(self) -> Sequence[LineFilter]:
+        return [*super().get_line_filters(), *filters_for_terminal(self)]
 
     @on(Ready)
     async def _start_sharing(self) -> None:
