@@ -50,7 +50,10 @@ class Counter:
             target = next(name for name, task in tasks.items() if task.node == node)
         self._cluster.run(fault, "--yes", target)
         self.next_leader(other_than=node)
-        self._cluster.run("heal")
+        if fault == "pause":
+            self._cluster.run("resume", target)
+        else:
+            self._cluster.run("heal")
 
     def check(self):
         for _ in range(3):  # a former leader's late write would repeat a number by now
