@@ -201,7 +201,7 @@ async def test_a_waiter_whose_write_commits_unnoticed_holds_the_lock(world, clus
     await cluster.kv.put("locks/deploy", "another holder")
     monkeypatch.setattr(cluster._state, "transact", lose_first_answer)
     far = trio.current_time() + 9000
-    monkeypatch.setattr(trio, "move_on_at", lambda at: timeout if far < at < math.inf else move_on_at(at))
+    monkeypatch.setattr(trio, "move_on_at", lambda at, **how: timeout if far < at < math.inf else move_on_at(at, **how))
     nursery.start_soon(release_once_queued)
     with trio.fail_after(10):
         async with cluster.kv.lock("deploy", ttl_s=60, timeout_s=10_000) as fence:
