@@ -79,13 +79,14 @@ async def test_changes_missing_from_the_history_are_reconstructed_and_marked_mis
     await write(cluster, 2, 1)
     await until(lambda: len(received) == 3)
     received.clear()
-    await world.nodes[source].die()
-    world.elect("n2", but=source)
+    world.nodes[source].ignores = (WatchRecords,)  # the watch must not move on before the history is gone
     (z, a) = await write(cluster, 9, 0)
     await cluster.kv.delete("q/1")
     await cluster.kv.delete("q/before")
     last = world.store.index
     world.store._key_history.restart(last)
+    await world.nodes[source].die()
+    world.elect("n2", but=source)
     await until(lambda: len(received) == 4)
     assert seen(received[:2]) == [z, a]
     assert sorted(seen(received[2:])) == [("q/1", last), ("q/before", last)]
