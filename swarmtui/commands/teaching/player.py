@@ -14,7 +14,9 @@ from swarmtui.commands.framework.request_log import RequestLog
 from swarmtui.commands.teaching.node_values import NodeValues
 from swarmtui.lessons.lesson import LessonStep
 from swarmtui.lessons.variables import NONE, OUTCOME, LessonCondition, Variables, collect_variables, fill_placeholders
-from swarmtui.wire.node_calls import Consistency, ListRecords
+from swarmtui.util.exception_groups import open_unwrapping_nursery
+from swarmtui.wire.host_calls import FaultReport
+from swarmtui.wire.node_calls import Consistency, ListRecords, NodeReport
 
 POLL_INTERVAL_S = 0.1
 REPORT_TIMEOUT_S = 1.0
@@ -23,6 +25,22 @@ EVERYTHING = ListRecords(("node", "service", "task", "kv"), Consistency.STALE)
 
 RunCommand = Callable[[Cluster, Sequence[str], RequestLog], Awaitable[str]]
 """Runs a command line and returns its error message, or "" on success."""
+
+
+async def _manager_reports(cluster: Cluster, faults: Sequence[FaultReport]) -> list[NodeReport]:
+    """Return the reports of the managers that respond. A paused one is not asked, as every page would wait for it."""
+    paused = {name for fault in faults if fault.kind == "pause" for name in fault.nodes}
+    reports = []
+
+    async def ask(name: str) -> None:
+        if (report := await cluster.report(name, REPORT_TIMEOUT_S)) is not None:
+            reports.append(report)
+
+    async with open_unwrapping_nursery() as nursery:
+        for manager in cluster.manifest.managers:
+            if manager.name not in paused:
+                nursery.start_soon(ask, manager.name)
+    return reports
 
 
 class Player:
@@ -48,12 +66,12 @@ class Player:
 
     async def poll(self, cluster: Cluster) -> Variables:
         """Refresh the lesson's variables from the most up-to-date manager. This needs no quorum."""
-        reports = await cluster.reports(timeout_s=REPORT_TIMEOUT_S)
+        faults = (await cluster.host.report()).faults
+        reports = await _manager_reports(cluster, faults)
         newest = max(reports, key=lambda report: report.applied, default=None)
         response = None
         if newest is not None:
             response = await cluster.read_one(newest.name, EVERYTHING)
-        faults = (await cluster.host.report()).faults
         records = response.records if response is not None else ()
         self.variables = {**collect_variables(reports, records, faults), **self._remembered}
         if self.request_log.requests:
