@@ -119,7 +119,7 @@ def help_lines(
         )
     first_keys = (KEY_BY_ID[key_id] for key_id in intro.keys)
     first_rows = [(shown, text) for shown, text in key_help_rows(first_keys, intro.keys) if shown]
-    add_section("TRY FIRST", first_rows[:FIRST_KEYS_MAX])
+    add_section("TRY AFTER THE LAST PAGE" if lesson else "TRY FIRST", first_rows[:FIRST_KEYS_MAX])
     add_section("WORDS", list(intro.words.items()))
     if custom_keys:
         add_section("CUSTOM KEYS", [(custom.shown, custom.help) for custom in custom_keys])

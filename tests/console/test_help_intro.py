@@ -18,7 +18,8 @@ def sections(*, read_only=False, **screen) -> dict[str, list[str]]:
 
 
 def first_keys(**screen) -> list[str]:
-    return [row.split()[0] for row in sections(**screen)["TRY FIRST"]]
+    title = "TRY AFTER THE LAST PAGE" if screen.get("lesson") else "TRY FIRST"
+    return [row.split()[0] for row in sections(**screen)[title]]
 
 
 @pytest.mark.parametrize("read_only", [False, True])

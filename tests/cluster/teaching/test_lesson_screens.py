@@ -50,9 +50,9 @@ CLAIMS = {
         "both payments count": ["(n[1-3]: 130 +){{3}}"],
     },
     "mutual-exclusion": {
-        "bob waits": ["ann.* got the lock", "bob.* waiting for the lock", "(n[1-3]: ann +){{3}}"],
-        ANSWER: ["‖ ann", "bob.* got the lock at index {0}"],
-        "still bob": ["ann.*LockLost", "(n[1-3]: bob +){{3}}", "get author: bob"],
+        "beta waits": ["alpha.* got the lock", "beta.* waiting for the lock", "(n[1-3]: alpha +){{3}}"],
+        ANSWER: ["‖ alpha", "beta.* got the lock at index {0}"],
+        "still beta": ["alpha.*LockLost", "(n[1-3]: beta +){{3}}", "get author: beta"],
     },
     "first-election": {
         "restarted as followers": ["(follower.*){{3}}", "( ▮.*){{3}}", "TIMERS STOPPED", NO_ALARMS],
