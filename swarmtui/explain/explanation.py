@@ -8,6 +8,7 @@ from collections.abc import Iterable, Sequence
 import attrs
 
 from swarmtui.explain.rules import CitedRule
+from swarmtui.util.natural_order import natural_sort_key
 from swarmtui.util.screen_text import one_line
 
 ROWS_MAX = 100
@@ -67,7 +68,7 @@ def _wrap_text(text: str, width: int) -> list[str]:
 
 def natural_order(names: Iterable[str]) -> list[str]:
     """Return the unique names in natural order: n2 before n10."""
-    return sorted(set(names), key=lambda name: (len(name), name))
+    return sorted(set(names), key=natural_sort_key)
 
 
 def join_names(names: Iterable[str]) -> str:

@@ -12,6 +12,7 @@ from swarmtui.objects.membership import majority
 from swarmtui.objects.records import Cluster, Node, Record, Service, Task
 from swarmtui.objects.reported_ends import ReportedEnds
 from swarmtui.util.durations import clock_text
+from swarmtui.util.natural_order import natural_sort_key
 
 
 @attrs.frozen
@@ -50,7 +51,7 @@ class Facts:
     def nodes(self) -> Mapping[str, Node]:
         """The nodes by ID, sorted by name."""
         nodes = (record for record in self.records if isinstance(record, Node))
-        return {node.id: node for node in sorted(nodes, key=lambda node: (len(node.name), node.name))}
+        return {node.id: node for node in sorted(nodes, key=lambda node: natural_sort_key(node.name))}
 
     @cached_property
     def services(self) -> Mapping[str, Service]:

@@ -15,6 +15,7 @@ from time import time as wall_time
 import attrs
 import trio
 
+from swarmtui.util.notifier import Notifier
 from swarmtui.wire.host_calls import ConnectionCounts, PortCount
 
 WAIT_MIN_S = 0.25  # a shorter wait may come from a busy machine alone
@@ -74,7 +75,7 @@ class ConnectionCounter:
         self._reports: deque[ConnectionCounts] = deque(maxlen=REPORTS_KEPT)
         self._report_count = 0
         self._has_news = trio.Event()
-        self._reported = trio.Event()
+        self._reported = Notifier()
 
     # ------------------------------------------------------------------------------------------------------ counting
 
@@ -152,8 +153,7 @@ class ConnectionCounter:
             if counts := self._take_counts():
                 self._reports.append(ConnectionCounts(due, counts))
                 self._report_count += 1
-                self._reported.set()
-                self._reported = trio.Event()
+                self._reported.notify()
                 on_report()
             if self._waiting or any(port.closed_at is not None for port in self._ports.values()):
                 self._has_news.set()
@@ -162,7 +162,7 @@ class ConnectionCounter:
         """Yield the reports that are kept, and then each new one."""
         seen_count = 0
         while True:
-            reported = self._reported
+            reported = self._reported.upcoming
             unseen_count = self._report_count - seen_count
             seen_count = self._report_count
             if unseen_count:

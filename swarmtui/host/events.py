@@ -7,9 +7,8 @@ from collections.abc import AsyncIterator, Callable, Mapping
 from time import time as wall_time
 from typing import Any
 
-import trio
-
 from swarmtui.objects.events import Event
+from swarmtui.util.notifier import Notifier
 
 EVENTS_MAX = 5000
 HOST_NAME = "host"
@@ -26,7 +25,7 @@ class EventRing:
         self._on_event = on_event
         self._events: deque[Event] = deque(maxlen=EVENTS_MAX)
         self._last_seq = 0
-        self._appended = trio.Event()
+        self._appended = Notifier()
 
     def emit(
         self, kind: str, text: str, *, by: str = HOST_NAME, about: str = "", data: Mapping[str, Any] = {}
@@ -37,8 +36,7 @@ class EventRing:
         self._events.append(event)
         if self._on_event is not None:
             self._on_event(event)
-        self._appended.set()
-        self._appended = trio.Event()
+        self._appended.notify()
         return event
 
     def after(self, seq: int) -> list[Event]:
@@ -56,7 +54,7 @@ class EventRing:
         if reports_gaps:
             seen_seq = after_seq or self._last_seq
         while True:
-            appended = self._appended
+            appended = self._appended.upcoming
             first_seq = self._events[0].seq if self._events else self._last_seq + 1
             if reports_gaps and first_seq > seen_seq + 1:
                 lost_count = first_seq - seen_seq - 1

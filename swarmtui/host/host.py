@@ -59,6 +59,7 @@ from swarmtui.objects.states import NodeRole
 from swarmtui.storage.files import replace_file
 from swarmtui.storage.journal import Journal
 from swarmtui.util.errors import ErrorWithAdvice
+from swarmtui.util.notifier import Notifier
 from swarmtui.util.threads import run_in_thread
 from swarmtui.version import __version__
 from swarmtui.wire.admission import RefusedInput
@@ -119,7 +120,7 @@ class Host:
         self._bridge = BridgePorts(
             directory,
             lambda: self._feed.newest_view,
-            lambda: self._records_changed,
+            lambda: self._records_changed.upcoming,
             self._try_write,
             self.ports,
             self._network.proxy,
@@ -128,7 +129,7 @@ class Host:
             directory,
             pin_repository(manifest),
             lambda: self._feed.newest_view.services.values(),
-            lambda: self._records_changed,
+            lambda: self._records_changed.upcoming,
             lambda: self._node_client.read_services(self.manifest.managers),
         )
         self._directory = ServedDirectory(directory)
@@ -139,7 +140,7 @@ class Host:
         self._started_at = wall_time()
         self._is_started = False
         self._nursery: trio.Nursery | None = None
-        self._records_changed = trio.Event()  # set and replaced whenever the records change
+        self._records_changed = Notifier()  # notified whenever the records change
         self._shutdown = Shutdown(
             self.layout,
             self.node_registry,
@@ -148,7 +149,7 @@ class Host:
             self._node_client,
             events,
             is_node_running=self._is_node_usable,
-            next_change=lambda: self._records_changed,
+            next_change=lambda: self._records_changed.upcoming,
             announce_limit=self._announce_shutdown_limit,
         )
 
@@ -343,8 +344,7 @@ class Host:
 
     def _on_records_changed(self) -> None:
         self._journal.on_change()
-        self._records_changed.set()
-        self._records_changed = trio.Event()
+        self._records_changed.notify()
         self.ports.on_change()
         self._network.on_change()
         self.node_registry.roles.on_change()

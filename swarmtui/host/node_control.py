@@ -26,6 +26,7 @@ from swarmtui.host.supervisor import STOP_GRACE_S, NodeCallFailed, NodeSuperviso
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.slow_motion import PACE_LIMIT_S, step_pace
 from swarmtui.objects.stopping import TRANSFER_TIMEOUTS
+from swarmtui.util.notifier import Notifier
 from swarmtui.wire import host_calls
 from swarmtui.wire.node_calls import Done, LinkFault, SetLinkFaults
 
@@ -84,7 +85,7 @@ class NodeControl:
         self._wall = wall
         self._elapsed = elapsed
         self._clock_offset_s = wall() - elapsed()  # changes only if the system clock is set
-        self._changed = trio.Event()
+        self._changed = Notifier()
         # The link faults and slow motion that each node is known to have, by node ID.
         self._confirmed = dict.fromkeys(self._ids.values(), SetLinkFaults(()))
         self._pacing = Pacing(self._push_pace, lambda: self.end_slow_motion("the command that requested it has exited"))
@@ -307,7 +308,7 @@ class NodeControl:
             for supervisor in self.supervisors.values():
                 nursery.start_soon(self._push_link_faults, supervisor)
             while True:
-                changed = self._changed
+                changed = self._changed.upcoming
                 now = self._now()
                 deadline = self._table.next_expiry
                 remaining_s = float("inf") if deadline is None else max(0.0, deadline - now)
@@ -322,8 +323,7 @@ class NodeControl:
 
     def wake_waiters(self) -> None:
         """Wake all tasks that wait for a change of the faults or of a node's power state."""
-        self._changed.set()
-        self._changed = trio.Event()
+        self._changed.notify()
 
     async def _push_pace(self) -> None:
         self.wake_waiters()
@@ -334,7 +334,7 @@ class NodeControl:
         node = supervisor.node
         with trio.CancelScope() as self._scopes[node.name]:
             while True:
-                changed = self._changed
+                changed = self._changed.upcoming
                 link_faults = SetLinkFaults(self.link_faults_by_node()[node.id], self._pacing.stretch)
                 if supervisor.power is not host_calls.Power.RUNNING or self._confirmed[node.id] == link_faults:
                     await changed.wait()
@@ -412,7 +412,7 @@ class NodeControl:
         """Wait until every running node has confirmed its link faults and slow motion, up to PUSH_TIMEOUT_S."""
         with trio.move_on_after(PUSH_TIMEOUT_S):
             while True:
-                changed = self._changed
+                changed = self._changed.upcoming
                 links = self._wanted_link_faults()
                 running = [
                     supervisor.node.id

@@ -33,6 +33,7 @@ from swarmtui.objects.records import Service, Task
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.traffic import OUTSIDE_PLACE
 from swarmtui.util import loopback
+from swarmtui.util.notifier import Notifier
 from swarmtui.wire.host_calls import CONNECTION_DRAIN_S, Power
 
 CONNECT_TIMEOUT_S = 1.0  # a task that neither accepts nor refuses is skipped after this
@@ -61,7 +62,7 @@ class PortForwarder:
         self._events = events
         self._proxy = proxy
         self._forwarded: dict[_TaskKey, set[trio.CancelScope]] = {}  # the open connections of each task
-        self._connection_closed = trio.Event()  # set when one of them has ended
+        self._connection_closed = Notifier()  # notified when one of them has ended
         self._drained: set[_TaskKey] = set()  # tasks that their nodes are stopping
         self._listening: set[_TaskKey] = set()  # tasks that are not healthy yet, but known to accept connections
         self._unhealthy = UnhealthyCallers()
@@ -139,7 +140,7 @@ class PortForwarder:
             deadline += CONNECTION_DRAIN_S
         is_overdue = False
         while not is_overdue:
-            changed = self._proxy.changed
+            changed = self._proxy.changed.upcoming
             began = trio.current_time()
             is_overdue = began >= deadline
             candidates = await self._choose_targets(connection, published, is_overdue=is_overdue)
@@ -255,8 +256,7 @@ class PortForwarder:
         return task is not None and bool(task.status.paused_at)
 
     def _notify_closed(self) -> None:
-        self._connection_closed.set()
-        self._connection_closed = trio.Event()
+        self._connection_closed.notify()
 
     def _is_draining(self, service: Service) -> bool:
         """Whether a task of the service is being stopped, and still has open connections."""

@@ -29,6 +29,7 @@ from swarmtui.objects.specs import PortConfig
 from swarmtui.objects.states import PublishMode
 from swarmtui.platforms.ports import check_before_bind
 from swarmtui.util import descriptors
+from swarmtui.util.notifier import Notifier
 from swarmtui.wire.calls import PeerRole
 from swarmtui.wire.connection_slots import slot_limit_for
 from swarmtui.wire.host_calls import Power, PublishedPort
@@ -60,12 +61,12 @@ class PublishedPorts:
         self._view = view
         self._power = power
         self._events = events
-        self._changed = trio.Event()
+        self._changed = Notifier()
         self._published: dict[int, PortState] = {}
         self._refused: dict[int, PublishedPort] = {}  # the ports that cannot be forwarded, such as UDP ones
         spare = descriptors.connection_budget() - slot_limit_for(PeerRole.HOST)
         self._free_slots = min(CONNECTIONS_MAX, spare // 2)  # free connection slots; each takes two descriptors
-        self._connection_closed = trio.Event()  # set when a connection has ended
+        self._connection_closed = Notifier()  # notified when a connection has ended
         self._started_task_ids: set[str] = set()  # the IDs of the tasks that had a program at the last change
         self._forwarder = PortForwarder(view, power, events, proxy)
         self.counter = self._forwarder.counter
@@ -107,8 +108,7 @@ class PublishedPorts:
 
     def on_change(self) -> None:
         """React to a change of services, tasks or a node's power state, closing connections to nodes that are down."""
-        self._changed.set()
-        self._changed = trio.Event()
+        self._changed.notify()
         self._proxy.wake()
         self._note_kills()
         self._forwarder.on_change()
@@ -140,7 +140,7 @@ class PublishedPorts:
         self._published.clear()
         async with trio.open_nursery() as nursery:
             while True:
-                changed = self._changed
+                changed = self._changed.upcoming
                 wanted_ports = self._wanted_ports()
                 for port in [port for port in self._published if port not in wanted_ports]:
                     self._published.pop(port).scope.cancel()
@@ -288,5 +288,4 @@ class PublishedPorts:
             self._proxy.arrivals.mark_routed(client)
             published.connections -= 1
             self._free_slots += 1
-            self._connection_closed.set()
-            self._connection_closed = trio.Event()
+            self._connection_closed.notify()

@@ -194,7 +194,7 @@ def table_lines(rows: Sequence[Sequence[str]], shrinkable: Sequence[int], width:
         _shrink_columns(widths, shrinkable, width)
     lines = []
     for row in rows:
-        parts = [_truncate(cell, widths[column]) for column, cell in enumerate(row)]
+        parts = [truncate(cell, widths[column]) for column, cell in enumerate(row)]
         padded = [
             part + " " * (max(widths[column] + CELL_PADDING, CELL_WIDTH_MIN) - cell_width(part))
             for column, part in enumerate(parts[:-1])
@@ -215,15 +215,16 @@ def _shrink_columns(widths: list[int], shrinkable: Sequence[int], width: int) ->
             widths[column] = max(SHRUNK_WIDTH_MIN, widths[column] - (total - width))
 
 
-def _truncate(text: str, width: int) -> str:
+def truncate(text: str, width: int, ellipsis: str = "…") -> str:
+    """Shorten the text to at most `width` columns, including the ellipsis."""
     if cell_width(text) <= width:
         return text
     prefix = ""
     for character in text:
-        if cell_width(prefix + character) > width - 1:
+        if cell_width(prefix + character) > width - len(ellipsis):
             break
         prefix += character
-    return prefix + "…"
+    return prefix.rstrip() + ellipsis[:width]
 
 
 def cell_width(text: str) -> int:

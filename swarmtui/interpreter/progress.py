@@ -8,15 +8,13 @@ from __future__ import annotations
 
 import os
 import time
-import unicodedata
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
-from itertools import accumulate
 from typing import IO
 
 from swarmtui.commands.framework.output import ProgressLine, ProjectProgress, WaitProgress
 from swarmtui.health.slot_progress import SlotMark
-from swarmtui.interpreter.formats import table_lines
+from swarmtui.interpreter.formats import cell_width, table_lines, truncate
 from swarmtui.util.screen_text import one_line
 
 SLOTS_SHOWN_MAX = 20  # with more slots, only the total is shown, as in Docker
@@ -102,7 +100,7 @@ class LiveProgress:
             self._project = None if progress.done else progress
         else:
             rows = _slot_rows(progress, size.lines)
-        rows = [(_truncate(text, size.columns - 1, self._ellipsis), mark) for text, mark in rows]
+        rows = [(truncate(text, size.columns - 1, self._ellipsis), mark) for text, mark in rows]
         if not self._drawn:
             self._write("".join(f"{self._colourise(row)}\n" for row in rows))
         elif rows != self._drawn:
@@ -164,7 +162,7 @@ class LiveProgress:
         columns = self._size().columns
         row_count = 0
         for text, _ in self._drawn:
-            width = sum(map(_cell_width, text))
+            width = cell_width(text)
             row_count += max(1, (width + columns - 1) // columns)
         return _UP.format(count=row_count)
 
@@ -197,14 +195,3 @@ def _most_urgent_lines(lines: Sequence[ProgressLine], count: int) -> list[Progre
 
 def _in_parentheses(text: str) -> str:
     return f" ({text})" if text else ""
-
-
-def _truncate(text: str, columns: int, ellipsis: str) -> str:
-    if sum(map(_cell_width, text)) <= columns:
-        return text
-    fitting_count = sum(width <= columns - len(ellipsis) for width in accumulate(map(_cell_width, text)))
-    return text[:fitting_count].rstrip() + ellipsis[:columns]
-
-
-def _cell_width(character: str) -> int:
-    return 2 if unicodedata.east_asian_width(character) in "WF" else 1

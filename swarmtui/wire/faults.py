@@ -14,6 +14,7 @@ from collections.abc import Callable, Iterable
 
 import trio
 
+from swarmtui.util.notifier import Notifier
 from swarmtui.wire.certificates import Identity
 from swarmtui.wire.node_calls import DELAY_MS_MAX, LinkFault
 
@@ -40,7 +41,7 @@ class LinkFaults:
         self._random = draw
         self._faults: dict[str, LinkFault] = {}
         self._deadlines: dict[str, float] = {}  # monotonic deadlines of the faults that have a time limit
-        self._changed = trio.Event()
+        self._changed = Notifier()
         self.set(faults)
 
     def set(self, faults: Iterable[LinkFault]) -> None:
@@ -51,8 +52,7 @@ class LinkFaults:
         self._faults = table
         offset = self._monotonic() - self._wall()
         self._deadlines = {peer_id: fault.until + offset for peer_id, fault in table.items() if fault.until is not None}
-        self._changed.set()
-        self._changed = trio.Event()
+        self._changed.notify()
 
     def current(self) -> tuple[LinkFault, ...]:
         """Return the faults that have not expired."""

@@ -16,6 +16,7 @@ from swarmtui.commands.down.plan import DownFacts, DownTarget, KeepReason, Volum
 from swarmtui.commands.down.unsaved_state import describe_unsaved_data
 from swarmtui.commands.down.volumes import engine_of_volumes
 from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.docker_text import human_bytes
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.query.confirmation import is_interactive
@@ -24,7 +25,6 @@ from swarmtui.objects.templates import VOLUMES_DIRECTORY
 
 SIZES_TIMEOUT_S = 10.0  # the engine measures all its volumes, not only ours
 FILES_MAX = 100_000  # files measured per volume; beyond that its size is shown as a lower bound
-_UNITS = ("B", "kB", "MB", "GB", "TB")
 KEPT_REASONS = {
     KeepReason.CREATED_BY_COMPOSE: "that Docker Compose created",
     KeepReason.PROTECTED: "that a file has declared `external` or given a `name`",
@@ -51,13 +51,9 @@ class MeasuredVolume:
         return f"{self.name} ({format_size(self.size_bytes)})"
 
 
-def format_size(size_bytes: float) -> str:
+def format_size(size_bytes: int) -> str:
     """Format a size in powers of 1000, as Docker does: `3 kB`, `1.2 GB`."""
-    unit = 0
-    while size_bytes >= 1000 and unit < len(_UNITS) - 1:
-        size_bytes /= 1000
-        unit += 1
-    return f"{size_bytes:.3g} {_UNITS[unit]}"
+    return human_bytes(size_bytes, 1000, separator=" ")
 
 
 def measure_directory(path: Path) -> MeasuredVolume:

@@ -38,20 +38,21 @@ def human_duration(seconds: float) -> str:
     return f"{int(seconds / 3600) // 24 // 365} years"
 
 
-def human_bytes(count: int, step: int = 1024) -> str:
+def human_bytes(count: int, step: int = 1024, *, separator: str = "") -> str:
     """Format a size as Docker does (docker/go-units, size.go): `12.4MiB`, or `1.23MB` if `step` is 1000."""
     size = float(count)
     units = "BKMGTP"
-    while size >= step and len(units) > 1:
-        size = size / step
+    next_unit_from = 999.5 if step == 1000 else step  # three digits cannot show what rounds to 1000
+    while size >= next_unit_from and len(units) > 1:
+        size = max(1.0, size / step)
         units = units[1:]
     unit = units[0]
     if unit == "B":
-        return f"{count}B"
+        return f"{count}{separator}B"
     if step == 1024:
-        return f"{size:.4g}{unit}iB"
+        return f"{size:.4g}{separator}{unit}iB"
     prefix = "k" if unit == "K" else unit
-    return f"{size:.3g}{prefix}B"
+    return f"{size:.3g}{separator}{prefix}B"
 
 
 def time_ago(timestamp: float, now: float) -> str:

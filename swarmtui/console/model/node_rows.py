@@ -11,6 +11,7 @@ from swarmtui.console.model.service_table import ServiceRows
 from swarmtui.console.model.services import TaskRow
 from swarmtui.objects.membership import node_of
 from swarmtui.objects.records import Node
+from swarmtui.util.natural_order import natural_sort_key
 
 CONDITIONS_WITH_VOTES = (NodeCondition.LEADER, NodeCondition.CANDIDATE)
 
@@ -18,7 +19,7 @@ CONDITIONS_WITH_VOTES = (NodeCondition.LEADER, NodeCondition.CANDIDATE)
 def node_rows(assessment: ClusterAssessment, table: ServiceRows, leaderships: Leaderships) -> tuple[NodeRow, ...]:
     """Return a row for each node, managers first."""
     records = {record.id: record for record in table.context.nodes}
-    nodes = sorted(assessment.nodes.values(), key=lambda node: (not node.is_manager, len(node.name), node.name))
+    nodes = sorted(assessment.nodes.values(), key=lambda node: (not node.is_manager, natural_sort_key(node.name)))
     return tuple(
         _node_row(node, records.get(node.id), table.tasks_by_node.get(node.name, ()), assessment, leaderships)
         for node in nodes

@@ -13,6 +13,7 @@ from swarmtui.console.model.cluster_snapshot import Banner
 from swarmtui.console.model.leaderships import LeadershipSpan
 from swarmtui.health.quorum import QuorumHealth
 from swarmtui.util.durations import format_duration
+from swarmtui.util.natural_order import natural_sort_key
 
 
 @attrs.define
@@ -44,7 +45,7 @@ class Recovery:
 
     @property
     def nodes(self) -> tuple[str, ...]:
-        return tuple(sorted(self.returned, key=lambda name: (len(name), name)))
+        return tuple(sorted(self.returned, key=natural_sort_key))
 
     def merge_later(self, later: Recovery) -> Recovery:
         return attrs.evolve(

@@ -13,6 +13,7 @@ import h11
 import trio
 
 from swarmtui.console.share.frames import WAITING, ScreenFrame, change_event
+from swarmtui.util.notifier import Notifier
 
 VIEWERS_MAX = 100
 CONNECTIONS_MAX = 200  # viewers plus pending requests; macOS allows a process 256 open files by default
@@ -52,13 +53,12 @@ class ShareServer:
         self._host = host
         self._connections = 0
         self._frame = WAITING
-        self._changed = trio.Event()
+        self._changed = Notifier()
 
     def publish(self, frame: ScreenFrame) -> None:
         if frame != self._frame:
             self._frame = frame
-            self._changed.set()
-            self._changed = trio.Event()
+            self._changed.notify()
 
     async def serve_connection(self, stream: trio.SocketStream) -> None:
         """Handle one connection for `trio.serve_listeners`, which closes it afterwards."""
@@ -111,7 +111,7 @@ class ShareServer:
         sent = ScreenFrame()
         while True:
             frame = self._frame
-            changed = self._changed
+            changed = self._changed.upcoming
             await connection.send(h11.Data(change_event(sent, frame)))
             sent = frame
             with trio.move_on_after(KEEPALIVE_S):

@@ -14,6 +14,7 @@ from contextlib import contextmanager
 import trio
 
 from swarmtui.platforms.accept_queue import accept_queued, count_queued
+from swarmtui.util.notifier import Notifier
 
 ROUTING_TIMEOUT_S = 10.0
 
@@ -61,7 +62,7 @@ class AcceptQueue:
         self._arrivals = arrivals
         self.accepted_count = 0  # how many connections `accept` has returned
         self._is_stopped = False
-        self._changed = trio.Event()
+        self._changed = Notifier()
 
     def count_waiting(self) -> int:
         return count_queued(self._socket.fileno())
@@ -98,5 +99,4 @@ class AcceptQueue:
             await self._changed.wait()
 
     def _wake(self) -> None:
-        self._changed.set()
-        self._changed = trio.Event()
+        self._changed.notify()

@@ -28,6 +28,7 @@ from swarmtui.host.network.tally import FaultEffect, FaultTally
 from swarmtui.objects.records import Task
 from swarmtui.objects.traffic import Conditions, TaskPlace, TrafficRule, conditions_between
 from swarmtui.platforms.silence import has_peer_closed
+from swarmtui.util.notifier import Notifier
 
 _NO_OBSTACLES = (False, False)  # the result of `_obstacles` for a target that is neither cut off nor refuses
 
@@ -65,7 +66,7 @@ class FaultProxy:
         self._lookup = trio.Lock()
         self._tally = FaultTally()
         self.arrivals = Arrivals()
-        self.changed = trio.Event()  # set when waiting connections should choose a target again
+        self.changed = Notifier()  # notified when waiting connections should choose a target again
 
     # -------------------------------------------------------------------------------------------------------- faults
 
@@ -114,8 +115,7 @@ class FaultProxy:
         return conditions_between(self._rules.values(), None, self._get_place(task)).is_cut
 
     def wake(self) -> None:
-        self.changed.set()
-        self.changed = trio.Event()
+        self.changed.notify()
 
     # ---------------------------------------------------------------------------------------------------- forwarding
 

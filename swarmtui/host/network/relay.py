@@ -19,6 +19,7 @@ from msgspec import Struct, field
 
 from swarmtui.objects.traffic import Conditions, Delay
 from swarmtui.platforms.silence import may_have_ignored_data, set_packets_ignored
+from swarmtui.util.notifier import Notifier
 
 CHUNK_BYTES = 64 * 1024
 QUEUE_BYTES_MAX = 1024 * 1024  # in one direction; like TCP's window, it limits the throughput under a delay
@@ -70,7 +71,7 @@ class ByteRelay:
         self._directions: tuple[_Direction, ...] = ()
         self._is_waiting = False  # whether data, an end-of-file or a reset waits for the end of the current cut
         self._is_ended_normally = False  # whether the backend has sent its end-of-file, or the client has left
-        self._changed = trio.Event()  # set when the conditions change or a queue shrinks
+        self._changed = Notifier()  # notified when the conditions change or a queue shrinks
 
     @property
     def is_cut(self) -> bool:
@@ -203,8 +204,7 @@ class ByteRelay:
             self._wake()
 
     def _wake(self) -> None:
-        self._changed.set()
-        self._changed = trio.Event()
+        self._changed.notify()
 
 
 async def _send(stream: trio.SocketStream, data: bytes) -> None:

@@ -39,6 +39,7 @@ def test_a_volumes_size_is_the_sum_of_its_files_and_links_are_skipped(directory:
         MeasuredVolume("elsewhere", 0),
         MeasuredVolume("pgdata", 1_234_000),
     ]
+    assert format_size(999_700) == "1 MB"
     assert [format_size(size) for size in (0, 999, 1_234_000, 5e12)] == ["0 B", "999 B", "1.23 MB", "5 TB"]
     monkeypatch.setattr(report, "FILES_MAX", 1)
     assert str(measure_directory(directory / "volumes/pgdata")).startswith("pgdata (more than ")
