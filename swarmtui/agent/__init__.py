@@ -7,7 +7,9 @@ single-threaded child process that is the parent of all tasks. Each state change
     agent, assignment_fence  apply assignments and reject stale ones
     leader_session, session  the session with the leader, and the interface of its transport
     reports                  task statuses that the leader has not acknowledged yet
-    task_runner, health      one task's states and health
+    task_runner              one task's states, which `status_reporter` reports
+    health_watcher, health   run a task's health checks, and judge their results
+    volume_wait              lets a task wait until its predecessor has left its volumes
     port_drain               lets a task finish its requests before it is stopped
     task_secrets             fetches secrets and configs
     task_executor            chooses between the executors in `processes/` and `containers/`

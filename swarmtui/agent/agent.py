@@ -23,13 +23,14 @@ from swarmtui.agent.leader_session import LeaderSession
 from swarmtui.agent.port_drain import PortDrain
 from swarmtui.agent.reports import StatusReports
 from swarmtui.agent.session import SessionConnector, SessionLost
+from swarmtui.agent.status_reporter import MESSAGES
 from swarmtui.agent.task.directory import TaskDirectory, load_statuses
 from swarmtui.agent.task.executor import Executor, TaskAction, TaskFailed
 from swarmtui.agent.task.output import read_output
 from swarmtui.agent.task.secret_files import remove_secrets
 from swarmtui.agent.task.sweep import kill_marked
 from swarmtui.agent.task.volume_claims import VolumeClaims
-from swarmtui.agent.task_runner import MESSAGES, TaskRunner
+from swarmtui.agent.task_runner import TaskRunner
 from swarmtui.agent.task_secrets import TaskSecrets
 from swarmtui.datadir.markers.exited import keeps_stopped_containers
 from swarmtui.datadir.markers.left_out import are_holds_pending
@@ -40,6 +41,7 @@ from swarmtui.objects.manifest import NodeEntry
 from swarmtui.objects.records import NODE_WAS_RESTARTED, NodeDescription, Task, TaskStatus
 from swarmtui.objects.specs import Resources
 from swarmtui.objects.states import TaskCause, TaskState
+from swarmtui.util.notifier import Notifier
 from swarmtui.util.threads import run_in_thread
 from swarmtui.version import __version__
 from swarmtui.wire.task_calls import OutputLines, TaskSurroundings
@@ -98,7 +100,7 @@ class Agent:
         self._addresses: Mapping[str, str] = {}
         self._warnings: set[str] = set()  # warnings already logged, for any task
         self._is_stopping = False
-        self._runner_ended = trio.Event()
+        self._runner_ended = Notifier()
         self._nursery: trio.Nursery | None = None
         self._port_drain: PortDrain  # set by `run`
         if launcher is not None:
@@ -373,8 +375,7 @@ class Agent:
     async def _run_task(self, runner: TaskRunner) -> None:
         await runner.run()
         del self._runners[runner.task.id]
-        self._runner_ended.set()
-        self._runner_ended = trio.Event()
+        self._runner_ended.notify()
         if runner.task.id in self._dropped_task_ids:
             await self._delete_task(runner.task.id)
 

@@ -104,14 +104,23 @@ class RunnerHarness:
         self.task = make_task("t1", spec=TaskSpec(ContainerSpec(healthcheck=check)))
         self.executor = FakeExecutor()
         self.reports: list[TaskStatus] = []
-        self.runner = TaskRunner(
+        self._drain = drain
+        self.runner = self._make_runner()
+
+    def change_task(self, **changes: Any) -> None:
+        """Replace the runner, which must not have started, with one for a changed task."""
+        self.task = attrs.evolve(self.task, **changes)
+        self.runner = self._make_runner()
+
+    def _make_runner(self) -> TaskRunner:
+        return TaskRunner(
             self.task,
             self.executor,
             dict,
             lambda _, status: self.reports.append(status),
             self._persist,
             print,
-            drain=drain,
+            drain=self._drain,
         )
 
     async def _persist(self, task: Task, status: TaskStatus) -> None:
@@ -187,7 +196,7 @@ async def test_an_unhealthy_task_is_stopped_only_if_an_attempt_may_be_left(
 ) -> None:
     harness = RunnerHarness(interval_ns=1_000_000_000, retries=2)
     spec = attrs.evolve(harness.task.spec, restart_policy=RestartPolicy(max_attempts=2, window_ns=window_ns))
-    harness.runner.task = attrs.evolve(harness.task, spec=spec, restarts=restarts)
+    harness.change_task(spec=spec, restarts=restarts)
     harness.executor.probe_failure = FAILURE
     async with trio.open_nursery() as nursery:
         nursery.start_soon(harness.runner.run)
@@ -202,7 +211,7 @@ async def test_an_unhealthy_task_without_a_restart_policy_keeps_running(
     """Otherwise a brief failure would end a task without a restart policy for good."""
     harness = RunnerHarness(interval_ns=1_000_000_000, retries=2)
     never = attrs.evolve(harness.task.spec, restart_policy=RestartPolicy(RestartCondition.NONE))
-    harness.runner.task = attrs.evolve(harness.task, spec=never)
+    harness.change_task(spec=never)
     async with trio.open_nursery() as nursery:
         nursery.start_soon(harness.runner.run)
         await trio.sleep(0.5)
@@ -223,7 +232,7 @@ async def test_a_stopped_task_keeps_its_health_check_error(
     """After a rollback, `service ps` has to show which task failed."""
     harness = RunnerHarness(interval_ns=1_000_000_000, retries=2)
     never = attrs.evolve(harness.task.spec, restart_policy=RestartPolicy(RestartCondition.NONE))
-    harness.runner.task = attrs.evolve(harness.task, spec=never)
+    harness.change_task(spec=never)
     async with trio.open_nursery() as nursery:
         nursery.start_soon(harness.runner.run)
         await trio.sleep(0.5)

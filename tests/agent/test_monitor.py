@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import attrs
 import pytest
 import trio
 import trio.testing
@@ -16,7 +15,7 @@ from tests.agent.test_health import FAILURE, RunnerHarness
 @pytest.fixture
 async def harness(nursery: trio.Nursery) -> RunnerHarness:
     harness = RunnerHarness(interval_ns=SECOND_NS, retries=20)
-    harness.runner.task = attrs.evolve(harness.task, monitor_s=5.0)
+    harness.change_task(monitor_s=5.0)
     nursery.start_soon(harness.runner.run)
     await trio.sleep(2.5)
     return harness

@@ -4,7 +4,7 @@ import pytest
 import trio
 import trio.testing
 
-from swarmtui.agent.task_runner import MESSAGES
+from swarmtui.agent.status_reporter import MESSAGES
 from swarmtui.node.reporting.events import Events
 from swarmtui.node.reporting.store_events import report_store_changes
 from swarmtui.objects import codec
