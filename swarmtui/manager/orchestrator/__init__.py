@@ -9,8 +9,10 @@ the update. A replacement without a health check is also *on trial*: it counts a
 that it has run for `HEALTHY_AFTER_S`. A task's `spec_version` is the index of the log entry that created it.
 
     replicated, global_, jobs   decide which slots a service has, one module per service mode
+    base, budget                what those three share; how much of their work fits into one transaction
     slots, restart_delay        replace a slot's task when it exits or loses its node
     update_and_rollback         replaces outdated tasks, using update_slots, update_outcomes and update_status
+    dependents                  restarts the services that depend on an updated one, as Compose does
     moves                       replaces healthy tasks for a drain or a rebalance
     released_tasks              starts the tasks that wait for a delay, a predecessor or a dependency
     enforcer                    evicts tasks that no longer fit their node

@@ -14,7 +14,7 @@ from __future__ import annotations
 from typing import ClassVar
 
 from swarmtui.manager.nodes import is_paused
-from swarmtui.manager.orchestrator.replicated import Orchestrator
+from swarmtui.manager.orchestrator.base import Orchestrator
 from swarmtui.manager.orchestrator.slots import Slot, Slots, SlotStep
 from swarmtui.manager.orchestrator.update_and_rollback import UpdatePlan
 from swarmtui.manager.reconciler import IncrementalDecision, Moment, get_cluster

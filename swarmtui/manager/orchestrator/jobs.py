@@ -18,8 +18,8 @@ from typing import ClassVar
 import attrs
 
 from swarmtui.manager.orchestrator import timetable
+from swarmtui.manager.orchestrator.base import Orchestrator
 from swarmtui.manager.orchestrator.global_ import node_change_affects_tasks, step_for_node
-from swarmtui.manager.orchestrator.replicated import Orchestrator
 from swarmtui.manager.orchestrator.slots import Slot, Slots, SlotStep
 from swarmtui.manager.orchestrator.update_and_rollback import UpdatePlan
 from swarmtui.manager.reconciler import Decision, IncrementalDecision, Moment, Narration, get_cluster

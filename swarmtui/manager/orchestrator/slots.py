@@ -105,45 +105,6 @@ class Slots:
         self._nodes: dict[str, Node | None] = {}
         self._grouped: Iterable[Slot] = ()  # the slots that `group` returned
 
-    def node(self, node_id: str) -> Node | None:
-        if node_id not in self._nodes:
-            self._nodes[node_id] = self._store.get(Node, node_id) if node_id else None
-        return self._nodes[node_id]
-
-    def group(self, tasks: Iterable[Task]) -> Generator[None, None, dict[tuple[int, str], Slot]]:
-        """Group tasks into slots, keyed by (number, "") or (0, node ID). Yields wherever the caller may pause."""
-        by_slot: dict[tuple[int, str], list[Task]] = {}
-        for task in tasks:
-            by_slot.setdefault((task.slot, "" if task.slot else task.node_id), []).append(task)
-        slots: dict[tuple[int, str], Slot] = {}
-        for key, slot_tasks in by_slot.items():
-            slots[key] = self._build_slot(key, slot_tasks)
-            if len(slots) % BATCH_SIZE == 0:
-                yield
-        self._grouped = slots.values()
-        return slots
-
-    def _build_slot(self, key: tuple[int, str], tasks: list[Task]) -> Slot:
-        if len(tasks) > 1:
-            tasks.sort(key=creation_order)
-        elif is_runnable(tasks[0]):  # fast path for the usual case
-            only_task = (tasks[0],)
-            return Slot(key[0], key[1], only_task, (), only_task, None)
-        staying = tuple(task for task in tasks if task.desired_state < TaskState.REMOVE)
-        runnable = tuple(task for task in staying if is_runnable(task))
-        finished = None
-        if staying and not runnable:
-            newest = staying[-1]
-            cause = restart_cause(newest, self.node(newest.node_id)) or ReplacementCause.STOPPED
-            if not may_restart(newest, cause, staying, self.service):
-                finished = newest
-        leaving = tuple(task for task in tasks if task.desired_state >= TaskState.REMOVE)
-        return Slot(key[0], key[1], staying, leaving, runnable, finished)
-
-    def needs_replacement(self, task: Task) -> bool:
-        """Whether the task needs a replacement: it has ended, or its node is Down, removed or drained."""
-        return restart_cause(task, self.node(task.node_id)) is not None
-
     def restart(self, slot: Slot) -> SlotStep:
         """Shut down the slot's tasks that ended or lost their node, and replace them if the policy allows."""
         to_replace: list[tuple[Task, ReplacementCause]] = []
@@ -178,6 +139,45 @@ class Slots:
             narrations.append(self._narrate_restart(task, cause, slot, delay))
             is_replaced = True
         return SlotStep(tuple(operations), tuple(narrations), deadline)
+
+    def needs_replacement(self, task: Task) -> bool:
+        """Whether the task needs a replacement: it has ended, or its node is Down, removed or drained."""
+        return restart_cause(task, self.node(task.node_id)) is not None
+
+    def node(self, node_id: str) -> Node | None:
+        if node_id not in self._nodes:
+            self._nodes[node_id] = self._store.get(Node, node_id) if node_id else None
+        return self._nodes[node_id]
+
+    def group(self, tasks: Iterable[Task]) -> Generator[None, None, dict[tuple[int, str], Slot]]:
+        """Group tasks into slots, keyed by (number, "") or (0, node ID). Yields wherever the caller may pause."""
+        by_slot: dict[tuple[int, str], list[Task]] = {}
+        for task in tasks:
+            by_slot.setdefault((task.slot, "" if task.slot else task.node_id), []).append(task)
+        slots: dict[tuple[int, str], Slot] = {}
+        for key, slot_tasks in by_slot.items():
+            slots[key] = self._build_slot(key, slot_tasks)
+            if len(slots) % BATCH_SIZE == 0:
+                yield
+        self._grouped = slots.values()
+        return slots
+
+    def _build_slot(self, key: tuple[int, str], tasks: list[Task]) -> Slot:
+        if len(tasks) > 1:
+            tasks.sort(key=creation_order)
+        elif is_runnable(tasks[0]):  # fast path for the usual case
+            only_task = (tasks[0],)
+            return Slot(key[0], key[1], only_task, (), only_task, None)
+        staying = tuple(task for task in tasks if task.desired_state < TaskState.REMOVE)
+        runnable = tuple(task for task in staying if is_runnable(task))
+        finished = None
+        if staying and not runnable:
+            newest = staying[-1]
+            cause = restart_cause(newest, self.node(newest.node_id)) or ReplacementCause.STOPPED
+            if not may_restart(newest, cause, staying, self.service):
+                finished = newest
+        leaving = tuple(task for task in tasks if task.desired_state >= TaskState.REMOVE)
+        return Slot(key[0], key[1], staying, leaving, runnable, finished)
 
     def _is_only_up_to_date_task(self, task: Task, slot: Slot) -> bool:
         """Whether this is the slot's only up-to-date runnable task. If so, it is retried even if an old task runs."""
@@ -317,7 +317,7 @@ class Slots:
     def should_skip_monitoring(self) -> bool:
         """Whether new tasks skip the monitor period. That applies to restarts, and to nodes that missed an update."""
         service = self.service
-        status = self.service.update_status
+        status = service.update_status
         if is_plain_restart(service):
             return True
         if not isinstance(service.mode, GlobalMode) or status is None or has_open_update(service):

@@ -287,7 +287,7 @@ class _Rollout:
     def _tasks_created_by_update(self) -> list[Task]:
         """Return the tasks that this update or restart has created to replace outdated ones."""
         service = self._slots.service
-        since = update_start_version(self._slots.service)
+        since = update_start_version(service)
         tasks = (task for slot in self._all_slots for task in slot.tasks)
         if is_under_way(service):
             return [task for task in tasks if task.by_update and task.spec_version > since]

@@ -127,6 +127,19 @@ def test_an_update_restarts_dependents_that_ask_for_it_once_it_is_healthy() -> N
     assert since >= cluster.running("db")[0].status.timestamp
 
 
+def test_an_update_that_fills_its_first_transaction_still_restarts_every_dependent() -> None:
+    cluster = MiniCluster()
+    all_at_once = UpdateConfig(parallelism=0)
+    cluster.service("db", 100, update=all_at_once)
+    dependents = [f"app{number}" for number in range(12)]
+    for name in dependents:
+        cluster.service(name, depends_on=(Dependency("db", restart=True),))
+    cluster.run(3.0)
+    cluster.respec("db", 100, force=1, update=all_at_once)
+    cluster.run(1.0)
+    assert [name for name in dependents if not cluster.store.by_name(Service, name).restarted] == []
+
+
 def test_a_migration_that_completed_earlier_does_not_let_a_task_start_before_the_database() -> None:
     """This happens at every `up` after `down`."""
     cluster = MiniCluster()
