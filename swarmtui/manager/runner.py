@@ -53,35 +53,6 @@ async def run_manager(
     await _ManagerRunner(leadership, sessions, gaps, trust_refusals_from, members).run()
 
 
-async def _create_initial_records(leadership: Leadership, manifest: Manifest) -> None:
-    """Create the cluster's initial records, unless they exist. The store is read again after every attempt."""
-    while transactions := genesis(leadership.store, manifest):
-        try:
-            result = await leadership.propose(transactions[0])
-            if result.verdict is not Verdict.DONE:
-                leadership.narrate("refused", f"cannot create the cluster's records: {result.text}")
-                await trio.sleep(RETRY_S)
-        except ProposalRefused:
-            await trio.sleep(RETRY_S)
-        except OutcomeUnknown:
-            await _await_earlier_outcomes(leadership)
-
-
-async def _await_earlier_outcomes(leadership: Leadership) -> None:
-    """Wait until the outcome of every earlier proposal is known.
-
-    The log is applied in order, so it is enough to wait for the result of one more transaction that writes nothing.
-    """
-    # This requires that a task with a new ID does not exist, which is always true.
-    barrier = Transaction((Require(Task.TABLE, leadership.new_id()),))
-    while True:
-        try:
-            await leadership.propose(barrier)
-            return
-        except (ProposalRefused, OutcomeUnknown):
-            await trio.sleep(RETRY_S)
-
-
 class _ManagerRunner:
     """Performs the I/O for one `Manager`."""
 
@@ -108,12 +79,6 @@ class _ManagerRunner:
             members=members,
         )
 
-    def _moment(self) -> Moment:
-        return Moment(self._leadership.now(), self._leadership.wall_time(), self._leadership.no_quorum_s())
-
-    def _wake(self) -> None:
-        self._wakeup.set()
-
     async def run(self) -> None:
         if self._members is not None:
             self._members.watch(self._on_members_changed)
@@ -126,10 +91,6 @@ class _ManagerRunner:
             if self._members is not None:
                 self._members.watch(None)
             self._manager.close()
-
-    def _on_members_changed(self) -> None:
-        self._manager.on_members_changed(self._moment())
-        self._wake()
 
     async def _reconcile_forever(self, nursery: trio.Nursery) -> None:
         while True:
@@ -224,6 +185,45 @@ class _ManagerRunner:
         async for now in self._gaps:
             self._manager.on_gap(now)
             self._wake()
+
+    def _on_members_changed(self) -> None:
+        self._manager.on_members_changed(self._moment())
+        self._wake()
+
+    def _moment(self) -> Moment:
+        return Moment(self._leadership.now(), self._leadership.wall_time(), self._leadership.no_quorum_s())
+
+    def _wake(self) -> None:
+        self._wakeup.set()
+
+
+async def _create_initial_records(leadership: Leadership, manifest: Manifest) -> None:
+    """Create the cluster's initial records, unless they exist. The store is read again after every attempt."""
+    while transactions := genesis(leadership.store, manifest):
+        try:
+            result = await leadership.propose(transactions[0])
+            if result.verdict is not Verdict.DONE:
+                leadership.narrate("refused", f"cannot create the cluster's records: {result.text}")
+                await trio.sleep(RETRY_S)
+        except ProposalRefused:
+            await trio.sleep(RETRY_S)
+        except OutcomeUnknown:
+            await _await_earlier_outcomes(leadership)
+
+
+async def _await_earlier_outcomes(leadership: Leadership) -> None:
+    """Wait until the outcome of every earlier proposal is known.
+
+    The log is applied in order, so it is enough to wait for the result of one more transaction that writes nothing.
+    """
+    # This requires that a task with a new ID does not exist, which is always true.
+    barrier = Transaction((Require(Task.TABLE, leadership.new_id()),))
+    while True:
+        try:
+            await leadership.propose(barrier)
+            return
+        except (ProposalRefused, OutcomeUnknown):
+            await trio.sleep(RETRY_S)
 
 
 async def _retry_until_accepted(attempt: Callable[[], Awaitable[None]]) -> None:

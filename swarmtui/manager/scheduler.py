@@ -55,6 +55,109 @@ class Scheduler(ControlLoop):
         self._usage = ClusterUsage()
         self._unplaced_ids: set[str] = set()  # IDs of the tasks that fitted no node at the last attempt
 
+    def step(self, moment: Moment) -> Iterator[Decision | None]:
+        """Schedule in batches, so that thousands of pending tasks do not block the other loops."""
+        # A global task can run only on its own node, so it gets the room there before any other task.
+        keys = sorted(self.take_dirty(moment), key=self._has_preset_node, reverse=True)
+        for first in range(0, len(keys), BATCH_SIZE):
+            if self.is_full:
+                self.mark_dirty(keys[first:])
+                return
+            if first:
+                yield None
+            for decision in self._decide_batch(keys[first : first + BATCH_SIZE], moment):
+                yield self.track_pending(decision)
+
+    def _has_preset_node(self, task_id: str) -> bool:
+        task = self.store.get(Task, task_id)
+        return task is not None and bool(task.node_id)
+
+    def _decide_batch(self, keys: Sequence[str], moment: Moment) -> list[Decision]:
+        stored = (self.store.get(Task, key) for key in keys)
+        tasks = [task for task in stored if task is not None]
+        shutdowns = _set_statuses(list(filter(_is_abandoned, tasks)), lambda _: _shutdown_status(moment))
+        return shutdowns + self._place_all(list(filter(_is_pending, tasks)), moment)
+
+    def _place_all(self, tasks: Sequence[Task], moment: Moment) -> list[Decision]:
+        """Return the decisions that assign pending tasks to nodes, or that record why they fit none.
+
+        A task that has a preset node, or that fits its preferred one, is assigned by itself. The others are placed in
+        groups with the same service and spec.
+        """
+        if not tasks or get_cluster(self.store).shutting_down:
+            self._unplaced_ids.update(task.id for task in tasks)
+            return []
+        groups: dict[ServiceVersion, list[Task]] = {}
+        decisions: list[Decision] = []
+        nodes = self._usage.nodes
+        for task in tasks:
+            if task.node_id:
+                decisions += self._assign_to_preset_node(task, moment)
+                continue
+            usage = nodes.get(preferred_node(self.store, task))
+            if usage is not None and first_failed_filter(usage, task) is None:
+                self._usage.put(_as_assigned(task, usage.node.id))
+                decisions.append(self._assign([(task, usage)], moment))
+            else:
+                groups.setdefault(service_version(task), []).append(task)
+        for group in groups.values():
+            decisions += self._place(sorted(group, key=lambda task: (task.slot, task.id)), moment)
+        return decisions
+
+    def _assign_to_preset_node(self, task: Task, moment: Moment) -> list[Decision]:
+        """Assign a global service's task to the node it was created for, or record why it does not fit there yet."""
+        usage = self._usage.nodes.get(task.node_id)
+        if usage is None:
+            return self._mark_unplaced([task], [], moment)
+        if (reason := first_failed_filter(usage, task)) is not None:
+            return self._mark_unplaced([task], [reason], moment)
+        self._usage.put(_as_assigned(task, task.node_id))
+        return [self._assign([(task, usage)], moment)]
+
+    def _place(self, group: list[Task], moment: Moment) -> list[Decision]:
+        """Choose nodes for a group of identical tasks, and record why any of them do not fit."""
+        sample = group[0]
+        nodes = list(self._usage.nodes.values())
+        placed: list[tuple[Task, NodeUsage]] = []
+        task_counts: dict[str, tuple[int, int]] = {}
+
+        def put(usage: NodeUsage) -> None:
+            task = group[len(placed)]
+            task_counts[task.id] = (usage.active_task_count(task.service_id), usage.active)
+            self._usage.put(_as_assigned(task, usage.node.id))
+            placed.append((task, usage))
+
+        choose_nodes(len(group), sample, nodes, moment.now, put)
+        starts = range(0, len(placed), TASKS_PER_DECISION)
+        decisions = [self._assign(placed[first : first + TASKS_PER_DECISION], moment, task_counts) for first in starts]
+        unplaced = group[len(placed) :]
+        if unplaced:
+            failed_filters = (first_failed_filter(usage, sample) for usage in nodes)
+            reasons = [reason for reason in failed_filters if reason is not None]
+            decisions += self._mark_unplaced(unplaced, reasons, moment)
+        return decisions
+
+    def _assign(
+        self, placed: Sequence[tuple[Task, NodeUsage]], moment: Moment, task_counts: TaskCounts | None = None
+    ) -> Decision:
+        """Return the decision that assigns each task to its node. With `task_counts`, it also logs an event."""
+        nodes = {usage.node.id: usage.node for _, usage in placed}
+        guards = [Require(Node.TABLE, node.id, version=node.version) for node in nodes.values()]
+        status = TaskStatus(TaskState.ASSIGNED, timestamp=moment.wall, message="assigned to a node")
+        operations: list[Operation] = [*guards]
+        operations += [
+            Advance(task.id, status=status, node_id=None if task.node_id else usage.node.id) for task, usage in placed
+        ]
+        keys = tuple(task.id for task, _ in placed)
+        return Decision(keys, tuple(operations), _narrate_assignment(placed, task_counts) if task_counts else ())
+
+    def _mark_unplaced(self, tasks: list[Task], reasons: Iterable[Filter], moment: Moment) -> list[Decision]:
+        """Mark tasks that fit no node as unplaced, and write the reason into their statuses if it is new."""
+        why = explain(reasons)
+        self._unplaced_ids.update(task.id for task in tasks)
+        unexplained = [task for task in tasks if detail_of(task.status) != why]
+        return _set_statuses(unexplained, lambda task: _pending_status(task, why, moment))
+
     def on_change(self, change: Change, moment: Moment) -> None:
         match change.after or change.before:
             case Task() as task:
@@ -113,55 +216,6 @@ class Scheduler(ControlLoop):
             if _is_pending(task) or _is_abandoned(task):
                 self.mark_dirty([task.id])
 
-    def step(self, moment: Moment) -> Iterator[Decision | None]:
-        """Schedule in batches, so that thousands of pending tasks do not block the other loops."""
-        # A global task can run only on its own node, so it gets the room there before any other task.
-        keys = sorted(self.take_dirty(moment), key=self._has_preset_node, reverse=True)
-        for first in range(0, len(keys), BATCH_SIZE):
-            if self.is_full:
-                self.mark_dirty(keys[first:])
-                return
-            if first:
-                yield None
-            for decision in self._decide_batch(keys[first : first + BATCH_SIZE], moment):
-                yield self.track_pending(decision)
-
-    def _has_preset_node(self, task_id: str) -> bool:
-        task = self.store.get(Task, task_id)
-        return task is not None and bool(task.node_id)
-
-    def _decide_batch(self, keys: Sequence[str], moment: Moment) -> list[Decision]:
-        stored = (self.store.get(Task, key) for key in keys)
-        tasks = [task for task in stored if task is not None]
-        shutdowns = _set_statuses(list(filter(_is_abandoned, tasks)), lambda _: _shutdown_status(moment))
-        return shutdowns + self._place_all(list(filter(_is_pending, tasks)), moment)
-
-    def _place_all(self, tasks: Sequence[Task], moment: Moment) -> list[Decision]:
-        """Return the decisions that assign pending tasks to nodes, or that record why they fit none.
-
-        A task that has a preset node, or that fits its preferred one, is assigned by itself. The others are placed in
-        groups with the same service and spec.
-        """
-        if not tasks or get_cluster(self.store).shutting_down:
-            self._unplaced_ids.update(task.id for task in tasks)
-            return []
-        groups: dict[ServiceVersion, list[Task]] = {}
-        decisions: list[Decision] = []
-        nodes = self._usage.nodes
-        for task in tasks:
-            if task.node_id:
-                decisions += self._assign_to_preset_node(task, moment)
-                continue
-            usage = nodes.get(preferred_node(self.store, task))
-            if usage is not None and first_failed_filter(usage, task) is None:
-                self._usage.put(_as_assigned(task, usage.node.id))
-                decisions.append(self._assign([(task, usage)], moment))
-            else:
-                groups.setdefault(service_version(task), []).append(task)
-        for group in groups.values():
-            decisions += self._place(sorted(group, key=lambda task: (task.slot, task.id)), moment)
-        return decisions
-
     def on_outcome(self, decision: Decision, verdict: Verdict | None, moment: Moment) -> None:
         """Handle a decision's outcome. If the assignment failed, stop counting its tasks on the chosen nodes."""
         super().on_outcome(decision, verdict, moment)
@@ -172,60 +226,6 @@ class Scheduler(ControlLoop):
             task = self.store.get(Task, key)
             if task is not None:
                 self._usage.put(task)
-
-    def _assign_to_preset_node(self, task: Task, moment: Moment) -> list[Decision]:
-        """Assign a global service's task to the node it was created for, or record why it does not fit there yet."""
-        usage = self._usage.nodes.get(task.node_id)
-        if usage is None:
-            return self._mark_unplaced([task], [], moment)
-        if (reason := first_failed_filter(usage, task)) is not None:
-            return self._mark_unplaced([task], [reason], moment)
-        self._usage.put(_as_assigned(task, task.node_id))
-        return [self._assign([(task, usage)], moment)]
-
-    def _place(self, group: list[Task], moment: Moment) -> list[Decision]:
-        """Choose nodes for a group of identical tasks, and record why any of them do not fit."""
-        sample = group[0]
-        nodes = list(self._usage.nodes.values())
-        placed: list[tuple[Task, NodeUsage]] = []
-        task_counts: dict[str, tuple[int, int]] = {}
-
-        def put(usage: NodeUsage) -> None:
-            task = group[len(placed)]
-            task_counts[task.id] = (usage.active_task_count(task.service_id), usage.active)
-            self._usage.put(_as_assigned(task, usage.node.id))
-            placed.append((task, usage))
-
-        choose_nodes(len(group), sample, nodes, moment.now, put)
-        starts = range(0, len(placed), TASKS_PER_DECISION)
-        decisions = [self._assign(placed[first : first + TASKS_PER_DECISION], moment, task_counts) for first in starts]
-        unplaced = group[len(placed) :]
-        if unplaced:
-            failed_filters = (first_failed_filter(usage, sample) for usage in nodes)
-            reasons = [reason for reason in failed_filters if reason is not None]
-            decisions += self._mark_unplaced(unplaced, reasons, moment)
-        return decisions
-
-    def _assign(
-        self, placed: Sequence[tuple[Task, NodeUsage]], moment: Moment, task_counts: TaskCounts | None = None
-    ) -> Decision:
-        """Return the decision that assigns each task to its node. With `task_counts`, it also logs an event."""
-        nodes = {usage.node.id: usage.node for _, usage in placed}
-        guards = [Require(Node.TABLE, node.id, version=node.version) for node in nodes.values()]
-        status = TaskStatus(TaskState.ASSIGNED, timestamp=moment.wall, message="assigned to a node")
-        operations: list[Operation] = [*guards]
-        operations += [
-            Advance(task.id, status=status, node_id=None if task.node_id else usage.node.id) for task, usage in placed
-        ]
-        keys = tuple(task.id for task, _ in placed)
-        return Decision(keys, tuple(operations), _narrate_assignment(placed, task_counts) if task_counts else ())
-
-    def _mark_unplaced(self, tasks: list[Task], reasons: Iterable[Filter], moment: Moment) -> list[Decision]:
-        """Mark tasks that fit no node as unplaced, and write the reason into their statuses if it is new."""
-        why = explain(reasons)
-        self._unplaced_ids.update(task.id for task in tasks)
-        unexplained = [task for task in tasks if detail_of(task.status) != why]
-        return _set_statuses(unexplained, lambda task: _pending_status(task, why, moment))
 
 
 def _set_statuses(tasks: Sequence[Task], status_of: Callable[[Task], TaskStatus]) -> list[Decision]:

@@ -1,5 +1,7 @@
 """Defines the records in the replicated store, one class per table.
 
+A `Service` says what should run. The leader creates a `Task` for each of its replicas, and assigns it to a `Node`.
+
 A record's `version` is the log index that last wrote it, and its `spec_version` the one that last changed its spec.
 Records are immutable, so readers, watchers and snapshots share them without copying.
 """
@@ -57,6 +59,159 @@ class _Object:
     spec_version: int = 0
     created_at: float = 0.0
     updated_at: float = 0.0
+
+
+@attrs.frozen(kw_only=True)
+class Service(_Object):
+    """A program that the cluster keeps running, as a number of tasks or as one task on every node."""
+
+    TABLE: ClassVar[str] = "service"
+
+    # What the user wants, and how far the leader has got with it, as in Swarm.
+    spec: ServiceSpec  # the desired state: what to run, how many replicas, where, and how to update them
+    previous_spec: ServiceSpec | None = None  # the target of a rollback
+    update_status: UpdateStatus | None = None  # the progress of its latest rolling update
+    job_status: JobStatus | None = None  # the progress of its latest run, if it is a job
+
+    # For commands that Swarm lacks: `stop`, `start`, `restart` and `service rebalance`.
+    run_state: RunState = RunState.RUNNING  # this alone decides whether the service may run tasks
+    revived: int = 0  # a log index: tasks that had ended by then do not count against the restart policy
+    revived_slots: Mapping[str, int] = {}  # like `revived`, for the tasks with these names only
+    restarted: bool = False  # whether its tasks were last replaced by a restart instead of an update
+    moves: tuple[Move, ...] = ()  # the rebalance in progress
+
+    # For projects that `up` runs, as Compose does.
+    file_spec: ServiceSpec | None = None  # the spec last applied from the file; any difference is a manual change
+    skipped_dependencies: tuple[str, ...] = ()  # those that `up --no-deps` left out; until the next `up` or `stop`
+    image_id: str = ""  # the pinned image of `spec` (`objects.image_pins`)
+    previous_image_id: str = ""  # the pinned image of `previous_spec`
+    container_token: str = ""  # a stopped container is reused only while this is unchanged (`objects.renewal`)
+    volumes_token: str = ""  # part of the names of its anonymous volumes
+
+    @property
+    def name(self) -> str:
+        return self.spec.name
+
+    @property
+    def awaited(self) -> tuple[Dependency, ...]:
+        """The dependencies that its new tasks wait for."""
+        return tuple(
+            dependency for dependency in self.spec.depends_on if dependency.service not in self.skipped_dependencies
+        )
+
+    @property
+    def mode(self) -> ServiceMode:
+        return self.spec.mode
+
+    @property
+    def is_job(self) -> bool:
+        return isinstance(self.spec.mode, JobMode)
+
+    @property
+    def schedule(self) -> str:
+        """The cron schedule, or "" unless this is a scheduled job."""
+        return self.mode.schedule if isinstance(self.mode, JobMode) else ""
+
+    @property
+    def stopped(self) -> bool:
+        """Whether the service may run no tasks, because the user stopped it or `up` did not select it."""
+        return self.run_state in (RunState.STOPPED, RunState.LEFT_OUT)
+
+    @property
+    def held(self) -> bool:
+        """Whether the service starts no task until `up` has applied the file."""
+        return self.run_state is RunState.HELD
+
+    @property
+    def left_out(self) -> bool:
+        """Whether the service is stopped only because `up` did not select it."""
+        return self.run_state is RunState.LEFT_OUT
+
+    @property
+    def wants_none(self) -> bool:
+        """Whether the service is stopped or scaled to 0."""
+        return self.stopped or replicas_of(self.mode) == 0
+
+
+@attrs.frozen
+class TaskStatus:
+    """A task's last observed status. Managers write it up to ASSIGNED, and the node's agent from then on."""
+
+    state: TaskState = TaskState.NEW
+    timestamp: float = 0.0  # in epoch seconds, on the observer's clock
+    message: str = ""
+    error: str = ""  # why the task is stuck or has failed, including the last line of stderr
+    pid: int = 0
+    exit_code: int | None = None
+    port: int = 0  # the task's own listening port, or 0
+    healthy_s: float = 0.0  # how long the task had been healthy when it ended
+    ports: tuple[PortConfig, ...] = ()  # the host port to which each of a container's ports is mapped
+    passed_monitor: bool = False  # whether it stayed healthy for `Task.monitor_s`; never reset
+    passed_trial: bool = False  # whether it ran for `HEALTHY_AFTER_S`; reported only if `Task.on_trial`
+    image_id: str = ""  # the image that its container was created from
+    container_id: str = ""  # set once its container has started
+    health: str = ""  # with a health check, while running: "starting", "healthy" or "unhealthy"
+    # A `TaskCause` and its detail; read them with `objects.causes`. It is text, so that a later release can add causes.
+    cause: str = ""
+    detail: str = ""
+    paused_at: float = 0.0  # when the user paused the task, in epoch seconds; 0 unless it is paused now
+    ended_by_user: bool = False  # whether the user killed or stopped it, which is a fault and not a crash
+
+
+@attrs.frozen(kw_only=True)
+class Task(_Object):
+    """One attempt to run one slot. Never moved and never restarted: a replacement is a new task in the same slot."""
+
+    TABLE: ClassVar[str] = "task"
+
+    # What it is and where it runs, as in Swarm.
+    service_id: str
+    service_name: str
+    slot: int = 0  # from 1 for replicated services; 0 for global ones, where the node is the slot
+    node_id: str = ""  # "" until the scheduler has chosen a node
+    spec: TaskSpec = TaskSpec()  # what to run: a copy of the service's task template
+    service_spec_version: int = 0  # the service's spec version that `spec` was copied from
+
+    # Its two states. Both only advance, and the node's agent works to bring `status` to `desired_state`.
+    desired_state: TaskState = TaskState.RUNNING  # what the leader wants: READY, RUNNING, SHUTDOWN or REMOVE
+    status: TaskStatus = TaskStatus()  # what was last observed, from NEW through RUNNING to an end such as FAILED
+
+    # What else it takes from its service.
+    ports: tuple[PortConfig, ...] = ()  # the service's published ports
+    service_labels: Mapping[str, str] = {}  # those of the service's labels that the templates in `spec` name
+    job_iteration: int = 0  # the number of its job's run; 0 if the service is not a job
+
+    # How the earlier tasks of its slot have ended, for the restart policy.
+    restarts: int = 0  # how many tasks in this slot exited since the service was started or changed
+    failures: int = 0  # how many of the slot's tasks in a row ended after being healthy only briefly, or never
+    streak: FailureStreak | None = None  # the exits that led to this task
+    first_failure: str = ""  # the ID of the task that began the slot's failures; a restart does not end them
+    backoff_s: float = 0.0  # by how much the slot's restart delays have grown, in total; kept only for a restart window
+
+    # Its part in an update, a restart or a move.
+    by_update: bool = False  # whether an update created this task; inherited by the replacement of a lost task
+    monitor_s: float = 0.0  # how long a task created by an update must stay healthy; 0 if not monitored
+    on_trial: bool = False  # whether other tasks are replaced once it is healthy, and it has no health check
+    must_keep_running: bool = False  # whether it replaces a server's running task, so that exit code 0 is a failure
+    replaces_healthy: bool = False  # whether an update or a restart gave up a healthy task for it
+    node_hint: str = ""  # the node that a rebalance chose, used if the task still fits there
+
+    # For development on one machine: ports, data, images and containers that outlast a task.
+    port_hint: int = 0  # the port of the slot's previous task, reused if it is free
+    data_owner: DataOwner = DataOwner.ANYONE  # which earlier tasks must end before it may use their volumes
+    image_id: str = ""  # the image to use if the engine still has it (`objects.image_pins`)
+    needs_pin: bool = False  # whether only `image_id` will do, as in a rollback
+    container_token: str = ""  # copied from the service, as is `volumes_token` (`objects.renewal`)
+    volumes_token: str = ""
+
+    @property
+    def name(self) -> str:
+        """The task's name: `web.2`, or `agent.<node id>` for a global service. See also `name_on`."""
+        return self.name_on("")
+
+    def name_on(self, node_name: str) -> str:
+        """Return the task's name: `web.2`, or for a global service `agent.n3` (the node ID if `node_name` is "")."""
+        return f"{self.service_name}.{self.slot or node_name or self.node_id}"
 
 
 @attrs.frozen
@@ -166,106 +321,6 @@ class Move:
     node_id: str
 
 
-@attrs.frozen(kw_only=True)
-class Service(_Object):
-    """A service.
-
-    `previous_spec` is the target of a rollback. `file_spec` is the spec last applied from the cluster file, so any
-    difference from it is a manual change. `run_state` alone decides whether the service may run tasks.
-    """
-
-    TABLE: ClassVar[str] = "service"
-
-    spec: ServiceSpec
-    previous_spec: ServiceSpec | None = None
-    file_spec: ServiceSpec | None = None
-    update_status: UpdateStatus | None = None
-    run_state: RunState = RunState.RUNNING
-    moves: tuple[Move, ...] = ()  # the rebalance in progress
-    job_status: JobStatus | None = None
-    revived: int = 0  # a log index: tasks that had ended by then do not count against the restart policy
-    revived_slots: Mapping[str, int] = {}  # like `revived`, for the tasks with these names only
-    restarted: bool = False  # whether its tasks were last replaced by a restart instead of an update
-    image_id: str = ""  # the pinned image of `spec` (`objects.image_pins`)
-    previous_image_id: str = ""  # the pinned image of `previous_spec`
-    container_token: str = ""  # a stopped container is reused only while this is unchanged (`objects.renewal`)
-    volumes_token: str = ""  # part of the names of its anonymous volumes
-    skipped_dependencies: tuple[str, ...] = ()  # those that `up --no-deps` left out; until the next `up` or `stop`
-
-    @property
-    def name(self) -> str:
-        return self.spec.name
-
-    @property
-    def awaited(self) -> tuple[Dependency, ...]:
-        """The dependencies that its new tasks wait for."""
-        return tuple(
-            dependency for dependency in self.spec.depends_on if dependency.service not in self.skipped_dependencies
-        )
-
-    @property
-    def mode(self) -> ServiceMode:
-        return self.spec.mode
-
-    @property
-    def is_job(self) -> bool:
-        return isinstance(self.spec.mode, JobMode)
-
-    @property
-    def schedule(self) -> str:
-        """The cron schedule, or "" unless this is a scheduled job."""
-        return self.mode.schedule if isinstance(self.mode, JobMode) else ""
-
-    @property
-    def stopped(self) -> bool:
-        """Whether the service may run no tasks, because the user stopped it or `up` did not select it."""
-        return self.run_state in (RunState.STOPPED, RunState.LEFT_OUT)
-
-    @property
-    def held(self) -> bool:
-        """Whether the service starts no task until `up` has applied the file."""
-        return self.run_state is RunState.HELD
-
-    @property
-    def left_out(self) -> bool:
-        """Whether the service is stopped only because `up` did not select it."""
-        return self.run_state is RunState.LEFT_OUT
-
-    @property
-    def wants_none(self) -> bool:
-        """Whether the service is stopped or scaled to 0."""
-        return self.stopped or replicas_of(self.mode) == 0
-
-
-@attrs.frozen
-class TaskStatus:
-    """A task's last observed status. Managers write it up to ASSIGNED, and the node's agent from then on."""
-
-    state: TaskState = TaskState.NEW
-    timestamp: float = 0.0  # in epoch seconds, on the observer's clock
-    message: str = ""
-    error: str = ""  # why the task is stuck or has failed, including the last line of stderr
-    pid: int = 0
-    exit_code: int | None = None
-    port: int = 0  # the task's own listening port, or 0
-    healthy_s: float = 0.0  # how long the task had been healthy when it ended
-    ports: tuple[PortConfig, ...] = ()  # the host port to which each of a container's ports is mapped
-    passed_monitor: bool = False  # whether it stayed healthy for `Task.monitor_s`; never reset
-    passed_trial: bool = False  # whether it ran for `HEALTHY_AFTER_S`; reported only if `Task.on_trial`
-    image_id: str = ""  # the image that its container was created from
-    container_id: str = ""  # set once its container has started
-    health: str = ""  # with a health check, while running: "starting", "healthy" or "unhealthy"
-    # A `TaskCause` and its detail; read them with `objects.causes`. It is text, so that a later release can add causes.
-    cause: str = ""
-    detail: str = ""
-    paused_at: float = 0.0  # when the user paused the task, in epoch seconds; 0 unless it is paused now
-    ended_by_user: bool = False  # whether the user killed or stopped it, which is a fault and not a crash
-
-
-NOT_STARTED = "could not be started"  # the message of a task that failed before its program ran
-NODE_WAS_RESTARTED = "node was restarted"  # the error of a task that was lost in a restart of its node
-
-
 @attrs.frozen
 class FailureStreak:
     """A slot's exits in a row (`objects.slots.exits`): the time of the first, and their number."""
@@ -274,49 +329,8 @@ class FailureStreak:
     count: int
 
 
-@attrs.frozen(kw_only=True)
-class Task(_Object):
-    """One attempt to run one slot. Never moved and never restarted: a replacement is a new task in the same slot."""
-
-    TABLE: ClassVar[str] = "task"
-
-    service_id: str
-    service_name: str
-    slot: int = 0  # from 1 for replicated services; 0 for global ones, where the node is the slot
-    node_id: str = ""
-    spec: TaskSpec = TaskSpec()
-    service_spec_version: int = 0  # the service's spec version that `spec` was copied from
-    ports: tuple[PortConfig, ...] = ()
-    port_hint: int = 0  # the port of the slot's previous task, reused if it is free
-    node_hint: str = ""  # the node that a rebalance chose, used if the task still fits there
-    failures: int = 0  # how many of the slot's tasks in a row ended after being healthy only briefly, or never
-    restarts: int = 0  # how many tasks in this slot exited since the service was started or changed
-    streak: FailureStreak | None = None  # the exits that led to this task
-    first_failure: str = ""  # the ID of the task that began the slot's failures; a restart does not end them
-    backoff_s: float = 0.0  # by how much the slot's restart delays have grown, in total; kept only for a restart window
-    must_keep_running: bool = False  # whether it replaces a server's running task, so that exit code 0 is a failure
-    replaces_healthy: bool = False  # whether an update or a restart gave up a healthy task for it
-    on_trial: bool = False  # whether other tasks are replaced once it is healthy, and it has no health check
-    by_update: bool = False  # whether an update created this task; inherited by the replacement of a lost task
-    monitor_s: float = 0.0  # how long a task created by an update must stay healthy; 0 if not monitored
-    image_id: str = ""  # the image to use if the engine still has it (`objects.image_pins`)
-    container_token: str = ""  # copied from the service, as is `volumes_token` (`objects.renewal`)
-    volumes_token: str = ""
-    job_iteration: int = 0  # the number of its job's run; 0 if the service is not a job
-    status: TaskStatus = TaskStatus()
-    desired_state: TaskState = TaskState.RUNNING
-    data_owner: DataOwner = DataOwner.ANYONE
-    needs_pin: bool = False  # whether only `image_id` will do, as in a rollback
-    service_labels: Mapping[str, str] = {}  # those of the service's labels that the templates in `spec` name
-
-    @property
-    def name(self) -> str:
-        """The task's name: `web.2`, or `agent.<node id>` for a global service. See also `name_on`."""
-        return self.name_on("")
-
-    def name_on(self, node_name: str) -> str:
-        """Return the task's name: `web.2`, or for a global service `agent.n3` (the node ID if `node_name` is "")."""
-        return f"{self.service_name}.{self.slot or node_name or self.node_id}"
+NOT_STARTED = "could not be started"  # the message of a task that failed before its program ran
+NODE_WAS_RESTARTED = "node was restarted"  # the error of a task that was lost in a restart of its node
 
 
 @attrs.frozen(kw_only=True)

@@ -138,7 +138,7 @@ class Follower:
     def on_append(self, message: Append) -> None:
         """Handle AppendEntries (Figure 2, receiver steps 2 to 5). `receiving` has already checked the term."""
         core = self.core
-        log = self.core.log
+        log = core.log
         entries = message.entries
         self._record_contact(message.source, message.session, message.round)
         if core.incoming.is_installing:
@@ -192,7 +192,7 @@ class Follower:
         Without a conflict nothing is truncated, so a delayed AppendEntries cannot remove later entries.
         """
         core = self.core
-        log = self.core.log
+        log = core.log
         if previous != log.last:
             skip = 0
             for entry in entries:
@@ -209,7 +209,7 @@ class Follower:
     def _reject(self, message: Append) -> None:
         """Reject AppendEntries, with a hint of the last index at which the logs may match (section 5.3)."""
         core = self.core
-        log = self.core.log
+        log = core.log
         at = max(log.commit, log.last_possible_match(message.previous_index, message.previous_term))
         index = message.previous_index
         asked = message.previous_term

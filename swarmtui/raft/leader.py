@@ -58,110 +58,6 @@ class Leader:
         self.replication.set_peers(self.core.members.ids)
         self.membership.on_members_changed()
 
-    # ---- time ----
-
-    def deadline(self) -> float | None:
-        due = self.contact_check_at
-        if self.progress:  # a leader without peers need not wake up for heartbeats
-            due = min(due, self.heartbeat_at)
-        if self.notice_at is not None:
-            due = min(due, self.notice_at)
-        if self.transfer.target:
-            due = min(due, self.transfer.gives_up_at)
-        oldest = self.core.log.oldest_write_at
-        return due if oldest is None else min(due, oldest + self.core.disk_patience_s)
-
-    def tick(self) -> None:
-        """Check the quorum and the disk, then send the heartbeats and commit notices that are due."""
-        core = self.core
-        now = self.core.now
-        if now >= self.contact_check_at and not self._still_has_quorum():
-            return
-        if core.disk_is_stuck():
-            core.become_follower(
-                core.ballot.term, "", Why("disk-hangs", patience_ms=round(core.disk_patience_s * 1000))
-            )
-            return
-        self.transfer.tick()
-        if now >= self.heartbeat_at:
-            self.heartbeat_at = now + core.options.heartbeat_s
-            if self.reads.waiting and self.may_read:
-                self.reads.begin(core.log.commit)  # do not wait for the previous round, which may be lost
-            self.replication.heartbeat(self.reads.number)
-            self._confirm_reads()
-            self.membership.tick()
-        if self.notice_at is not None and now >= self.notice_at:
-            self.notice_at = None
-            self.replication.send_commit_notice(self.notice_commit, self.reads.number)
-            if core.log.commit > self.notice_commit:
-                self._schedule_commit_notice()
-
-    def quorum_heard_at(self) -> float:
-        """Return the time of the last contact with a quorum. The leader counts as always in contact with itself."""
-        heard: dict[str, float] = {self.core.node_id: self.core.now}
-        for peer, progress in self.progress.items():
-            heard_at = progress.heard_at
-            heard[peer] = self.silent_since if heard_at is None else max(heard_at, self.silent_since)
-        return self.core.members.quorum.majority_value(heard, NEVER)
-
-    def contact_age(self) -> float | None:
-        """Return the seconds since a quorum last replied, or None if that is an election timeout or more."""
-        age = self.core.now - self.quorum_heard_at()
-        return age if age < self.core.options.election_timeout_s else None
-
-    def unheard_s(self, now: float) -> float:
-        """Return for how long, in total, this leader has been out of contact with a majority."""
-        if self.is_unheard:
-            return self._unheard_before_s + now - self._unheard_since
-        return self._unheard_before_s
-
-    def _still_has_quorum(self) -> bool:
-        """Step down and return False if no quorum has replied within an election timeout (etcd's CheckQuorum)."""
-        core = self.core
-        patience_s = self.core.options.election_timeout_s
-        heard_at = self.quorum_heard_at()
-        if core.now < heard_at + patience_s:  # computed as in `deadline`, so that both round the same way
-            self._report_contact(heard_at)
-            return True
-        core.become_follower(core.ballot.term, "", self._lost_quorum_reason(patience_s))
-        return False
-
-    def _report_contact(self, heard_at: float) -> None:
-        """Report when contact with a majority is lost or regained, and schedule the next check."""
-        core = self.core
-        options = self.core.options
-        is_unheard = core.now >= heard_at + options.silence_s
-        if is_unheard and not self.is_unheard:
-            core.narrate("hears no majority", self._lost_quorum_reason(options.silence_s))
-            self._unheard_since = heard_at
-        elif self.is_unheard and not is_unheard:
-            core.narrate("hears a majority again")
-            self._unheard_before_s = self.unheard_s(core.now)
-        self.is_unheard = is_unheard
-        self.contact_check_at = heard_at + (options.election_timeout_s if is_unheard else options.silence_s)
-
-    def _lost_quorum_reason(self, patience_s: float) -> Why:
-        core = self.core
-        heard = self.replication.responsive_voters(patience_s)
-        quorum = self.core.members.quorum
-        return Why(
-            "contact-lost",
-            heard=quorum.count_text(heard),
-            needed=quorum.majority_text,
-            patience_ms=round(patience_s * 1000),
-            hears=[core.name(id) for id in heard],
-        )
-
-    def on_gap(self) -> None:
-        self.silent_since = self.core.now
-        self.contact_check_at = self.core.now + self.core.options.silence_s
-        self.membership.on_gap()
-
-    def end(self) -> None:
-        """Refuse all unconfirmed reads on stepping down."""
-        for read in self.reads.abandon():
-            self._refuse_read(read, Why("leadership-lost", term=self.core.ballot.term))
-
     # ---- proposals ----
 
     def propose(self, proposal: Proposed) -> None:
@@ -223,7 +119,7 @@ class Leader:
     def advance_commit(self) -> None:
         """Advance commitIndex to the highest index durable on a quorum, if its entry is from this term (Figure 8)."""
         core = self.core
-        log = self.core.log
+        log = core.log
         held = {peer: progress.match for peer, progress in self.progress.items()}
         held[core.node_id] = log.durable
         index = core.members.quorum.majority_value(held, 0)
@@ -290,6 +186,110 @@ class Leader:
 
     def on_unreachable(self, peer: str) -> None:
         self.replication.on_unreachable(peer)
+
+    # ---- time ----
+
+    def deadline(self) -> float | None:
+        due = self.contact_check_at
+        if self.progress:  # a leader without peers need not wake up for heartbeats
+            due = min(due, self.heartbeat_at)
+        if self.notice_at is not None:
+            due = min(due, self.notice_at)
+        if self.transfer.target:
+            due = min(due, self.transfer.gives_up_at)
+        oldest = self.core.log.oldest_write_at
+        return due if oldest is None else min(due, oldest + self.core.disk_patience_s)
+
+    def tick(self) -> None:
+        """Check the quorum and the disk, then send the heartbeats and commit notices that are due."""
+        core = self.core
+        now = core.now
+        if now >= self.contact_check_at and not self._still_has_quorum():
+            return
+        if core.disk_is_stuck():
+            core.become_follower(
+                core.ballot.term, "", Why("disk-hangs", patience_ms=round(core.disk_patience_s * 1000))
+            )
+            return
+        self.transfer.tick()
+        if now >= self.heartbeat_at:
+            self.heartbeat_at = now + core.options.heartbeat_s
+            if self.reads.waiting and self.may_read:
+                self.reads.begin(core.log.commit)  # do not wait for the previous round, which may be lost
+            self.replication.heartbeat(self.reads.number)
+            self._confirm_reads()
+            self.membership.tick()
+        if self.notice_at is not None and now >= self.notice_at:
+            self.notice_at = None
+            self.replication.send_commit_notice(self.notice_commit, self.reads.number)
+            if core.log.commit > self.notice_commit:
+                self._schedule_commit_notice()
+
+    def quorum_heard_at(self) -> float:
+        """Return the time of the last contact with a quorum. The leader counts as always in contact with itself."""
+        heard: dict[str, float] = {self.core.node_id: self.core.now}
+        for peer, progress in self.progress.items():
+            heard_at = progress.heard_at
+            heard[peer] = self.silent_since if heard_at is None else max(heard_at, self.silent_since)
+        return self.core.members.quorum.majority_value(heard, NEVER)
+
+    def contact_age(self) -> float | None:
+        """Return the seconds since a quorum last replied, or None if that is an election timeout or more."""
+        age = self.core.now - self.quorum_heard_at()
+        return age if age < self.core.options.election_timeout_s else None
+
+    def unheard_s(self, now: float) -> float:
+        """Return for how long, in total, this leader has been out of contact with a majority."""
+        if self.is_unheard:
+            return self._unheard_before_s + now - self._unheard_since
+        return self._unheard_before_s
+
+    def _still_has_quorum(self) -> bool:
+        """Step down and return False if no quorum has replied within an election timeout (etcd's CheckQuorum)."""
+        core = self.core
+        patience_s = core.options.election_timeout_s
+        heard_at = self.quorum_heard_at()
+        if core.now < heard_at + patience_s:  # computed as in `deadline`, so that both round the same way
+            self._report_contact(heard_at)
+            return True
+        core.become_follower(core.ballot.term, "", self._lost_quorum_reason(patience_s))
+        return False
+
+    def _report_contact(self, heard_at: float) -> None:
+        """Report when contact with a majority is lost or regained, and schedule the next check."""
+        core = self.core
+        options = core.options
+        is_unheard = core.now >= heard_at + options.silence_s
+        if is_unheard and not self.is_unheard:
+            core.narrate("hears no majority", self._lost_quorum_reason(options.silence_s))
+            self._unheard_since = heard_at
+        elif self.is_unheard and not is_unheard:
+            core.narrate("hears a majority again")
+            self._unheard_before_s = self.unheard_s(core.now)
+        self.is_unheard = is_unheard
+        self.contact_check_at = heard_at + (options.election_timeout_s if is_unheard else options.silence_s)
+
+    def _lost_quorum_reason(self, patience_s: float) -> Why:
+        core = self.core
+        heard = self.replication.responsive_voters(patience_s)
+        quorum = core.members.quorum
+        return Why(
+            "contact-lost",
+            heard=quorum.count_text(heard),
+            needed=quorum.majority_text,
+            patience_ms=round(patience_s * 1000),
+            hears=[core.name(id) for id in heard],
+        )
+
+    def on_gap(self) -> None:
+        self.silent_since = self.core.now
+        self.contact_check_at = self.core.now + self.core.options.silence_s
+        self.membership.on_gap()
+
+    def end(self) -> None:
+        """Refuse all unconfirmed reads on stepping down."""
+        for read in self.reads.abandon():
+            self._refuse_read(read, Why("leadership-lost", term=self.core.ballot.term))
 
     # ---- reads ----
 

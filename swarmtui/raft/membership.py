@@ -101,7 +101,7 @@ class LeaderMembership:
 
     def _why_change_must_wait(self, asked: MembersAsked) -> Why | None:
         core = self.core
-        members = self.core.members
+        members = core.members
         if asked.term != core.ballot.term:
             return Why("wrong-term", asked=asked.term, mine=core.ballot.term)
         if self.transfer.target:
@@ -163,7 +163,7 @@ class LeaderMembership:
         """Take the next step once the current configuration and an entry from this term are committed."""
         self.due_at = NEVER
         core = self.core
-        members = self.core.members
+        members = core.members
         for peer in members.previous.members:
             if peer.id in members.removed and peer.id != core.node_id:
                 own_membership.send_removed_notice(core, peer.id)  # a removed peer no longer receives AppendEntries

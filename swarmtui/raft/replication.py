@@ -73,7 +73,7 @@ class Replication:
     def _send_entries(self, peer: str, progress: Progress) -> bool:
         """Send one batch starting at nextIndex. If it has been compacted, try a snapshot and return False."""
         core = self.core
-        log = self.core.log
+        log = core.log
         previous_term = log.term_at(progress.next - 1)
         if previous_term is None:
             return self._begin_snapshot(peer, progress)

@@ -76,7 +76,7 @@ class NewEpoch:
     def _crash_all_under_load(self) -> None:
         """Cut the power to all nodes during a burst of writes, so that their logs end at different indexes."""
         cluster = self.cluster
-        leader = self.cluster.leader
+        leader = cluster.leader
         assert leader is not None
         for _ in range(PROPOSAL_COUNT):
             payload = leader.machine.payload(self.rng, PAYLOAD_BYTES_MAX)

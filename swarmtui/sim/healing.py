@@ -69,7 +69,7 @@ class Healing:
     def run_until_recovered(self) -> None:
         """Run until the cluster has recovered. Raises InvariantViolation if that takes too long."""
         cluster = self.cluster
-        timeout_s = self.cluster.parameters.options.election_timeout_s
+        timeout_s = cluster.parameters.options.election_timeout_s
         lost_count = sum(1 for node in cluster.nodes.values() if node.lost)
         began = cluster.now
         deadline = began + max(HEALING_S, HEALING_TIMEOUTS * timeout_s) + REPLACING_S * lost_count
@@ -149,7 +149,7 @@ class Healing:
         each other's votes, which does not affect the members.
         """
         cluster = self.cluster
-        options = self.cluster.parameters.options
+        options = cluster.parameters.options
         seconds = STEADY_TIMEOUTS * options.election_timeout_s
         cluster.run_until(
             cluster.now + 2 * cluster.parameters.client_patience_s, lambda: not self.clients.busy_clients()

@@ -18,8 +18,8 @@ MUTATIONS = (
         name="S13-leader-that-hears-nobody-goes-on",
         rule="a leader that can send and not hear is replaced",
         file="swarmtui/raft/leader.py",
-        old="patience_s = self.core.options.election_timeout_s",
-        new="patience_s = self.core.options.election_timeout_s * 1e6",
+        old="patience_s = core.options.election_timeout_s",
+        new="patience_s = core.options.election_timeout_s * 1e6",
         tests=(script("S13_one_way_cut"),),
     ),
     Mutation(

@@ -90,6 +90,32 @@ class Consensus:
         self._no_block_until = -math.inf  # when the event loop may block on the disk again
         self._sleep = trio.CancelScope()  # the driver waits in this scope, whose deadline is its timer
 
+    # ---- the driver ----
+
+    async def run(self, wiring: Wiring) -> None:
+        """Step whenever an input was fed or a timer is due, until cancelled.
+
+        Any exception must end the node, because an incomplete step may have lost a Write or applied half of an entry.
+        """
+        self._wiring = wiring
+        self._wakeup.set()
+        try:
+            while True:
+                # `_move_timer` moves this scope's deadline, so a write does not pay for a new scope.
+                with trio.CancelScope(deadline=NODE_CLOCK.real(self._deadline())) as self._sleep:
+                    while self._error is None:
+                        await self._wakeup.wait()
+                        self.step()
+                if self._error is not None:
+                    raise self._error
+                self.proposals.expire_overdue(NODE_CLOCK.now())
+                self._tick()
+                self.step()
+        finally:
+            self._wiring = None  # a late disk result must not start another step
+            self.proposals.abandon("this manager is shutting down")
+            self.reads.abandon("this manager is shutting down")
+
     def feed(self, input: Input) -> None:  # noqa: A002 - the core's own term
         """Feed an input to the core, and let the driver's task carry out the effects.
 
@@ -100,24 +126,6 @@ class Consensus:
         except Exception as error:
             self._error = error
         self._wakeup.set()
-
-    def _feed_proposals(self, proposed: Input) -> None:
-        """Feed proposals to the core during a step, which then carries out their effects."""
-        self.core.feed(proposed, NODE_CLOCK.now())
-
-    def _on_proposal(self) -> None:
-        """Wake the driver, so that it flushes a new proposal to the core.
-
-        During a disk write that is unnecessary, because the write's result triggers the next step.
-        """
-        if not self._is_writing:
-            self._wakeup.set()
-        elif (deadline := NODE_CLOCK.real(self.proposals.deadline)) < self._sleep.deadline:
-            self._sleep.deadline = deadline  # the call must time out even if the disk hangs
-
-    def _feed_read(self, request: ReadAsked) -> None:
-        self._no_block_until = NODE_CLOCK.now() + NO_BLOCK_AFTER_READ_S
-        self.feed(request)
 
     def feed_and_step(self, *inputs: Input) -> None:
         """Feed inputs to the core and run `step` at once, which may raise."""
@@ -130,6 +138,115 @@ class Consensus:
             raise
         self.step()
 
+    def step(self) -> None:
+        """Carry out the effects of all inputs fed so far, and apply a slice of the committed entries.
+
+        After an exception, such as InvariantViolation, no further step runs and the node must end.
+        """
+        wiring = self._wiring
+        if wiring is None or self._error is not None:
+            return  # the driver is not running
+        try:
+            self._step(wiring)
+        except Exception as error:
+            self._error = error
+            raise
+
+    def _step(self, wiring: Wiring) -> None:
+        self._flush_proposals()
+        effects = self._drain()
+        if effects:
+            self._carry_out(effects, wiring)
+        self._write_to_disk(wiring)
+        if self._to_apply:
+            self._apply_committed(wiring)
+        self._move_timer()
+        if effects:
+            wiring.status_changed()
+
+    def _drain(self) -> list[Effect]:
+        """Take the core's effects, and notify `reads`, so that later reads wait for a new quorum confirmation."""
+        effects = self.core.drain()
+        self.reads.start_new_batch()
+        return effects
+
+    def _carry_out(self, effects: Sequence[Effect], wiring: Wiring) -> None:
+        wiring.send_all(effects)
+        for effect in effects:
+            match effect:
+                case Send():
+                    continue
+                case Write():
+                    wiring.enqueue_disk(effect)
+                case Apply(entries):
+                    self._to_apply.extend(entries)
+                case Accepted():
+                    if not self._requests.on_response(effect):
+                        self.proposals.on_accepted(effect)
+                case Refused():
+                    if not self._requests.on_response(effect):
+                        self._raft_events.refused("write", effect.why)
+                        self.proposals.on_refused(effect)
+                case ReadReady() | ReadRefused():
+                    if isinstance(effect, ReadRefused):
+                        self._raft_events.refused("read", effect.why)
+                    self.reads.on_response(effect)
+                case RoleChanged():
+                    effect.leader = node_of(effect.leader)
+                    wiring.role_changed(effect)
+                    self._waiting_for_leader.unpark_all()
+                case Narrate():
+                    self._raft_events.narrate(effect)
+                case MembersChanged():
+                    wiring.members_changed()
+                case Expelled():
+                    wiring.expelled(effect.reason)
+                case _:
+                    wiring.enqueue_disk(effect)
+
+    def _write_to_disk(self, wiring: Wiring) -> None:
+        # `start_disk_writes` returns a result if it waited for the write. Feeding that may produce another write.
+        while (written := wiring.start_disk_writes(self._may_block_on_disk)) is not None:
+            self.core.feed(written, NODE_CLOCK.now())
+            self._carry_out(self._drain(), wiring)
+
+    def _apply_committed(self, wiring: Wiring) -> None:
+        self._apply_next_entries(wiring)
+        if self.core.has_effects:
+            self._carry_out(self._drain(), wiring)
+        if self._to_apply:
+            self._wakeup.set()  # apply the rest after other tasks have run
+
+    def _apply_next_entries(self, wiring: Wiring) -> None:
+        store = self.store
+        index = 0
+        size_bytes = 0
+        slice_ends_at = trio.current_time() + APPLY_SLICE_S
+        for _ in range(min(APPLY_SLICE_ENTRIES, len(self._to_apply))):
+            entry = self._to_apply.popleft()
+            index = entry.index
+            size_bytes += len(entry.data)
+            results: Sequence[Result] = ()
+            if entry.kind is EntryKind.TRANSACTIONS:
+                results = store.apply(index, entry.term, entry.data)
+                self.transactions_applied += len(results)
+            else:
+                store.skip(index, entry.term)
+            self.proposals.on_applied(index, entry.term, results)  # any kind of entry can overwrite a proposal
+            if size_bytes >= APPLY_SLICE_BYTES or trio.current_time() >= slice_ends_at:
+                break
+        self.core.feed(Applied(index), NODE_CLOCK.now())
+        wiring.applied(index)
+
+    def on_snapshot_installed(self, effect: InstallSnapshot, state: Frozen) -> None:
+        """Replace the store's contents with `state`, from a leader's snapshot that is now on disk."""
+        self._to_apply.clear()
+        self.store.adopt(state)
+        self.proposals.on_snapshot_installed(effect.mark.index)
+        self.feed(SnapshotInstalled(effect.mark))
+
+    # ---- what the rest of the node asks ----
+
     @property
     def leader_id(self) -> str:
         """The leader's node ID, or "" if it is unknown. Cheaper than `status`, since every write needs it."""
@@ -138,19 +255,6 @@ class Consensus:
     async def wait_for_leader_change(self) -> None:
         """Wait until this node learns of a new leader or loses the current one."""
         await self._waiting_for_leader.park()
-
-    @property
-    def _is_writing(self) -> bool:
-        """Whether this node leads and has a disk write in progress.
-
-        New proposals could not be written yet, so they wait and share the next write and round. Batches therefore grow
-        with the load, and an idle leader does not wait.
-        """
-        return self.core.role.kind is Role.LEADER and self.core.log.oldest_write_at is not None
-
-    def _may_block_on_disk(self) -> bool:
-        """Whether the event loop may block on a disk write: at most one call is pending, and no read was recent."""
-        return self.proposals.pending_call_count <= 1 and self.core.now >= self._no_block_until
 
     def status(self) -> Status:
         """Return the core's status, with members identified by node ID and the timer in real seconds."""
@@ -196,29 +300,7 @@ class Consensus:
         member_ids = self.member_ids(target)
         self._requests.transfer(member_ids[0] if member_ids else target, on_result)
 
-    async def run(self, wiring: Wiring) -> None:
-        """Step whenever an input was fed or a timer is due, until cancelled.
-
-        Any exception must end the node, because an incomplete step may have lost a Write or applied half of an entry.
-        """
-        self._wiring = wiring
-        self._wakeup.set()
-        try:
-            while True:
-                # `_step` moves this scope's deadline, so a write does not pay for a new scope.
-                with trio.CancelScope(deadline=NODE_CLOCK.real(self._deadline())) as self._sleep:
-                    while self._error is None:
-                        await self._wakeup.wait()
-                        self.step()
-                if self._error is not None:
-                    raise self._error
-                self.proposals.expire_overdue(NODE_CLOCK.now())
-                self._tick()
-                self.step()
-        finally:
-            self._wiring = None  # a late disk result must not start another step
-            self.proposals.abandon("this manager is shutting down")
-            self.reads.abandon("this manager is shutting down")
+    # ---- the timer ----
 
     def _deadline(self) -> float:
         """When the core's next timer or a proposal's timeout is due."""
@@ -235,109 +317,48 @@ class Consensus:
             self.core.feed(Gap(), now)  # this machine slept, so the peers' silence means nothing
         self.core.feed(Tick(), now)  # one tick fires every timer that is due
 
-    def step(self) -> None:
-        """Carry out the effects of all inputs fed so far, and apply a slice of the committed entries.
-
-        After an exception, such as InvariantViolation, no further step runs and the node must end.
-        """
-        wiring = self._wiring
-        if wiring is None or self._error is not None:
-            return  # the driver is not running
-        try:
-            self._step(wiring)
-        except Exception as error:
-            self._error = error
-            raise
-
-    def _step(self, wiring: Wiring) -> None:
-        if self.proposals.has_unflushed and not self._is_writing:
-            self.proposals.flush()
-        effects = self._drain()
-        if effects:
-            self._carry_out(effects, wiring)
-        # `start_disk_writes` returns a result if it waited for the write. Feeding that may produce another write.
-        while (written := wiring.start_disk_writes(self._may_block_on_disk)) is not None:
-            self.core.feed(written, NODE_CLOCK.now())
-            self._carry_out(self._drain(), wiring)
-        if self._to_apply:
-            self._apply_next_entries(wiring)
-            if self.core.has_effects:
-                self._carry_out(self._drain(), wiring)
-            if self._to_apply:
-                self._wakeup.set()  # apply the rest after other tasks have run
+    def _move_timer(self) -> None:
+        """Move the driver's timer to an earlier deadline at once, and to a later one only if it is about to fire."""
         deadline = NODE_CLOCK.real(self._deadline())
         timer_at = self._sleep.deadline
-        # An earlier deadline moves the timer at once. A later one moves it only if it is about to fire.
         should_postpone = deadline > timer_at and timer_at < NODE_CLOCK.real(self.core.now) + TIMER_IMMINENT_S
         if deadline < timer_at or should_postpone:
             self._sleep.deadline = deadline
-        if effects:
-            wiring.status_changed()
 
-    def _drain(self) -> list[Effect]:
-        """Take the core's effects, and notify `reads`, so that later reads wait for a new quorum confirmation."""
-        effects = self.core.drain()
-        self.reads.start_new_batch()
-        return effects
+    # ---- batching ----
 
-    def _carry_out(self, effects: Sequence[Effect], wiring: Wiring) -> None:
-        wiring.send_all(effects)
-        for effect in effects:
-            match effect:
-                case Send():
-                    continue
-                case Write():
-                    wiring.enqueue_disk(effect)
-                case Apply(entries):
-                    self._to_apply.extend(entries)
-                case Accepted():
-                    if not self._requests.on_response(effect):
-                        self.proposals.on_accepted(effect)
-                case Refused():
-                    if not self._requests.on_response(effect):
-                        self._raft_events.refused("write", effect.why)
-                        self.proposals.on_refused(effect)
-                case ReadReady() | ReadRefused():
-                    if isinstance(effect, ReadRefused):
-                        self._raft_events.refused("read", effect.why)
-                    self.reads.on_response(effect)
-                case RoleChanged():
-                    effect.leader = node_of(effect.leader)
-                    wiring.role_changed(effect)
-                    self._waiting_for_leader.unpark_all()
-                case Narrate():
-                    self._raft_events.narrate(effect)
-                case MembersChanged():
-                    wiring.members_changed()
-                case Expelled():
-                    wiring.expelled(effect.reason)
-                case _:
-                    wiring.enqueue_disk(effect)
+    def _flush_proposals(self) -> None:
+        """Pass the waiting proposals to the core as one batch, unless they must wait for a disk write."""
+        if self.proposals.has_unflushed and not self._is_writing:
+            self.proposals.flush()
 
-    def _apply_next_entries(self, wiring: Wiring) -> None:
-        store = self.store
-        index = 0
-        size_bytes = 0
-        slice_ends_at = trio.current_time() + APPLY_SLICE_S
-        for _ in range(min(APPLY_SLICE_ENTRIES, len(self._to_apply))):
-            entry = self._to_apply.popleft()
-            index = entry.index
-            size_bytes += len(entry.data)
-            results: Sequence[Result] = ()
-            if entry.kind is EntryKind.TRANSACTIONS:
-                results = store.apply(index, entry.term, entry.data)
-                self.transactions_applied += len(results)
-            else:
-                store.skip(index, entry.term)
-            self.proposals.on_applied(index, entry.term, results)  # any kind of entry can overwrite a proposal
-            if size_bytes >= APPLY_SLICE_BYTES or trio.current_time() >= slice_ends_at:
-                break
-        self.core.feed(Applied(index), NODE_CLOCK.now())
-        wiring.applied(index)
+    def _feed_proposals(self, proposed: Input) -> None:
+        """Feed proposals to the core during a step, which then carries out their effects."""
+        self.core.feed(proposed, NODE_CLOCK.now())
 
-    def on_snapshot_installed(self, effect: InstallSnapshot, state: Frozen) -> None:
-        """Replace the store's contents with `state`, from a leader's snapshot that is now on disk."""
-        self._to_apply.clear()
-        self.store.adopt(state)
-        self.proposals.on_snapshot_installed(effect.mark.index)
-        self.feed(SnapshotInstalled(effect.mark))
+    def _on_proposal(self) -> None:
+        """Wake the driver, so that it flushes a new proposal to the core.
+
+        During a disk write that is unnecessary, because the write's result triggers the next step.
+        """
+        if not self._is_writing:
+            self._wakeup.set()
+        elif (deadline := NODE_CLOCK.real(self.proposals.deadline)) < self._sleep.deadline:
+            self._sleep.deadline = deadline  # the call must time out even if the disk hangs
+
+    def _feed_read(self, request: ReadAsked) -> None:
+        self._no_block_until = NODE_CLOCK.now() + NO_BLOCK_AFTER_READ_S
+        self.feed(request)
+
+    @property
+    def _is_writing(self) -> bool:
+        """Whether this node leads and has a disk write in progress.
+
+        New proposals could not be written yet, so they wait and share the next write and round. Batches therefore grow
+        with the load, and an idle leader does not wait.
+        """
+        return self.core.role.kind is Role.LEADER and self.core.log.oldest_write_at is not None
+
+    def _may_block_on_disk(self) -> bool:
+        """Whether the event loop may block on a disk write: at most one call is pending, and no read was recent."""
+        return self.proposals.pending_call_count <= 1 and self.core.now >= self._no_block_until

@@ -132,9 +132,9 @@ class SimulatedDisk:
         if newest is not None and (newest.index > self.last_index or not self._log_matches_snapshot(newest)):
             self.base = newest.index
             self.entries = []
-        configuration = self.newest.configuration if self.newest else self.genesis
+        configuration = newest.configuration if newest else self.genesis
         return Restored(
-            hard_state=self.hard_state, snapshot=self.newest, configuration=configuration, entries=tuple(self.entries)
+            hard_state=self.hard_state, snapshot=newest, configuration=configuration, entries=tuple(self.entries)
         )
 
     def _log_matches_snapshot(self, mark: SnapshotMark) -> bool:
