@@ -47,7 +47,7 @@ from swarmtui.console.share.app import ShareableApp
 from swarmtui.console.state import ConsoleState
 from swarmtui.console.terminal.hangup import leave_on_signals
 from swarmtui.console.terminal.screen_diff import ScreenDiff
-from swarmtui.console.terminal.textual_internals import rebind, wait_until_mounted
+from swarmtui.console.terminal.textual_internals import rebind
 from swarmtui.console.theme_switcher import ThemeSwitcher
 from swarmtui.console.theming import VARIABLE_DEFAULTS
 from swarmtui.console.view import View
@@ -260,7 +260,6 @@ class ConsoleApp(ShareableApp):
 
     async def run_action(self, action: str | ActionParseResult, *args: Any, **options: Any) -> bool:
         """Run an action, or refuse it if this kind of cluster lacks it. Aliases and custom keys also pass here."""
-        await wait_until_mounted(self.main_screen)  # mounting sets the focus
         # `check_action("submit")` is false while a dialog or the input line is open, which then gets the key.
         if action in unavailable_actions(self.state.model.capabilities) and self.check_action("submit", ()):
             self.notify(

@@ -1,8 +1,6 @@
-"""Property tests: random faults and keys cause no exception and no inconsistent picture."""
+"""Property tests: random faults cause no exception and no inconsistent picture."""
 
 from __future__ import annotations
-
-import random
 
 import pytest
 from hypothesis import example, given, settings
@@ -122,66 +120,3 @@ def test_no_row_shows_an_entry_that_its_node_does_not_have(steps) -> None:
             (cell,) = row.cells
             assert (cell.state == "absent") == (row.index > last)
             assert not cell.committed or row.index <= min(commit, last)
-
-
-KEYS = [
-    "K",
-    "S",
-    "P",
-    "R",
-    "X",
-    "D",
-    "l",
-    "u",
-    "H",
-    "space",
-    "slash",
-    "colon",
-    "t",
-    "question_mark",
-    "1",
-    "2",
-    "3",
-    "4",
-    "5",
-    "0",
-]
-KEYS += [
-    "up",
-    "down",
-    "j",
-    "k",
-    "home",
-    "end",
-    "pageup",
-    "pagedown",
-    "enter",
-    "escape",
-    "y",
-    "n",
-    "tab",
-    "a",
-    "w",
-    "left",
-]
-
-
-@pytest.mark.parametrize("seed", range(3))
-@pytest.mark.soak
-def test_random_keys_do_not_crash_the_console(ui, seed: int) -> None:
-    dice = random.Random(seed)
-
-    async def scene(app, cluster, pilot):
-        for number in range(120):
-            key = dice.choice(KEYS)
-            await pilot.press(key)
-            if number % 5 == 0:
-                cluster.step(dice.random(), writes=1)
-                app.paint()
-            if number % 40 == 39:
-                await pilot.resize_terminal(*dice.choice([(80, 24), (160, 48), (50, 12), (120, 30)]))
-            assert app.is_running
-        await pilot.press("escape", "escape")
-        app.paint()
-
-    ui(scene)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 
 import pytest
+from textual import events
 
 from swarmtui.console.cluster_screen import ClusterScreen
 from swarmtui.console.model.observations import OutputSeen
@@ -105,7 +106,7 @@ def test_a_colon_typed_while_the_console_starts_keeps_the_keys_after_it(monkeypa
     typing, mount = [], ClusterScreen.on_mount
 
     async def on_mount(screen) -> None:
-        typing.append(asyncio.create_task(app.run_action("command")))
+        typing.append(asyncio.create_task(app.on_event(events.Key("colon", ":"))))
         await asyncio.sleep(0)
         mount(screen)
 

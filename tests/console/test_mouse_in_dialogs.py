@@ -42,7 +42,7 @@ def test_a_click_sends_a_write_to_the_leader_that_is_cut_off(ui):
 def test_clicks_turn_and_close_a_page(ui):
     async def scene(app, cluster, pilot):
         await click(app, pilot, "? help")
-        await click(app, pilot, "SIGKILL")
+        await click(app, pilot, "A cluster of nodes")
         assert app.screen is not app.main_screen
         await click(app, pilot, "esc ─")
         assert app.screen is app.main_screen

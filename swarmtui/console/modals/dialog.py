@@ -26,6 +26,11 @@ class Dialog(SteadyModalScreen[T]):
         """Close the dialog, unless it is closed already. A second key or click may have been queued for it."""
         return super().dismiss(result) if self.is_active else AwaitComplete()
 
+    def replace_with(self, dialog: Dialog[T]) -> None:
+        """Show another dialog instead, unless this one is closed already. Textual would replace the screen below."""
+        if self.is_active:
+            self.app.switch_screen(dialog)
+
     def render_lines(self, crop: Region) -> list[Strip]:
         shade = self.styles.background
         stack = self.app.screen_stack

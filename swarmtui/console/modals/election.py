@@ -11,7 +11,6 @@ from rich.text import Text
 from textual import on
 from textual.binding import Binding, BindingType
 from textual.events import Mount, Resize
-from textual.widgets import Static
 
 from swarmtui.console.drawing.ink import Line, to_ascii
 from swarmtui.console.drawing.styles import resolve_style
@@ -64,7 +63,7 @@ class ElectionPage(TextPage):
     def _draw(self) -> None:
         width = max(WIDTH_MIN, min(WIDTH_MAX, self.app.size.width - FRAME))
         lines = election_lines(self._elections[self._term], width)
-        self.query_one(Static).update(Text("\n").join(map(self._to_rich_text, lines)))
+        self._content.update(Text("\n").join(map(self._to_rich_text, lines)))
 
     def _to_rich_text(self, line: Line) -> Text:
         styled = Text()
@@ -81,7 +80,7 @@ class ElectionPage(TextPage):
 
     def _switch_election(self, step: int) -> None:
         if step in self._terms_by_offset:
-            self.app.switch_screen(ElectionPage(self._elections, self._terms_by_offset[step], self._view))
+            self.replace_with(ElectionPage(self._elections, self._terms_by_offset[step], self._view))
 
 
 def election_lines(events: Sequence[Event], width: int) -> list[Line]:

@@ -52,6 +52,9 @@ class TextPage(Dialog[None]):
         self.more_keys: list[PageKey] = []
         self.source = lines if callable(lines) else None
         self.text = self._printable_text(lines() if callable(lines) else lines)
+        # A query would fail in a callback that runs after the page was closed.
+        self._content = Static(self.text, markup=False)
+        self._page = VerticalScroll(self._content, id="page", classes="dialog")
 
     def _printable_text(self, lines: Sequence[str]) -> str:
         left_out = len(lines) - TEXT_LINES_MAX
@@ -62,13 +65,12 @@ class TextPage(Dialog[None]):
         return "\n".join(map(to_ascii, safe) if self.ascii_only else safe)
 
     def compose(self) -> ComposeResult:
-        with VerticalScroll(id="page", classes="dialog") as page:
-            page.border_title = escape(self._printable_text([self.page_title]))  # Textual parses titles as markup
-            yield Static(self.text, markup=False)
+        self._page.border_title = escape(self._printable_text([self.page_title]))  # Textual parses titles as markup
+        yield self._page
 
     def on_mount(self) -> None:
         self.app.clear_notifications()  # a notification would cover part of the page
-        self.query_one("#page").focus()
+        self._page.focus()
         if self.source is not None:
             self.set_interval(RELOAD_INTERVAL_S, self.reload)
 
@@ -77,18 +79,17 @@ class TextPage(Dialog[None]):
 
     def _show_key_hints(self) -> None:
         """List the page's keys in its frame. The arrows appear only if the page can scroll."""
-        page = self.query_one("#page", VerticalScroll)
         scroll_keys = []
-        if page.max_scroll_y:
+        if self._page.max_scroll_y:
             scroll_keys.append("↑ ↓ more")
-        if page.max_scroll_x:
+        if self._page.max_scroll_x:
             scroll_keys.append("← → rest")
         links = [f"[@click=screen.{key.action}]{key.label}[/]" for key in (*self.more_keys, PageKey("esc", "leave"))]
-        page.border_subtitle = self._printable_text(["   ".join([*scroll_keys, *links])])
+        self._page.border_subtitle = self._printable_text(["   ".join([*scroll_keys, *links])])
 
     def on_click(self, event: events.Click) -> None:
         """Close the page at a click beside it, unless that is the second half of the double click that opened it."""
-        is_beside = not self.query_one("#page").region.contains_point(event.screen_offset)
+        is_beside = not self._page.region.contains_point(event.screen_offset)
         if is_beside and event.chain == 1:
             self.dismiss(None)
 
@@ -97,16 +98,16 @@ class TextPage(Dialog[None]):
         text = self._printable_text(self.source())
         if text != self.text:
             self.text = text
-            self.query_one(Static).update(text)
+            self._content.update(text)
 
     def action_copy(self) -> None:
         self.app.run_worker(copy_text(self.app, self.text, "this page"))
 
     def action_scroll(self, rows: int) -> None:
-        self.query_one("#page", VerticalScroll).scroll_relative(y=rows, animate=False)
+        self._page.scroll_relative(y=rows, animate=False)
 
     def action_move_sideways(self, columns: int) -> None:
-        self.query_one("#page", VerticalScroll).scroll_relative(x=columns, animate=False)
+        self._page.scroll_relative(x=columns, animate=False)
 
     async def action_command(self) -> None:
         """Close the page and open the `:` line. Otherwise the letters of a typed command would trigger actions."""

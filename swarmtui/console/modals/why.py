@@ -28,6 +28,6 @@ class WhyPage(TextPage):
 
     def action_next(self) -> None:
         if self._rest:
-            self.app.switch_screen(WhyPage(self._rest, self.app.size.width, ascii_only=self.ascii_only))
+            self.replace_with(WhyPage(self._rest, self.app.size.width, ascii_only=self.ascii_only))
         else:
             self.dismiss(None)

@@ -11,7 +11,7 @@ from textual.events import Ready
 from textual.filter import LineFilter
 
 from swarmtui.console.terminal.sixteen_colours import filters_for_terminal
-from swarmtui.console.terminal.textual_internals import FilteredApp, rebind
+from swarmtui.console.terminal.textual_internals import BaseApp, rebind
 
 if TYPE_CHECKING:
     from swarmtui.console.share.presenter import Share
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 HIDE_KEY = "ctrl+o"
 
 
-class ShareableApp(FilteredApp):
+class ShareableApp(BaseApp):
     """Set `share` before running the application to show its screen to viewers."""
 
     BINDINGS: ClassVar[list[BindingType]] = [Binding("ctrl+z", "suspend_process", show=False, priority=True)]

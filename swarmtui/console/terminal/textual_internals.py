@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any, TypeVar
 
 from rich.console import RenderableType
+from textual import events
 from textual._compositor import ChopsUpdate, CompositorUpdate
 from textual.app import App
 from textual.binding import Binding
@@ -17,8 +18,23 @@ __all__ = ["ChopsUpdate", "CompositorUpdate"]
 T = TypeVar("T")
 
 
-class FilteredApp(App[int]):
-    """An application that can change what is sent to the terminal, for which Textual has no public hook."""
+class BaseApp(App[int]):
+    """An application that holds input back while a screen opens, and can change what is sent to the terminal."""
+
+    async def on_event(self, event: events.Event) -> None:
+        # Textual would deliver a key before the screen has its widgets and its focus.
+        if isinstance(event, events.InputEvent | events.Paste):
+            while self.screen_stack and not self.screen.is_mounted:
+                await self.screen._mounted_event.wait()
+            if not self.screen_stack or self._is_on_removed_widget(event):  # Textual would crash
+                return
+        await super().on_event(event)
+
+    def _is_on_removed_widget(self, event: events.Event) -> bool:
+        """Whether the mouse is on a widget, such as a notification, that was removed since the last layout."""
+        if not isinstance(event, events.MouseDown | events.MouseMove):
+            return False
+        return any(not widget.is_attached for widget, _ in self.screen.get_widgets_at(event.x, event.y))
 
     def filter_update(self, update: RenderableType) -> RenderableType:
         return update
@@ -70,8 +86,3 @@ def whole_screen(app: App[Any]) -> RenderableType:
     update = app.screen._compositor.render_update(full=True, screen_stack=app._background_screens)
     assert update is not None
     return update
-
-
-async def wait_until_mounted(screen: Screen[Any]) -> None:
-    """Wait until the screen is mounted. Textual delivers keys even before that."""
-    await screen._mounted_event.wait()
