@@ -132,6 +132,8 @@ class ClusterScreen(Screen[None]):
         snapshot = view.snapshot
         self.set_class(snapshot.connection is ConnectionState.STALE, "-stale")
         current_pane = self.current_pane
+        if current_pane is self.nodes and not self.nodes.is_current_pane:  # by Tab or a click
+            self._show_log_boxes()
         for pane in (self.nodes, *self.panes.values()):
             pane.is_current_pane = pane is current_pane
         self._is_focus_on_nodes = current_pane is self.nodes
@@ -316,6 +318,7 @@ class ClusterScreen(Screen[None]):
             self.active = number
         else:
             self.is_full = False
+            self._show_log_boxes()
         if focus:
             self._is_focus_on_nodes = not number
         self._arrange_panes()
@@ -327,6 +330,11 @@ class ClusterScreen(Screen[None]):
         if focus:  # focus immediately, because the next key may act on this pane's selection
             self.set_focus(self.panes[number] if number else self.nodes)
         self._schedule_repaint()
+
+    def _show_log_boxes(self) -> None:
+        """Return to the newest entries, because a log that was scrolled stays a list."""
+        if not self.log_grid.following:
+            self.log_grid.follow(True)
 
     def toggle_full_screen(self) -> None:
         self.is_full = not self.is_full

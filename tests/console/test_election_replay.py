@@ -86,6 +86,7 @@ def test_the_key_is_offered_after_a_kill_and_plays_the_election_on_the_cards(ui,
         assert "━ ▸ n3 ━" in screens[-2]
         assert "committed the first entry" in screens[-2]
         assert "PAST" not in screens[-1]
+        assert "space live" not in screens[-1]
         assert not cluster.ran
 
     ui(scene)
@@ -97,7 +98,9 @@ def test_any_other_move_of_the_view_ends_the_replay(ui):
         await run_for(app, cluster, 7)
         cluster.apply_command("kill", "n1")
         await run_for(app, cluster, 2)
-        assert "slow motion" not in await press(app, pilot, "i", "space")
+        assert "space live" in await press(app, pilot, "i")
+        assert "slow motion" not in await press(app, pilot, "space")
+        assert app.state.held_view is None
         await press(app, pilot, "i", "right_square_bracket")
         moment = app.state.held_view.moment
         await run_for(app, cluster, 20)
