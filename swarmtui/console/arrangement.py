@@ -35,7 +35,8 @@ SERVICES_SHARE = 5  # in the swarm layout, the services' rows take at most a fif
 CHART_ROWS = 5  # with its frame
 BRIEF_CHART_ROWS = 2  # one for writes and one for connections
 WRITES_ONLY_CHART_ROWS = 1
-CONNECTIONS_HEIGHT_MIN = 25  # from this height, the chart of connections has priority over the tasks on the cards
+CONNECTIONS_HEIGHT_MIN = 24 - HEADER_AND_KEY_ROWS  # from this height, their chart has priority over taller cards
+ARROW_ROWS = 1  # above the cards; the first row that the node strip gives up
 WHAT_HAPPENED_ROWS_MIN = 2  # a notice, which has no frame
 SHORT_WHAT_HAPPENED_ROWS = 4  # the least that has a frame
 WHAT_HAPPENED_ROWS = 5
@@ -122,7 +123,10 @@ def _rows_below_log(needs: PaneNeeds) -> int:
 
 
 def _arrange_narrow_raft(needs: PaneNeeds, area: Region) -> Regions:
-    """Place the nodes, a list and "What happened". If space is short, omit the graph, then tasks, then cards."""
+    """Place the nodes, a list and "What happened". If space is short, omit the chart, then tasks, then cards.
+
+    A chart that shows connections is kept longer, because nothing else says at all times whether users are served.
+    """
     shows_log_diagram = needs.active == RAFT and not needs.lists_entries
     pane_rows = needs.managers + TABLE_EDGES if shows_log_diagram else LIST_ROWS_MIN
     node_rows = min(needs.nodes[-1], area.height - pane_rows - WHAT_HAPPENED_ROWS_MIN)
@@ -143,10 +147,18 @@ def _arrange_narrow_raft(needs: PaneNeeds, area: Region) -> Regions:
     # "What happened" comes last and gets all the rows that remain. `banner_rows` is how many to keep free for it.
     is_tall = needs.height + HEADER_AND_KEY_ROWS >= TALL
     banner_rows = TALL_WHAT_HAPPENED_ROWS if is_tall else SHORT_WHAT_HAPPENED_ROWS
-    node_rows += rows_for_tasks(needs, node_rows, spare - max(banner_rows, needs.notice) - _rows_kept_for_chart(needs))
+    kept_for_chart = _rows_kept_for_chart(needs)
+    if kept_for_chart:
+        banner_rows = max(banner_rows, WHAT_HAPPENED_ROWS)  # a fault's cost in connections needs a row
+        rows_missing_for_frame = SHORT_WHAT_HAPPENED_ROWS + kept_for_chart - spare
+        if rows_missing_for_frame == ARROW_ROWS and node_rows > needs.nodes[0]:
+            node_rows -= ARROW_ROWS
+    node_rows += rows_for_tasks(needs, node_rows, spare - max(banner_rows, needs.notice) - kept_for_chart)
     spare = area.height - node_rows - pane_rows
     shows_services = (
-        needs.services and spare >= WHAT_HAPPENED_ROWS and area.width >= WHAT_HAPPENED_WIDTH_MIN + BRIEF_SERVICES_WIDTH
+        needs.services
+        and spare - kept_for_chart >= WHAT_HAPPENED_ROWS
+        and area.width >= WHAT_HAPPENED_WIDTH_MIN + BRIEF_SERVICES_WIDTH
     )
     if shows_services:
         banner_rows = TALL_WHAT_HAPPENED_ROWS
@@ -156,8 +168,8 @@ def _arrange_narrow_raft(needs: PaneNeeds, area: Region) -> Regions:
         chart_rows = WRITES_ONLY_CHART_ROWS
     else:
         chart_rows = 0
-    if spare - _rows_kept_for_chart(needs) >= WHAT_HAPPENED_ROWS_MIN:  # the connections may reduce it to a notice
-        chart_rows = max(chart_rows, _rows_kept_for_chart(needs))
+    if spare - kept_for_chart >= WHAT_HAPPENED_ROWS_MIN:  # the connections may reduce it to a notice
+        chart_rows = max(chart_rows, kept_for_chart)
     blank_rows = needs.managers - 1  # between the managers' logs
     if spare - chart_rows - blank_rows > AMPLE_SPARE_ROWS:
         pane_rows += blank_rows

@@ -14,6 +14,8 @@ from swarmtui.console.model.connection_history import ConnectionTotals
 from swarmtui.console.model.costs import describe_cost
 from swarmtui.console.model.dirty_flags import DirtyFlags
 from swarmtui.console.model.observations import ConnectionsSeen, RecordsSeen
+from swarmtui.console.panes.what_happened import WhatHappenedPane
+from swarmtui.console.view import View
 from swarmtui.objects.records import Service, UpdateStatus
 from swarmtui.objects.run_state import RunState
 from swarmtui.objects.states import UpdateState
@@ -58,7 +60,10 @@ def plain(spans) -> str:
         (ConnectionTotals(accepted=4, broken=1), "4 connections, 1 open connection broke"),
         (ConnectionTotals(broken=3), "3 open connections broke"),
         (ConnectionTotals(accepted=9, closed_s=1.5), "port closed for 1.5 s"),
-        (ConnectionTotals(failed=1, closed_s=5, is_closed=True), "port closed for 5.0 s so far, 1 connection failed"),
+        (
+            ConnectionTotals(failed=1, closed_s=5, is_closed=True),
+            "port closed for 5.0 s so far, at least 1 connection failed",
+        ),
     ],
 )
 def test_a_cost_says_none_failed_only_if_every_connection_was_served(connections: ConnectionTotals, text: str) -> None:
@@ -187,6 +192,18 @@ def test_without_traffic_there_is_no_row_and_no_cost(observed) -> None:
     assert costs_of(observed.snapshot(), "n1") == []
 
 
+@pytest.mark.parametrize("width", [58, 78, 118])
+def test_failed_connections_are_left_out_last(observed, width: int) -> None:
+    lose_quorum(observed.cluster)
+    closed = PortCount(8080, "web", failed=2, broken=1, closed_s=1.0, is_closed=True)
+    pass_seconds(observed.cluster, 3, PortCount(8081, "api", {"t2": 3}), closed)
+    view = View(observed.snapshot(), observed.model.log, (), observed.model.output, observed.now)
+    for room in range(1, 8):
+        rows = [plain(row) for row in WhatHappenedPane().rows(view, width, room)]
+        assert len(rows) <= room
+        assert "web: port closed" in " ".join(rows)
+
+
 def test_connection_counts_cause_no_extra_repaint() -> None:
     news = DirtyFlags()
     news.add(ConnectionsSeen(ConnectionCounts(1.8, (SERVED,))), 1.8)
@@ -194,7 +211,7 @@ def test_connection_counts_cause_no_extra_repaint() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("size", [(100, 30), (120, 30), (120, 36), (160, 48)])
+@pytest.mark.parametrize("size", [(80, 24), (100, 30), (120, 30), (120, 36), (160, 48)])
 def test_the_chart_shows_writes_stopping_and_connections_continuing_without_a_quorum(size: tuple[int, int]) -> None:
     app, cluster = scripted()
 

@@ -101,6 +101,7 @@ class Banner:
     faults: tuple[int, ...] = attrs.field(default=(), eq=False)
     task: str = attrs.field(default="", eq=False)  # the name of the task, if it reports a signal to one
     paused_service: str = attrs.field(default="", eq=False)  # the service's ID, if it reports a paused update
+    bad_news: tuple[str, ...] = attrs.field(default=(), eq=False)  # the steps that are left out last for lack of room
 
     @property
     def cause(self) -> str:

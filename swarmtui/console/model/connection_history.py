@@ -35,8 +35,12 @@ class ConnectionTotals:
         return self.closed_s > 0
 
     @property
+    def are_all_served(self) -> bool:
+        return not (self.waiting or self.failed or self.broken or self.was_closed)
+
+    @property
     def has_trouble(self) -> bool:
-        return bool(self.waited or self.waiting or self.failed or self.broken or self.was_closed)
+        return bool(self.waited) or not self.are_all_served
 
     def combined_with(self, other: ConnectionTotals) -> ConnectionTotals:
         """Add the connections of another port in the same second."""

@@ -64,10 +64,14 @@ class Cost:
     def _is_closed(self, service: str) -> bool:
         return service in self.services and self.services[service].is_closed
 
-    def steps(self) -> list[str]:
-        """Describe the cost of each service, as steps of a banner."""
-        names = sorted(self.services, key=lambda name: (not self.services[name].has_trouble, name))
-        return [f"{name}: {describe_cost(self.services[name])}" for name in names[:SERVICES_MAX]]
+    def steps(self) -> dict[str, ConnectionTotals]:
+        """Describe the cost of each service as a step of a banner, the worst first. Each step maps to its numbers."""
+
+        def rank(name: str) -> tuple[bool, bool, str]:
+            return self.services[name].are_all_served, not self.services[name].has_trouble, name
+
+        names = sorted(self.services, key=rank)[:SERVICES_MAX]
+        return {f"{name}: {describe_cost(self.services[name])}": self.services[name] for name in names}
 
 
 class Costs:
@@ -115,8 +119,10 @@ class Costs:
         cost = self._costs.get(row.since)
         if cost is None or not cost.services:
             return row
-        parts = (*row.parts[:STEPS_BEFORE_COST], *cost.steps(), *row.parts[STEPS_BEFORE_COST:])
-        return attrs.evolve(row, parts=parts)
+        steps = cost.steps()
+        parts = (*row.parts[:STEPS_BEFORE_COST], *steps, *row.parts[STEPS_BEFORE_COST:])
+        bad_news = tuple(step for step, totals in steps.items() if not totals.are_all_served)
+        return attrs.evolve(row, parts=parts, bad_news=bad_news)
 
 
 def _network_fault_times(rows: Iterable[Banner], host: HostReport | None) -> set[float]:
@@ -153,10 +159,10 @@ def describe_cost(connections: ConnectionTotals) -> str:
         parts.append(f"port closed for {format_duration(connections.closed_s)}{so_far}")
     elif count:
         parts.append(_count_text(count))
-        if not (connections.failed or connections.broken or connections.waiting):
+        if connections.are_all_served:
             parts.append("none failed")
     if connections.failed and connections.was_closed:
-        parts.append(f"{_count_text(connections.failed)} failed")
+        parts.append(f"at least {_count_text(connections.failed)} failed")
     elif connections.failed:
         parts.append(f"{connections.failed:,} failed")
     if connections.broken:

@@ -29,6 +29,8 @@ WRAP_WIDTH_MIN = 9
 FAULT_TEXT_WIDTH_MIN = 16  # the notes after a fault's text cannot shorten it further
 BANNER_INKS = {"good": "", "warn": "warn", "bad": "error"}
 
+WrappedStep = tuple[list[str], str]  # its rows and its style
+
 
 class WhatHappenedPane(FramedPane):
     """Shows the newest fault first. Below FRAMED_ROWS_MIN rows it becomes a notice without a frame."""
@@ -285,10 +287,13 @@ def _banner_rows(banner: Banner, view: View, width: int, room: int, *, is_over: 
         steps += [(one_line(reason), "quiet") for reason in banner.why]
     head = Pen(width).write(f" {view.format_time(banner.since)}  ", "quiet")
     head.write(cause, "" if is_over else "strong")
-    if banner.steps and (room == 1 or len(f" → {steps[0][0]}") < head.room):
+    bad_news = [one_line(step) for step in banner.bad_news]
+    if room == 1 and bad_news and not is_over:
+        head.write(" → ", "quiet").write(bad_news[0], "error")
+    elif banner.steps and (room == 1 or len(f" → {steps[0][0]}") < head.room):
         head.write(" → ", "quiet").write(*steps.pop(0))
     lines = [head.line()]
-    wrapped_steps = _fit_steps(steps, text_width - len("├ "), room - len(lines))
+    wrapped_steps = _fit_steps(steps, bad_news, max(WRAP_WIDTH_MIN, text_width - len("├ ")), room - len(lines))
     for number, (rows, step_ink) in enumerate(wrapped_steps, 1):
         branch, continuation = ("╰", " ") if number == len(wrapped_steps) else ("├", "│")
         for position, text in enumerate(rows):
@@ -297,20 +302,36 @@ def _banner_rows(banner: Banner, view: View, width: int, room: int, *, is_over: 
     return lines[:room]
 
 
-def _fit_steps(steps: Sequence[Span], width: int, room: int) -> list[tuple[list[str], str]]:
-    """Wrap each step, and return (rows, style) for those that fit. Steps share a row if space is short."""
-    wrapped_steps = [(textwrap.wrap(text, max(width, WRAP_WIDTH_MIN)), ink) for text, ink in steps]
+def _fit_steps(steps: Sequence[Span], bad_news: Sequence[str], width: int, room: int) -> list[WrappedStep]:
+    """Return the steps that fit into `room` rows. Later steps are left out first, and those in `bad_news` last."""
+    kept = list(steps)
+    while kept and room > 0:
+        wrapped_steps = _wrap_steps(kept, width, room)
+        if _row_count(wrapped_steps) <= room:
+            return wrapped_steps
+        ordinary = [position for position, (text, _) in enumerate(kept) if text not in bad_news]
+        text, ink = kept.pop(ordinary[-1] if ordinary else -1)
+        if not kept and text in bad_news:
+            return [(textwrap.wrap(text, width, max_lines=room, placeholder=" …"), ink)]
+    return []
+
+
+def _wrap_steps(steps: Sequence[Span], width: int, room: int) -> list[WrappedStep]:
+    """Wrap each step. Steps share a row if they would otherwise need more than `room` rows."""
+    wrapped_steps = [(textwrap.wrap(text, width), ink) for text, ink in steps]
     position = 0
-    while sum(len(rows) for rows, _ in wrapped_steps) > room and position + 1 < len(wrapped_steps):
+    while _row_count(wrapped_steps) > room and position + 1 < len(wrapped_steps):
         (first, ink), (second, other_ink) = wrapped_steps[position : position + 2]
         joined = "; ".join([*first, *second])
         if ink == other_ink and len(first) == len(second) == 1 and len(joined) <= width:
             wrapped_steps[position : position + 2] = [([joined], ink)]
         else:
             position += 1
-    while sum(len(rows) for rows, _ in wrapped_steps) > max(0, room):
-        wrapped_steps.pop()
     return wrapped_steps
+
+
+def _row_count(steps: Sequence[WrappedStep]) -> int:
+    return sum(len(rows) for rows, _ in steps)
 
 
 def _draw_paragraph(glyph: str, parts: Sequence[str], ink: str, width: int, max_rows: int) -> list[Line]:
