@@ -23,6 +23,7 @@ from tests.real_engine.container_engine import OwnEngine, own_engine, why_unavai
 
 pytest_plugins = [
     "tests.support.surroundings",
+    "tests.support.failure_reports",
     "tests.support.required",
     "tests.support.skipped",
     "tests.docker_swarm.fake_engine",

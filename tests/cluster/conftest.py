@@ -25,6 +25,7 @@ from swarmtui.wire.node_calls import GetStatus
 from tests.real_engine.container_engine import OwnEngine
 from tests.support.forked import forks
 from tests.support.waiting import wait_for
+from tests.support.failure_reports import real_clusters
 
 T = TypeVar("T")
 ROOT = Path(__file__).parents[2]
@@ -66,6 +67,8 @@ class RealCluster:
     """One cluster in its own directory. `command` runs swarmtui with this interpreter."""
 
     def __init__(self, directory: Path) -> None:
+        real_clusters.add(self)
+        self.has_ended = False
         self.directory = directory
         self.command = [sys.executable, "-m", "swarmtui"]
         self.environment = {
@@ -255,6 +258,7 @@ restart_policy = {{ condition = "any", delay = "0s" }}
 
 def ended(real: RealCluster) -> None:
     """Shut the cluster down, and assert that no process remains."""
+    real.has_ended = True
     for process in real.everything():
         try:
             process.send_signal(signal.SIGCONT)

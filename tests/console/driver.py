@@ -7,6 +7,7 @@ from swarmtui.console.terminal.screen_files import screen_text
 from tests.console.fake_cluster import ScriptedCluster
 from tests.console.fake_nodes import fake_manifest
 from tests.console.scenes import run_for
+from tests.support.last_seen import last_seen
 
 TURNS_MAX = 50
 
@@ -25,7 +26,7 @@ async def until(app, pilot, holds) -> None:
         if holds():
             return
         app.paint()
-    raise AssertionError(f"never came true; the screen shows\n{shown(app)}")
+    raise AssertionError(f"never came true; {last_seen(holds)}\nthe screen shows\n{shown(app)}")
 
 
 async def settle(app, pilot) -> None:

@@ -30,6 +30,7 @@ from swarmtui.console.start import open_console
 from swarmtui.health.quorum import QuorumHealth
 from tests.cluster.conftest import RealCluster, ended
 from tests.support.waiting import wait_for
+from tests.support.last_seen import last_seen
 
 pytestmark = pytest.mark.cluster
 
@@ -76,7 +77,8 @@ class Console:
             if found := holds(snapshot):
                 return found
             await asyncio.sleep(0.02)
-        raise AssertionError(f"{what} did not come about; quorum {snapshot.quorum}, banner {snapshot.banner}")
+        seen = last_seen(lambda: holds(snapshot))
+        raise AssertionError(f"{what} did not come about; quorum {snapshot.quorum}, banner {snapshot.banner}; {seen}")
 
     async def whole(self) -> None:
         def is_whole(snapshot: Any) -> bool:

@@ -20,7 +20,7 @@ from swarmtui.project.file_text import FileText
 from tests.docs.commands_page import PAGE, page
 
 ROOT = Path(__file__).parents[2]
-PAGES = [ROOT / "README.md", *sorted((ROOT / "docs").rglob("*.md"))]
+PAGES = [ROOT / "README.md", ROOT / "tests/README.md", *sorted((ROOT / "docs").rglob("*.md"))]
 KEYS = {
     "[cluster]": cluster_file.CLUSTER_KEYS,
     "[raft]": cluster_file.RAFT_KEYS,

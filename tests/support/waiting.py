@@ -9,6 +9,7 @@ from typing import TypeVar
 import pytest
 import trio
 import trio.testing
+from tests.support.last_seen import last_seen
 
 T = TypeVar("T")
 FIRST_INTERVAL_S, INTERVAL_MAX_S = 0.02, 0.3  # the interval doubles, because a poll may contact every node
@@ -20,7 +21,7 @@ def wait_for(what: str, poll: Callable[[], T], timeout_s: float = 30.0, interval
     deadline, interval_s = time.monotonic() + timeout_s, FIRST_INTERVAL_S
     while not (seen := poll()):
         if time.monotonic() >= deadline:
-            pytest.fail(f"timed out after {timeout_s:g} s waiting for {what}; last seen: {seen!r}")
+            pytest.fail(f"timed out after {timeout_s:g} s waiting for {what}; {last_seen(poll)}")
         time.sleep(min(interval_s, interval_max_s))
         interval_s = min(2 * interval_s, interval_max_s)
     return seen
@@ -35,4 +36,4 @@ async def until(
         while not (seen := poll()):
             await pause(TRIO_INTERVAL_S)
         return seen
-    raise AssertionError(f"timed out after {timeout_s:g} s: {what}")
+    raise AssertionError(f"timed out after {timeout_s:g} s waiting for {what}; {last_seen(poll)}")

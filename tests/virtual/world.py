@@ -29,6 +29,7 @@ from tests.virtual.network import Network
 from tests.virtual.patches import EPOCH, install_run_queue, patched
 from tests.virtual.processes import CURRENT, FIRST_PID, Process
 from tests.virtual.tasks import PROGRAMS, TaskProcess
+from tests.support.last_seen import last_seen
 
 T = TypeVar("T")
 
@@ -154,7 +155,7 @@ class World:
     async def until(self, condition: Callable[[], object], limit_s: float, what: str) -> None:
         deadline = trio.current_time() + limit_s
         while not condition():
-            assert trio.current_time() < deadline, f"waited {limit_s:g} s for {what}"
+            assert trio.current_time() < deadline, f"waited {limit_s:g} s for {what}; {last_seen(condition)}"
             await trio.sleep(POLL_INTERVAL_S)
 
     def trace(self) -> list[str]:
