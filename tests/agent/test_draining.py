@@ -13,7 +13,7 @@ from swarmtui.objects.records import Task
 from swarmtui.objects.specs import PortConfig
 from swarmtui.objects.states import TaskState
 from tests.agent.fakes import make_task
-from tests.agent.test_health import FAILURE, RunnerHarness
+from tests.agent.health_checks import FAILURE, RunnerHarness
 
 
 @pytest.mark.parametrize("reason", ["shutdown", "remove", "stop", "unhealthy"])

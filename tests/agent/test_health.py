@@ -3,11 +3,8 @@
 from __future__ import annotations
 
 import os
-from collections.abc import AsyncIterator, Awaitable, Callable
-from contextlib import asynccontextmanager
-from functools import partial
+from collections.abc import Awaitable, Callable
 from pathlib import Path
-from typing import Any
 
 import attrs
 import pytest
@@ -20,17 +17,14 @@ from swarmtui.agent.processes.probes import ProcessPorts, make_builtin_probe
 from swarmtui.agent.task.executor import Exit, TaskAction
 from swarmtui.agent.task_runner import TaskRunner
 from swarmtui.objects.health import HealthTiming, enabled_health_check, health_timing
-from swarmtui.objects.records import Task, TaskStatus
 from swarmtui.objects.specs import ContainerSpec, HealthConfig, RestartPolicy, TaskSpec
 from swarmtui.objects.states import RestartCondition, TaskState
-from tests.agent.fakes import FakeExecutor, make_task
+from tests.agent.health_checks import FAILURE, RunnerHarness, server, wait_until_healthy, with_check
 from tests.agent.helpers import Sleepers
-from tests.agent.processes.test_executor import executor, shell
-from tests.support.ports import free_port
+from tests.agent.processes.helpers import executor, shell
 from tests.support.waiting import until
 
 PACE = HealthTiming(interval_s=10, timeout_s=5, retries=3, start_period_s=0, start_interval_s=1)
-FAILURE = "nothing listens"
 
 
 def feed(health: TaskHealth, now: float, failure: str, took_s: float = 0.0) -> HealthState:
@@ -94,45 +88,6 @@ def test_unset_timings_get_their_defaults() -> None:
 
 
 # ---- the runner ----
-
-
-class RunnerHarness:
-    """A task runner with a fake workload, and the statuses that it reported."""
-
-    def __init__(self, drain: Any = None, **health: Any) -> None:
-        check = HealthConfig(("TCP", "1"), **health)
-        self.task = make_task("t1", spec=TaskSpec(ContainerSpec(healthcheck=check)))
-        self.executor = FakeExecutor()
-        self.reports: list[TaskStatus] = []
-        self._drain = drain
-        self.runner = self._make_runner()
-
-    def change_task(self, **changes: Any) -> None:
-        """Replace the runner, which must not have started, with one for a changed task."""
-        self.task = attrs.evolve(self.task, **changes)
-        self.runner = self._make_runner()
-
-    def _make_runner(self) -> TaskRunner:
-        return TaskRunner(
-            self.task,
-            self.executor,
-            dict,
-            lambda _, status: self.reports.append(status),
-            self._persist,
-            print,
-            drain=self._drain,
-        )
-
-    async def _persist(self, task: Task, status: TaskStatus) -> None:
-        await trio.lowlevel.checkpoint()
-
-    @property
-    def state(self) -> TaskState:
-        return self.reports[-1].state if self.reports else TaskState.NEW
-
-    @property
-    def probes(self) -> int:
-        return self.executor.workloads["t1"].actions.count("probe")
 
 
 async def test_a_task_is_starting_until_it_is_healthy(autojump_clock: trio.testing.MockClock) -> None:
@@ -285,22 +240,6 @@ async def test_a_paused_task_is_not_probed(autojump_clock: trio.testing.MockCloc
 # ---- the probes ----
 
 
-@asynccontextmanager
-async def server(answer: bytes) -> AsyncIterator[int]:
-    """Run a server that responds to any request with `answer`, and yield its port."""
-
-    async def serve(stream: trio.SocketStream) -> None:
-        await stream.receive_some(1000)
-        await stream.send_all(answer)
-        await stream.aclose()
-
-    async with trio.open_nursery() as nursery:
-        (listener,) = await trio.open_tcp_listeners(free_port(), host="127.0.0.1")
-        nursery.start_soon(partial(trio.serve_listeners, serve, [listener]))
-        yield listener.socket.getsockname()[1]
-        nursery.cancel_scope.cancel()
-
-
 def probe(test: tuple[str, ...], port: int = 0, directory: Path = Path()) -> Callable[[], Awaitable[str]]:
     """Return a probe that treats this process as the task."""
     return make_builtin_probe(
@@ -385,14 +324,3 @@ async def test_a_check_command_has_the_tasks_environment_and_is_killed_on_cancel
         for each in (workload, other):  # The tasks themselves are still running.
             await each.apply_action(TaskAction.KILL)
             assert (await each.wait()).code == 137
-
-
-def with_check(task: Task, test: tuple[str, ...]) -> Task:
-    container = attrs.evolve(task.spec.container_spec, healthcheck=HealthConfig(test))
-    return attrs.evolve(task, spec=attrs.evolve(task.spec, container_spec=container))
-
-
-async def wait_until_healthy(probe_once: Callable[[], Awaitable[str]]) -> None:
-    with trio.fail_after(10):
-        while await probe_once():
-            await trio.sleep(0.01)

@@ -9,7 +9,7 @@ import trio.testing
 from swarmtui.agent.task.executor import TaskAction
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.states import TaskState
-from tests.agent.test_health import FAILURE, RunnerHarness
+from tests.agent.health_checks import FAILURE, RunnerHarness
 
 
 @pytest.fixture

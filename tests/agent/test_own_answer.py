@@ -18,8 +18,8 @@ from swarmtui.agent.task.ports import is_free
 from swarmtui.objects.specs import HealthConfig, PortConfig
 from swarmtui.objects.states import PublishMode
 from tests.agent.fakes import make_task
-from tests.agent.processes.test_executor import executor, shell
-from tests.agent.test_health import server, wait_until_healthy, with_check
+from tests.agent.health_checks import server, wait_until_healthy, with_check
+from tests.agent.processes.helpers import executor, shell
 from tests.support.ports import free_port, needs_ipv6
 from tests.support.shell import PYTHON
 from tests.support.waiting import until

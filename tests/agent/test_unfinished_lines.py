@@ -2,17 +2,16 @@
 
 from __future__ import annotations
 
-import math
-import os
 from pathlib import Path
 
 import pytest
 import trio
 
 from swarmtui.agent.launcher.client import LauncherLink
-from swarmtui.agent.launcher.output import LINE_BYTES_MAX, OUTPUT_NAME, OutputRecorder
+from swarmtui.agent.launcher.output import LINE_BYTES_MAX, OUTPUT_NAME
 from swarmtui.agent.task.output import OutputReader, TextSearch
 from swarmtui.wire.task_calls import OutputLine
+from tests.agent.recorded_output import record
 
 
 def stored(directory: Path) -> list[OutputLine]:
@@ -20,19 +19,6 @@ def stored(directory: Path) -> list[OutputLine]:
     lines = [line for chunk in iter(lambda: reader.read_chunk()[0], []) for line in chunk]
     reader.close()
     return lines
-
-
-def record(directory: Path, *writes: bytes, is_terminal: bool = False) -> OutputRecorder:
-    """Record these writes, with a flush after each."""
-    read, write = os.pipe()
-    recorder = OutputRecorder(str(directory), {read: "stderr"}, is_terminal=is_terminal)
-    for data in writes:
-        os.write(write, data)
-        recorder.read(read)
-        recorder.flush(math.inf)
-    os.close(write)
-    recorder.finish()
-    return recorder
 
 
 @pytest.mark.parametrize("cut", range(1, 16))

@@ -14,8 +14,8 @@ from collections import defaultdict
 from collections.abc import Callable
 from functools import partial
 
+from tests.docker_swarm.projects import PASSWORD, REGISTRY, Project, box, private_registry
 from tests.docker_swarm.real_swarm import RealSwarm, real_swarm, wait_until
-from tests.docker_swarm.test_stack_deploy import PASSWORD, REGISTRY, Project, box, private_registry
 from tests.real_engine.container_engine import IMAGE
 
 SERVICES, RUNS = 50, 3

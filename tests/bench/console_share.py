@@ -20,7 +20,7 @@ import psutil
 
 from tests.cluster.conftest import RealCluster, ended
 from tests.console.real_terminal import on_terminal
-from tests.console.share.test_browser import shared_url
+from tests.console.share.urls import shared_url
 from tests.console.share.viewer import changes_until, request
 
 

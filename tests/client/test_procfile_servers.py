@@ -5,7 +5,7 @@ import pytest
 from swarmtui.client.health import _expected_port
 from swarmtui.objects.records import Task, TaskStatus
 from swarmtui.objects.states import TaskState
-from tests.project.test_procfile import procfile
+from tests.project.procfiles import procfile
 
 
 @pytest.mark.parametrize(

@@ -23,9 +23,9 @@ from swarmtui.objects.records import Node, Task
 from swarmtui.objects.states import TaskState
 from swarmtui.wire.node_calls import GetStatus
 from tests.real_engine.container_engine import OwnEngine
+from tests.support.failure_reports import real_clusters
 from tests.support.forked import forks
 from tests.support.waiting import wait_for
-from tests.support.failure_reports import real_clusters
 
 T = TypeVar("T")
 ROOT = Path(__file__).parents[2]

@@ -18,7 +18,7 @@ from swarmtui.objects.specs import RestartPolicy
 from swarmtui.objects.states import RestartCondition, TaskState
 from tests.console.driver import lines_after
 from tests.console.scenes import project_header
-from tests.console.test_service_faults import CUT, SLOW, inject
+from tests.console.service_faults import CUT, SLOW, inject
 
 
 def pause(cluster, name: str, *, paused: bool = True) -> str:

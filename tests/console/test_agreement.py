@@ -9,8 +9,8 @@ from swarmtui.console.model.observations import HostSeen, MarkSeen
 from swarmtui.console.panes.badge import health_badge
 from swarmtui.objects.states import TaskState
 from swarmtui.wire.host_calls import PublishedPort
-from tests.console.test_recordings import loaded_replay, record
-from tests.console.test_timeline import folded, stream_of
+from tests.console.recordings import loaded_replay, record
+from tests.console.timelines import folded, stream_of
 
 
 @pytest.mark.parametrize(

@@ -16,8 +16,8 @@ from swarmtui.console.model.task_moves import MOVE_SHOWN_S
 from swarmtui.console.panes.node_strip import NodeStrip
 from swarmtui.console.panes.status_line import StatusLine
 from swarmtui.console.view import View
-from tests.console.test_drawing import text_of
-from tests.console.test_recordings import loaded_replay
+from tests.console.recordings import loaded_replay
+from tests.console.screen_helpers import text_of
 from tests.console.virtual_console import VirtualConsole, watching
 from tests.virtual.world import World, simulated
 

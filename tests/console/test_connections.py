@@ -9,7 +9,6 @@ import pytest
 
 from swarmtui.console.drawing.connection_graph import connection_legend, connection_row
 from swarmtui.console.drawing.ink import to_ascii
-from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
 from swarmtui.console.model.connection_history import ConnectionTotals
 from swarmtui.console.model.costs import describe_cost
 from swarmtui.console.model.dirty_flags import DirtyFlags
@@ -24,6 +23,7 @@ from swarmtui.wire.node_calls import RecordsChanged
 from tests.console.driver import lines_after
 from tests.console.fake_cluster import ScriptedCluster
 from tests.console.scenes import scripted
+from tests.console.screen_helpers import costs_of
 
 SERVED = PortCount(8080, "web", {"t1": 3})
 
@@ -39,11 +39,6 @@ def lose_quorum(cluster: ScriptedCluster) -> None:
     """Kill three managers, the last of which is n5, and go on to the next full second."""
     cluster.apply_command("kill", "n3", "n4", "n5")
     cluster.step(-cluster.now % 1)
-
-
-def costs_of(snapshot: ClusterSnapshot, cause: str) -> list[str]:
-    row = next(row for row in (snapshot.banner, *snapshot.earlier_banners) if row and row.cause.startswith(cause))
-    return [part for part in row.parts if part.startswith(("web: ", "api: "))]
 
 
 def plain(spans) -> str:

@@ -2,21 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-
 from hypothesis import given
 from hypothesis import strategies as st
 
 from swarmtui.console.drawing.cluster import cluster_rows
-from swarmtui.console.drawing.ink import Line, line_width, to_ascii
+from swarmtui.console.drawing.ink import line_width, to_ascii
 from swarmtui.console.drawing.log_boxes import Box, BoxRow, EntryState, legend, legend_of_signs, log_boxes
 from swarmtui.console.drawing.node_card import Card, CardStyle, node_card, wrap_words
 from swarmtui.console.drawing.write_graph import Second, bar_rows, leader_row
 from swarmtui.console.panes.output_view import wrap_line
-
-
-def text_of(lines: Sequence[Line]) -> list[str]:
-    return ["".join(text for text, _ in line).rstrip() for line in lines]
+from tests.console.screen_helpers import text_of
 
 
 def test_cards_links_and_a_partition_can_be_read_without_colours() -> None:

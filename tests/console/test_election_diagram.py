@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-from pathlib import Path
 
 import attrs
 import pytest
@@ -16,9 +15,9 @@ from swarmtui.console.terminal.screen_files import screen_text
 from swarmtui.objects.events import Event
 from swarmtui.raft.effects import Role
 from swarmtui.raft.reasons import Why
-from tests.explain.test_raft import VOTERS, became, election, narrated
+from tests.console.recordings import RECORDING
+from tests.explain.facts import VOTERS, became, election, narrated
 
-RECORDING = Path(__file__).parents[1] / "data" / "recording-1.rec"
 BEHIND = Why("log-behind", my_last=41, my_term=6, its_last=39, its_term=5)
 
 

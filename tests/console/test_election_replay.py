@@ -15,7 +15,7 @@ from swarmtui.raft.effects import Role
 from swarmtui.raft.reasons import Why
 from tests.console.driver import press, wait_for_text
 from tests.console.scenes import run_for
-from tests.explain.test_raft import TIMER, became, narrated
+from tests.explain.facts import TIMER, became, narrated
 
 CLOSED = Why("dial-refused", leader="n1", left_ms=400)
 LIVING = Why("living-leader", voter="n3", leader="n1", age_ms=80, min_ms=500)

@@ -20,8 +20,8 @@ from swarmtui.objects.records import Service, UpdateStatus
 from swarmtui.objects.states import UpdateState
 from swarmtui.wire.host_calls import Power
 from swarmtui.wire.node_calls import RecordsChanged
-from tests.console.test_service_faults import CUT
-from tests.console.test_timeline import stream_of, timeline_of
+from tests.console.service_faults import CUT
+from tests.console.timelines import stream_of, timeline_of
 
 
 def headings(snapshot) -> list[str]:

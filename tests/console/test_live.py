@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import fcntl
 import os
 import pty
@@ -14,27 +13,23 @@ import subprocess
 import sys
 import termios
 import time
-from collections.abc import Awaitable, Callable, Iterator
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
 import psutil
 import pytest
 
-from swarmtui.client.discovery import read_manifest
-from swarmtui.console.app import ConsoleApp
-from swarmtui.console.live.cluster_link import ClusterLink
 from swarmtui.console.model.cluster_snapshot import ConnectionState
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.start import open_console
 from swarmtui.health.quorum import QuorumHealth
 from tests.cluster.conftest import RealCluster, ended
+from tests.console.live_console import PATIENCE_S, Console, run_console
 from tests.support.waiting import wait_for
-from tests.support.last_seen import last_seen
 
 pytestmark = pytest.mark.cluster
 
-PATIENCE_S = 40.0
 FILE = """
 [cluster]
 name = "live"
@@ -56,50 +51,6 @@ def live(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RealCluster]:
     real.up(FILE)
     yield real
     ended(real)
-
-
-class Console:
-    """A headless console on a real cluster."""
-
-    def __init__(self, app: ConsoleApp, pilot: Any) -> None:
-        self.app = app
-        self.pilot = pilot
-
-    @property
-    def snapshot(self) -> Any:
-        return self.app.state.live_snapshot()
-
-    async def until(self, what: str, holds: Callable[[Any], Any]) -> Any:
-        """Wait until `holds(picture)` is truthy, and return its result."""
-        deadline = time.monotonic() + PATIENCE_S
-        while time.monotonic() < deadline:
-            snapshot = self.snapshot
-            if found := holds(snapshot):
-                return found
-            await asyncio.sleep(0.02)
-        seen = last_seen(lambda: holds(snapshot))
-        raise AssertionError(f"{what} did not come about; quorum {snapshot.quorum}, banner {snapshot.banner}; {seen}")
-
-    async def whole(self) -> None:
-        def is_whole(snapshot: Any) -> bool:
-            is_short = any(service.is_below_desired for service in snapshot.services)
-            return snapshot.quorum.health is QuorumHealth.HEALTHY and bool(snapshot.services) and not is_short
-
-        await self.until("a healthy cluster with all its services", is_whole)
-
-
-def run_console(live: RealCluster, scene: Callable[[Console], Awaitable[None]], *, watch: bool = False) -> None:
-    """Run a scene in a headless console once the cluster is healthy."""
-    manifest = read_manifest(live.data)
-    app = ConsoleApp(manifest, ClusterLink(live.data, role="observer" if watch else "admin"), watch=watch)
-
-    async def perform() -> None:
-        async with app.run_test(size=(120, 36)) as pilot:
-            console = Console(app, pilot)
-            await console.whole()
-            await scene(console)
-
-    asyncio.run(perform())
 
 
 def test_a_leader_is_killed_and_brought_back_by_two_keys(live: RealCluster) -> None:

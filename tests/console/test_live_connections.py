@@ -18,9 +18,9 @@ from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
 from swarmtui.console.model.connection_history import ConnectionTotals
 from swarmtui.console.model.observations import HostSeen
 from tests.cluster.conftest import RealCluster, ended
-from tests.console.test_connections import costs_of
-from tests.console.test_live import Console, run_console
-from tests.console.test_recordings import loaded_replay
+from tests.console.live_console import Console, run_console
+from tests.console.recordings import loaded_replay
+from tests.console.screen_helpers import costs_of
 from tests.support.ports import free_port
 
 pytestmark = pytest.mark.cluster

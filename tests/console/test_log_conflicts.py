@@ -11,7 +11,7 @@ from swarmtui.console.panes.log_figure import log_figure
 from swarmtui.console.terminal.screen_files import screen_text
 from swarmtui.console.view import View
 from swarmtui.wire.node_calls import LogLine, LogLines
-from tests.console.test_log_cache import NODES, diverged, lines
+from tests.console.logs import NODES, diverged, lines
 
 
 def conflicts(book: LogCache) -> list[tuple[int, int | None, str]]:

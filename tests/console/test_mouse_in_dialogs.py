@@ -2,18 +2,10 @@
 
 import pytest
 
-from tests.console.driver import settle, shown
+from tests.console.driver import settle
+from tests.console.screen_helpers import click
 
 pytestmark = pytest.mark.slow
-
-
-async def click(app, pilot, text: str) -> None:
-    """Click the last place where the screen shows this text."""
-    await settle(app, pilot)
-    rows = shown(app).splitlines()
-    y = max(y for y, row in enumerate(rows) if text in row)
-    await pilot.click(offset=(rows[y].rindex(text) + 1, y))
-    await settle(app, pilot)
 
 
 def test_clicks_move_nodes_and_apply_or_cancel_a_partition(ui):

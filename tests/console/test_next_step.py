@@ -7,7 +7,7 @@ from swarmtui.objects.records import UpdateStatus
 from swarmtui.objects.states import TaskState, UpdateState
 from tests.console.driver import press, settle, wait_for_text
 from tests.console.scenes import run_for
-from tests.console.test_mouse_in_dialogs import click
+from tests.console.screen_helpers import click
 
 pytestmark = pytest.mark.slow
 

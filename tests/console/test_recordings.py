@@ -18,7 +18,6 @@ from hypothesis import strategies as st
 from swarmtui.client.recording_file import RecordingError, RecordingReader, RecordingWriter
 from swarmtui.console.history import timeline as timeline_module
 from swarmtui.console.history.recorder import Recorder, read_observations
-from swarmtui.console.history.reorder_buffer import TimedObservation
 from swarmtui.console.history.replay import Replay
 from swarmtui.console.history.travel import NoSuchMoment
 from swarmtui.console.model.fold import Model
@@ -32,27 +31,10 @@ from swarmtui.wire.host_calls import Power
 from swarmtui.wire.node_calls import RecordsChanged
 from swarmtui.wire.task_calls import OutputLine, OutputLines
 from tests.console.driver import press
-from tests.console.test_timeline import ACTS, MANIFEST, folded, state_of, stream_of, timed_event, timeline_of
+from tests.console.recordings import loaded_replay, record
+from tests.console.timelines import ACTS, MANIFEST, folded, state_of, stream_of, timed_event, timeline_of
 
 FAILOVER = [("kill", "n1", 1.0), ("start", "n1", 1.0)]
-
-
-def record(path: Path, stream: list[TimedObservation], start: int = 0) -> RecordingReader:
-    model = Model(MANIFEST)
-    recorder = Recorder(model)
-    for place, (now, observation) in enumerate(stream):
-        if place == start:
-            recorder.start(path, now)
-        model.apply_observation(observation, now)
-        recorder.add(observation, now)
-    recorder.stop()
-    return RecordingReader(path)
-
-
-def loaded_replay(reader: RecordingReader) -> Replay:
-    replay = Replay(reader, lambda: 0.0)
-    replay.continue_reading(math.inf)
-    return replay
 
 
 @settings(max_examples=8, deadline=None)

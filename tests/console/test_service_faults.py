@@ -4,29 +4,18 @@ from __future__ import annotations
 
 import re
 
-import attrs
 import pytest
 
 from swarmtui.console.modals.partition import Partition
 from swarmtui.console.modals.text import TextPage
 from swarmtui.host.faults import FaultTable
-from swarmtui.objects.traffic import Delay, End, EndKind, TrafficRule
+from swarmtui.objects.traffic import End, EndKind, TrafficRule
 from swarmtui.wire.host_calls import Bypass
 from tests.console.cards import task_line
 from tests.console.driver import lines_after, on_cluster, settle, shown, wait_for_dialog
+from tests.console.service_faults import CUT, SLOW, WEB_2, inject
 
-WEB, TICKER, WEB_2 = End(EndKind.SERVICE, "web"), End(EndKind.SERVICE, "ticker"), End(EndKind.SERVICE, "web", "2")
-CUT = TrafficRule(((WEB,), (TICKER,)))
-SLOW = TrafficRule(((WEB_2,), (End(EndKind.SERVICE, "flaky"),)), Delay(100))
 ALL_WEB = [f"web.{slot}" for slot in range(1, 6)]
-
-
-def inject(cluster, *rules: TrafficRule, **findings) -> None:
-    table = FaultTable(tuple(cluster.nodes))
-    for rule in rules:
-        table = table.add_traffic_fault(rule, cluster.now)
-    cluster.faults = [attrs.evolve(report, **findings) for report in table.reports()]
-    cluster.emit_host_report()
 
 
 def marks(observed) -> dict[str, str]:

@@ -21,7 +21,7 @@ from swarmtui.objects.records import UpdateStatus
 from swarmtui.objects.states import TaskCause, TaskState, UpdateState
 from tests.console.cards import card_rows, row_text
 from tests.console.driver import lines_after, on_cluster, press, settle, shown
-from tests.console.test_drawing import text_of
+from tests.console.screen_helpers import text_of
 
 ARRIVED = TaskBox("db", "db.1", "db", "●", "▼", "", Rank.MOVED, ("from n2",), "←n2")
 

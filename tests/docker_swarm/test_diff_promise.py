@@ -9,10 +9,10 @@ import pytest
 from swarmtui.commands.machine.machine import ThisMachine
 from swarmtui.docker_swarm.spec_diff import changed_fields
 from tests.commands.docker_swarm.conftest import Shell
-from tests.docker_swarm import test_same_as_docker
+from tests.docker_swarm.compared_stack import Stack as ComparedStack
+from tests.docker_swarm.compared_stack import external as external
+from tests.docker_swarm.projects import PASSWORD, REGISTRY, box, private_registry
 from tests.docker_swarm.real_swarm import wait_until
-from tests.docker_swarm.test_same_as_docker import external as external
-from tests.docker_swarm.test_stack_deploy import PASSWORD, REGISTRY, box, private_registry
 from tests.real_engine.container_engine import busybox_archive, why_unavailable
 
 pytestmark = [
@@ -138,7 +138,7 @@ def significant(fields, is_update):
 @pytest.fixture
 def stack(one_node_swarm, tmp_path, monkeypatch):
     yield Stack(one_node_swarm, tmp_path, monkeypatch)
-    test_same_as_docker.Stack(one_node_swarm, tmp_path, monkeypatch).remove()
+    ComparedStack(one_node_swarm, tmp_path, monkeypatch).remove()
 
 
 def push(swarm, version):
@@ -194,7 +194,7 @@ def test_the_diff_predicts_the_deploy_of_fields_that_docker_rewrites(stack, monk
 
 @pytest.mark.usefixtures("external")
 def test_the_diff_predicts_the_deploy_of_every_key_of_dockers_schema(stack, tmp_path, monkeypatch):
-    test_same_as_docker.Stack(stack.swarm, tmp_path, monkeypatch).use("every_key")
+    ComparedStack(stack.swarm, tmp_path, monkeypatch).use("every_key")
     words = ("--detach", "--resolve-image=never", "-c", "stack.yml")
     assert stack.deploy(*words)
     (again,) = stack.shell(f"stack deploy --dry-run --format json {' '.join(words)} app").json

@@ -8,16 +8,14 @@ import pty
 import re
 import shutil
 import signal
-import subprocess
-from contextlib import contextmanager
 
 import pytest
 
 from swarmtui.commands.machine.machine import ThisMachine
 from swarmtui.objects.stacks import STACK_LABEL
-from tests.cluster.conftest import RealCluster
 from tests.commands.docker_swarm.conftest import Shell
-from tests.docker_swarm.real_swarm import BRIDGE_ADDRESS, real_swarm, wait_until
+from tests.docker_swarm.projects import PASSWORD, REGISTRY, Project, box, private_registry
+from tests.docker_swarm.real_swarm import real_swarm, wait_until
 from tests.real_engine.container_engine import IMAGE, busybox_archive, why_unavailable
 
 pytestmark = [
@@ -26,68 +24,10 @@ pytestmark = [
     pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable()),
 ]
 
-REGISTRY = f"{BRIDGE_ADDRESS}:5000"
-PASSWORD, PASSWORD_HASH = "test-password", "$2b$04$prSReMR.SrMhgSLtpHafjeApQQfioDHoA94a6bXUDlezZDSV73ykC"
-QUICK = {"update_config": {"monitor": "1s"}, "restart_policy": {"delay": "100ms"}}
-
-
-def box(command="exec sleep 1000", deploy=None, **keys):
-    common = {"image": IMAGE, "stop_grace_period": "0s", "networks": ["host"]}
-    return common | {"command": ["sh", "-c", command], "deploy": QUICK | (deploy or {})} | keys
-
-
-class Project(RealCluster):
-    def __init__(self, directory, swarm, context="n1"):
-        super().__init__(directory)
-        self.swarm, self.options = swarm, ("--docker", context, "--write")
-        self.environment |= swarm.environment
-
-    def write(self, services, **tables):
-        file = {"name": "app", "services": services, "networks": {"host": {"external": True}}} | tables
-        (self.directory / "compose.yaml").write_text(json.dumps(file))
-
-    def deploy(self, *words, expect=0):
-        done = self.run(*self.options, "stack", "deploy", *words, expect=expect)
-        return done.stdout + done.stderr
-
-    @contextmanager
-    def deploying(self, **streams):
-        streams = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, "stderr": subprocess.STDOUT} | streams
-        command = [*self.command, *self.options, "stack", "deploy"]
-        with subprocess.Popen(command, cwd=self.directory, env=self.environment, text=True, **streams) as process:
-            try:
-                yield process
-            finally:
-                process.kill()
-
-    def names(self, kind):
-        return sorted(self.swarm.docker(kind, "ls", "--format", "{{.Name}}").split())
-
 
 @pytest.fixture
 def project(tmp_path, one_node_swarm):
     return Project(tmp_path, one_node_swarm)
-
-
-@contextmanager
-def private_registry(swarm):
-    """Run a registry that requires a login, in the swarm's own network."""
-    if not shutil.which("docker-registry"):
-        pytest.skip("docker-registry is not installed")
-    config, users, log = (swarm.directory / f"registry.{suffix}" for suffix in ("yml", "users", "log"))
-    users.write_text(f"tester:{PASSWORD_HASH}\n")
-    settings = {"version": "0.1", "storage": {"inmemory": {}}, "http": {"addr": REGISTRY}}
-    config.write_text(json.dumps(settings | {"auth": {"htpasswd": {"realm": "test", "path": str(users)}}}))
-    inside = ("nsenter", "--net", f"--target={swarm.bridge_pid}", "setpriv", "--pdeathsig=KILL")
-    with (
-        log.open("w") as out,
-        subprocess.Popen([*inside, "docker-registry", "serve", config], stdout=out, stderr=out) as server,
-    ):
-        try:
-            wait_until("the registry", lambda: "listening on" in log.read_text())
-            yield
-        finally:
-            server.kill()
 
 
 def test_only_a_changed_secret_replaces_tasks_and_values_arrive_as_written(project, tmp_path):

@@ -16,7 +16,7 @@ from urllib.request import urlopen
 import pytest
 
 from tests.cluster.conftest import RealCluster
-from tests.cluster.projects.test_examples import need
+from tests.cluster.projects.programs import need
 
 ROOT = Path(__file__).parents[2]
 GUIDE = ROOT / "docs/guides/failure-testing.md"

@@ -11,7 +11,7 @@ from swarmtui.objects.events import Event
 from swarmtui.objects.operations import Update
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.updates import with_spec
-from tests.explain.test_tasks import facts_of, started
+from tests.explain.facts import facts_of, started
 from tests.manager.minicluster import Program, make_spec
 
 

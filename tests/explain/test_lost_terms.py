@@ -15,7 +15,7 @@ from swarmtui.host.faults import FaultKind, FaultTable
 from swarmtui.objects.events import Event
 from swarmtui.raft.effects import Role
 from swarmtui.raft.reasons import Why
-from tests.explain.test_raft import TIMER, VOTERS, became, election, facts, narrated
+from tests.explain.facts import TIMER, VOTERS, became, election, facts, narrated
 
 PORT_CLOSED = Why("dial-refused", left_ms=655, leader="n1")
 TABLE = FaultTable(VOTERS)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from swarmtui.explain import rules
 from swarmtui.explain.entries import Copy, explain_entry
 from swarmtui.explain.facts import ReportedRaftState
-from tests.explain.test_raft import facts
+from tests.explain.facts import facts
 
 MAJORITY = ("n2", "n3", "n4")
 RED = (2, "transactions", "put colour = red")

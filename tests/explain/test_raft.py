@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import itertools
-
 import attrs
 import pytest
 
@@ -12,40 +10,13 @@ from swarmtui.explain.elections import REASON_TEXTS, describe_win, explain_term
 from swarmtui.explain.entries import Copy, describe_truncations, explain_entry
 from swarmtui.explain.events import explain_event
 from swarmtui.explain.explanation import Explanation
-from swarmtui.explain.facts import Facts, ReportedRaftState
+from swarmtui.explain.facts import ReportedRaftState
 from swarmtui.explain.nodes import explain_node
-from swarmtui.node.reporting.refusals import event_data
 from swarmtui.objects.events import EVENT_KINDS, Event
 from swarmtui.raft.commit_history import COMMITS_KEPT, CommitHistory
-from swarmtui.raft.effects import Narrate, Role, RoleChanged
+from swarmtui.raft.effects import Role
 from swarmtui.raft.reasons import REASONS, Why
-
-VOTERS = ("n1", "n2", "n3", "n4", "n5")
-TIMER = Why("timer", timer_ms=3200)
-SEQ = itertools.count(1)
-
-
-def narrated(node: str, what: str, why: Why | None = None, term: int = 7, **operands: object) -> Event:
-    effect, seq = Narrate("election" if "vote" in what else "raft", what, term, 0, operands, why), next(SEQ)
-    return Event(seq / 100, node, seq, effect.topic, str(effect), term, data=event_data(effect))
-
-
-def became(node: str, role: Role, why: Why = TIMER, term: int = 7, **more: object) -> Event:
-    seq, data = next(SEQ), {**event_data(RoleChanged(role, term, "", why)), **more}
-    return Event(seq / 100, node, seq, "election", f"{node} {role}: {why}", term, data=data)
-
-
-def election(**more: object) -> list[Event]:
-    return [
-        became("n5", Role.PRE_CANDIDATE, term=6),
-        became("n5", Role.CANDIDATE),
-        became("n5", Role.LEADER, votes=["n5", "n3", "n2"], **more),
-        narrated("n4", "vote granted", to="n5"),
-    ]
-
-
-def facts(events=(), **raft_states: ReportedRaftState) -> Facts:
-    return Facts(100.0, events=events, raft_states=raft_states, voters=VOTERS, utc=True)
+from tests.explain.facts import VOTERS, became, election, facts, narrated
 
 
 def test_every_reason_of_the_core_has_its_rule():

@@ -5,32 +5,18 @@ from __future__ import annotations
 import attrs
 import pytest
 
-from swarmtui.explain.facts import Facts, ReportedRaftState
 from swarmtui.explain.services import explain_service
 from swarmtui.explain.tasks import explain_task, why_not_replaced
-from swarmtui.objects.records import Cluster, Node, Service, Task, UpdateStatus
+from swarmtui.objects.records import UpdateStatus
 from swarmtui.objects.states import TaskState, UpdateOrder, UpdateState
 from swarmtui.placement import filters
+from tests.explain.facts import facts_of, started
 from tests.manager.minicluster import MiniCluster, Program
-
-
-def facts_of(cluster: MiniCluster) -> Facts:
-    records = [record for cls in (Cluster, Node, Service, Task) for record in cluster.store.all(cls)]
-    raft_states = {name: ReportedRaftState("follower") for name, agent in cluster.agents.items() if agent.alive}
-    return Facts(cluster.moment.wall, records, raft_states=raft_states, voters=list(cluster.agents), leader="n3")
 
 
 def reasons(cluster: MiniCluster) -> dict[str, str]:
     facts = facts_of(cluster)
     return {row[0]: row[-1] for row in explain_service(facts.services["id-web"], facts).rows}
-
-
-def started(nodes: int, replicas: int | None, **options: object) -> MiniCluster:
-    cluster = MiniCluster(nodes)
-    cluster.run(0.5)
-    cluster.service("web", replicas, **options)
-    cluster.run(1)
-    return cluster
 
 
 def test_each_nodes_row_says_why_it_gets_no_task_with_the_numbers():

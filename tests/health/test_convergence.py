@@ -10,7 +10,7 @@ from swarmtui.health.slot_progress import SlotMark
 from swarmtui.health.troubles import diagnose_service
 from swarmtui.health.verdict import judge_service
 from swarmtui.objects.counting import recorded_replica_counts
-from swarmtui.objects.records import Node, NodeStatus, Service, Task, TaskStatus
+from swarmtui.objects.records import NodeStatus, Task, TaskStatus
 from swarmtui.objects.specs import (
     ContainerSpec,
     GlobalMode,
@@ -18,30 +18,9 @@ from swarmtui.objects.specs import (
     Placement,
     ReplicatedMode,
     RestartPolicy,
-    ServiceSpec,
-    TaskSpec,
 )
 from swarmtui.objects.states import Availability, NodeState, RestartCondition, TaskState
-
-TEMPLATE = TaskSpec(ContainerSpec(args=("x",)), restart_policy=RestartPolicy(RestartCondition.NONE))
-WEB = Service(id="w", spec=ServiceSpec("web", task_template=TEMPLATE, mode=ReplicatedMode(2)), spec_version=9)
-NODES = [Node(id=f"id{number}", spec=NodeSpec(f"n{number}"), status=NodeStatus(NodeState.READY)) for number in (1, 2)]
-
-
-def task(slot: int, state: TaskState, *, node: str = "id1", desired: TaskState = TaskState.RUNNING, **changes) -> Task:
-    return attrs.evolve(
-        Task(
-            id=f"{slot}-{state.name}-{node}-{desired.name}",
-            service_id="w",
-            service_name="web",
-            slot=slot,
-            node_id=node,
-            spec=TEMPLATE,
-            status=TaskStatus(state),
-            desired_state=desired,
-        ),
-        **changes,
-    )
+from tests.health.records import NODES, TEMPLATE, WEB, task
 
 
 def test_a_service_has_converged_when_all_slots_run():

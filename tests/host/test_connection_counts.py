@@ -16,7 +16,7 @@ from swarmtui.host import connection_counter, port_forwarding
 from swarmtui.host.connection_counter import CLOSED_REPORTED_S, WAIT_MIN_S, ConnectionCounter
 from swarmtui.objects.run_state import RunState
 from swarmtui.wire.host_calls import ConnectionCounts, PortCount
-from tests.host.test_ports import PublishedService, named, published_service, silent
+from tests.host.published import PublishedService, named, published_service, silent
 from tests.support.waiting import until
 
 # ------------------------------------------------------------------------------------------------------- real sockets

@@ -6,15 +6,13 @@ import attrs
 import pytest
 
 from swarmtui.host.port_targets import select_targets, select_unhealthy_targets
-from swarmtui.objects.compose_containers import COMPOSE_LABEL
 from swarmtui.objects.health import UNHEALTHY
 from swarmtui.objects.records import Task, TaskStatus
 from swarmtui.objects.specs import ContainerSpec, PortConfig, TaskSpec
 from swarmtui.objects.stacks import STACK_LABEL
-from swarmtui.objects.states import Runtime, TaskCause, TaskState
+from swarmtui.objects.states import TaskCause, TaskState
+from tests.host.published import COMPOSE, CONTAINER
 
-CONTAINER = TaskSpec(ContainerSpec(), runtime=Runtime.CONTAINER)
-COMPOSE = attrs.evolve(CONTAINER, container_spec=ContainerSpec(labels={COMPOSE_LABEL: "true"}))
 WEB = PortConfig(8080, 80)
 
 

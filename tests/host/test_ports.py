@@ -2,11 +2,8 @@
 
 from __future__ import annotations
 
-import os
-from collections.abc import AsyncIterator, Awaitable, Callable
-from contextlib import asynccontextmanager, suppress
-from functools import partial
-from pathlib import Path
+from collections.abc import AsyncIterator, Callable
+from contextlib import asynccontextmanager
 
 import attrs
 import pytest
@@ -14,146 +11,17 @@ import trio
 
 from swarmtui.host import port_forwarding
 from swarmtui.host import ports as ports_module
-from swarmtui.host.events import EventRing
-from swarmtui.host.feed import Feed, ManagerView
-from swarmtui.host.network.guard import PortGuard
-from swarmtui.host.network.task_network import TaskNetwork
-from swarmtui.host.ports import PublishedPorts
+from swarmtui.host.feed import Feed
 from swarmtui.host.supervisor import NodeCallFailed
 from swarmtui.objects.manifest import NodeEntry
 from swarmtui.objects.records import AnyRecord, Cluster, Service, Task, TaskStatus
-from swarmtui.objects.specs import ContainerSpec, EndpointSpec, PortConfig, ReplicatedMode, ServiceSpec, TaskSpec
+from swarmtui.objects.specs import ContainerSpec, PortConfig, ServiceSpec, TaskSpec
 from swarmtui.objects.states import NodeRole, TaskState
-from swarmtui.wire.host_calls import Power, PublishedPort
+from swarmtui.wire.host_calls import PublishedPort
 from swarmtui.wire.node_calls import RecordsChanged
-from tests.host.test_port_targets import COMPOSE
+from tests.host.published import COMPOSE, PublishedService, named, published_service, silent
 from tests.support.ports import free_port, needs_ipv6
 from tests.support.waiting import until
-
-Serve = Callable[[trio.SocketStream], Awaitable[None]]
-CLUSTER_ID = "ports"
-
-
-@attrs.define
-class PublishedService:
-    """A service `web` whose tasks are listeners in this process, and its published ports."""
-
-    port: int
-    nursery: trio.Nursery
-    directory: Path = Path(os.devnull)
-    task_address: str = "127.0.0.1"
-    view: ManagerView = attrs.field(factory=ManagerView)
-    dead: set[str] = attrs.field(factory=set)
-    killed: set[str] = attrs.field(factory=set)
-    events: EventRing = attrs.field(factory=EventRing)
-    event_texts: list[str] = attrs.field(factory=list)
-    scopes: dict[int, trio.CancelScope] = attrs.field(factory=dict)
-    network: TaskNetwork = attrs.field(init=False)
-    ports: PublishedPorts = attrs.field(init=False)
-
-    def __attrs_post_init__(self) -> None:
-        self.events = EventRing(on_event=lambda event: self.event_texts.append(event.text))
-        self.network = TaskNetwork(self.directory, CLUSTER_ID, lambda: self.view, set, self.events)
-        guard = PortGuard(CLUSTER_ID, self.directory, self.events)
-        self.ports = PublishedPorts(lambda: self.view, self.power, self.events, self.network.proxy, guard)
-        self.publish("web", self.port)
-
-    def power(self, node_id: str) -> Power:
-        return Power.KILLED if node_id in self.killed else Power.EXITED if node_id in self.dead else Power.RUNNING
-
-    def publish(self, name: str, port: int, *, replicas: int = 3, protocol: str = "tcp") -> None:
-        endpoint = EndpointSpec((PortConfig(port, protocol=protocol),))
-        spec = ServiceSpec(name, mode=ReplicatedMode(replicas), endpoint_spec=endpoint)
-        self.view.services[name] = Service(id=name, spec=spec, created_at=len(self.view.services))
-        self.ports.on_change()
-
-    async def task(self, slot: int, serve: Serve, *, node: str = "") -> None:
-        """Start a task of `web` in this slot, by default on the node `N<slot>`."""
-        scope = trio.CancelScope()
-        self.scopes[slot] = scope
-        port = await self.nursery.start(self._listen, serve, scope)
-        status = TaskStatus(TaskState.RUNNING, port=port)
-        self.view.tasks[f"t{slot}"] = Task(
-            id=f"t{slot}", service_id="web", service_name="web", slot=slot, node_id=node or f"N{slot}", status=status
-        )
-        self.ports.on_change()
-
-    async def _listen(self, serve: Serve, scope: trio.CancelScope, task_status: trio.TaskStatus[int]) -> None:
-        async def handle(stream: trio.SocketStream) -> None:
-            try:
-                await serve(stream)
-            except trio.BrokenResourceError:
-                return
-
-        with scope:
-            listeners = await trio.open_tcp_listeners(free_port(), host=self.task_address)
-            async with trio.open_nursery() as nursery:
-                await nursery.start(partial(trio.serve_listeners, handle, listeners))
-                task_status.started(listeners[0].socket.getsockname()[1])
-
-    def crash(self, slot: int) -> None:
-        """Close a task's listener without updating the view."""
-        self.scopes[slot].cancel()
-
-    def kill(self, slot: int) -> None:
-        self.crash(slot)
-        task = self.view.tasks[f"t{slot}"]
-        status = attrs.evolve(task.status, state=TaskState.FAILED, ended_by_user=True)
-        self.view.tasks[task.id] = attrs.evolve(task, status=status)
-        self.ports.on_change()
-
-    async def outcome(self) -> str:
-        """Connect, half-close, and return how the connection ends."""
-        with trio.socket.socket() as client:
-            try:
-                await client.connect(("127.0.0.1", self.port))
-                with suppress(OSError):  # it may have been reset already
-                    client.shutdown(trio.socket.SHUT_WR)
-                return (await client.recv(100)).decode() or "closed"
-            except (ConnectionRefusedError, ConnectionResetError) as error:
-                return "refused" if isinstance(error, ConnectionRefusedError) else "reset"
-
-    async def listening(self, port: int | None = None) -> None:
-        await until(lambda: self.published(port or self.port).listening, "it listens")
-
-    def published(self, port: int) -> PublishedPort:
-        return next((one for one in self.ports.report() if one.port == port), PublishedPort(port, ""))
-
-    async def get(self, request: bytes = b"hello") -> bytes:
-        """Send one request on a new connection and return the response, or b"" if the connection breaks."""
-        try:
-            async with await trio.open_tcp_stream("127.0.0.1", self.port) as stream:
-                await stream.send_all(request)
-                await stream.send_eof()
-                return b"".join([data async for data in stream])
-        except (OSError, trio.BrokenResourceError):
-            return b""
-
-
-@asynccontextmanager
-async def published_service() -> AsyncIterator[PublishedService]:
-    async with trio.open_nursery() as nursery:
-        web = PublishedService(free_port(), nursery)
-        nursery.start_soon(web.ports.run)
-        nursery.start_soon(web.network.run)
-        yield web
-        nursery.cancel_scope.cancel()
-
-
-def named(name: bytes) -> Serve:
-    """Return a handler that reads until end-of-file and then sends `name`."""
-
-    async def serve(stream: trio.SocketStream) -> None:
-        async for _ in stream:
-            pass
-        await stream.send_all(name)
-
-    return serve
-
-
-async def silent(stream: trio.SocketStream) -> None:
-    await trio.sleep_forever()
-
 
 # ------------------------------------------------------------------------------------------------------ choosing a task
 

@@ -10,7 +10,7 @@ import trio
 from swarmtui.host import port_forwarding
 from swarmtui.objects.records import Task, TaskStatus
 from swarmtui.objects.states import TaskState
-from tests.host.test_ports import PublishedService, named, published_service
+from tests.host.published import PublishedService, named, published_service
 from tests.support.ports import free_port
 from tests.support.waiting import until
 

@@ -15,16 +15,7 @@ from swarmtui.lessons.lesson_file import parse_lesson
 from swarmtui.lessons.variables import LessonCondition, fill_placeholders
 from swarmtui.parsing.tables import InvalidClusterFile
 from swarmtui.parsing.toml import key_lines
-
-BEGINNING = """title = "Mine"
-goal = "See it."
-prediction = { question = "Who?", answer = 2, because = "So." }
-[[step]]
-text = "One."
-run = "kill n1"
-[[step]]
-text = "Two."
-"""
+from tests.lessons.samples import BEGINNING
 
 
 def test_each_lesson_has_notes_a_reset_and_one_number_to_read():

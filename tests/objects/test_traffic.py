@@ -8,18 +8,10 @@ from swarmtui.objects.traffic import (
     Delay,
     End,
     EndKind,
-    TaskPlace,
     TrafficRule,
     conditions_between,
 )
-
-WEB1, WEB2 = TaskPlace("n1", "web", "1"), TaskPlace("n2", "web", "2")
-DB, WORKER = TaskPlace("n1", "db", "1"), TaskPlace("n2", "worker", "1")
-CUT, SLOW = Conditions(is_cut=True), Delay(100.0)
-
-
-def sides(*written: str) -> tuple[tuple[End, ...], ...]:
-    return tuple(tuple(End(EndKind.SERVICE, *word.split(".")) for word in side.split()) for side in written)
+from tests.objects.traffic_samples import CUT, DB, SLOW, WEB1, WEB2, WORKER, sides
 
 
 def test_a_cut_affects_only_its_two_ends() -> None:

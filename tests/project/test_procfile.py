@@ -5,13 +5,10 @@ from __future__ import annotations
 import pytest
 
 from swarmtui.objects.states import RestartCondition
-from swarmtui.project.cluster_file import ClusterFile, InvalidClusterFile, parse_project
+from swarmtui.project.cluster_file import InvalidClusterFile, parse_project
 from swarmtui.project.file_text import FileText
 from tests.objects.project_files import project
-
-
-def procfile(text: str, **environment: str) -> ClusterFile:
-    return parse_project([FileText("Procfile", text)], environment=environment, name="shop")
+from tests.project.procfiles import procfile
 
 
 def test_a_line_is_run_by_a_shell_as_it_was_written() -> None:

@@ -8,7 +8,7 @@ from swarmtui.objects.specs import EndpointSpec, PortConfig, ReplicatedMode, Res
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.updates import apply_start, apply_stop
 from swarmtui.pytest_plugin.reset import ClusterBaseline, newly_completed, services_to_restart, services_to_start
-from tests.health.test_convergence import NODES, WEB, task
+from tests.health.records import NODES, WEB, task
 
 RUNNING = task(1, TaskState.RUNNING)
 STOPPED = apply_stop(WEB)

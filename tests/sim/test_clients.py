@@ -8,23 +8,8 @@ import pytest
 from swarmtui.sim.clients.kv import KvClient
 from swarmtui.sim.cluster import SimulatedCluster, SimulationFailure
 from swarmtui.sim.nodes.requests import Requests
-from swarmtui.sim.parameters import NetworkParameters, Parameters
+from tests.sim.busy_clients import BUSY, SEEDS
 
-SEEDS = 30
-BUSY = Parameters(
-    nodes=3,
-    duration_s=6.0,
-    network=NetworkParameters(delay_mean_s=0.005),
-    clients=6,
-    client_rate=30.0,
-    client_patience_s=0.5,
-    keys=2,
-    with_store=True,
-    crashes_rate=0.5,
-    stale_leaders_rate=0.5,
-    partitions_rate=0.5,
-    snapshot_entries=20,
-)
 CROWDED = attrs.evolve(
     BUSY, clients=8, client_rate=200.0, client_patience_s=0.3, duration_s=4.0, batching=0.7, stale_leaders_rate=1.0
 )

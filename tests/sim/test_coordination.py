@@ -17,7 +17,7 @@ from swarmtui.sim.checkers.lock_history import LockHold, check_holds
 from swarmtui.sim.checkers.watch_history import Watched, check_watch
 from swarmtui.sim.cluster import SimulatedCluster, SimulationFailure
 from swarmtui.sim.scenarios import ATTESTED_FROM, LOCKS_FROM, parameters_for_seed
-from tests.sim.test_clients import BUSY, SEEDS
+from tests.sim.busy_clients import BUSY, SEEDS
 
 SHARING = attrs.evolve(BUSY, duration_s=3.0, clients=3, client_rate=10.0, keys=5, watchers=3, contenders=3)
 

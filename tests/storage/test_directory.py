@@ -10,14 +10,10 @@ from pathlib import Path
 import pytest
 
 from swarmtui.objects.codec import encode_json
-from swarmtui.objects.manifest import Manifest, NodeBirth, NodeEntry
-from swarmtui.objects.states import NodeRole
 from swarmtui.storage.directory import BIRTH_FILE, open_node_directory
 from swarmtui.storage.errors import DirectoryInUse, DirectoryMissing, ForeignDirectory, NewerFormat
 from swarmtui.storage.files import replace_file
-
-N1 = NodeEntry(id="abc", name="n1", role=NodeRole.MANAGER, address="127.0.0.1:7101", labels={"zone": "a"})
-BIRTH = NodeBirth(node_id="abc", manifest=Manifest(id="c", name="dev", profile="fast", created_at=1.5, nodes=(N1,)))
+from tests.storage.samples import BIRTH, N1
 
 
 @pytest.fixture

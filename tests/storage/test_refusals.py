@@ -25,7 +25,7 @@ from swarmtui.sim.hardware.simulated_files import SimulatedFileSystem
 from swarmtui.storage.errors import DiskFailure, DiskRefuses
 from swarmtui.storage.log import RaftStorage
 from tests.storage.faults import fail_always
-from tests.storage.test_snapshots import STATE, arriving
+from tests.storage.samples import STATE, arriving
 
 if TYPE_CHECKING:
     from .conftest import Node

@@ -37,7 +37,7 @@ from swarmtui.storage.errors import DamagedLog, DirectoryInUse, DiskFailure, Dis
 from swarmtui.storage.log import RaftStorage
 from swarmtui.storage.worker import open_disk_worker
 from tests.storage.faults import PowerCutError, cut_at, fail_once
-from tests.storage.test_directory import BIRTH
+from tests.storage.samples import BIRTH
 
 if TYPE_CHECKING:
     from .conftest import Node

@@ -14,20 +14,15 @@ from swarmtui.raft.messages import SnapshotMark
 from swarmtui.storage.errors import DamagedSnapshot, DiskFailure, DiskRefuses, NewerFormat
 from swarmtui.storage.snapshots import SENDING_MAX, SnapshotFiles
 from tests.storage.faults import fail_once
+from tests.storage.samples import STATE, arriving
 
 if TYPE_CHECKING:
     from .conftest import Node
-
-STATE = bytes(range(256)) * 20
 
 
 @pytest.fixture
 def files(node: Node) -> SnapshotFiles:
     return node.storage.snapshots
-
-
-def arriving(node: Node, index: int = 50, state: bytes = STATE) -> SnapshotMark:
-    return SnapshotMark(index, 3, node.configuration, len(state), hashlib.sha256(state).hexdigest())
 
 
 def test_a_saved_snapshot_is_found_and_read(node: Node, files: SnapshotFiles) -> None:

@@ -9,6 +9,7 @@ from typing import TypeVar
 import pytest
 import trio
 import trio.testing
+
 from tests.support.last_seen import last_seen
 
 T = TypeVar("T")

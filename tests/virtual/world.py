@@ -23,13 +23,13 @@ from swarmtui.store import Store
 from swarmtui.util.exception_groups import primary_error
 from swarmtui.wire.dial import DIALLER
 from swarmtui.wire.listener import BIND
+from tests.support.last_seen import last_seen
 from tests.virtual.commands import Result, RunningCommand
 from tests.virtual.machine import VirtualHost, VirtualNode
 from tests.virtual.network import Network
 from tests.virtual.patches import EPOCH, install_run_queue, patched
 from tests.virtual.processes import CURRENT, FIRST_PID, Process
 from tests.virtual.tasks import PROGRAMS, TaskProcess
-from tests.support.last_seen import last_seen
 
 T = TypeVar("T")
 

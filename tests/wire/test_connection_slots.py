@@ -14,7 +14,7 @@ from swarmtui.wire.dial import TooManyConnections, dial
 from swarmtui.wire.listener import ListenerLimits
 from tests.support.waiting import until
 from tests.wire.conftest import N1, N2, W1
-from tests.wire.test_listener import Server, assert_accepts_a_node
+from tests.wire.servers import Server, assert_accepts_a_node
 
 
 @pytest.fixture

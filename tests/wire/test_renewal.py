@@ -13,7 +13,7 @@ from swarmtui.wire.certificates import Credentials, load_credentials
 from swarmtui.wire.dial import DialFailed, dial
 from tests.support.waiting import until
 from tests.wire.conftest import CLUSTER, N1, N2, tls_pair
-from tests.wire.test_listener import Server
+from tests.wire.servers import Server
 
 DAY_S = 86_400.0
 YEAR_S = 365 * DAY_S

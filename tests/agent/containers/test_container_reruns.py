@@ -12,7 +12,7 @@ from swarmtui.agent.task.executor import ignore_progress
 from swarmtui.engine.api import Engine, EngineAway
 from swarmtui.objects.specs import Mount
 from swarmtui.objects.states import MountType
-from tests.agent.containers.test_containers import container, executor
+from tests.agent.containers.helpers import container, executor
 from tests.real_engine.container_engine import OwnEngine, why_unavailable
 
 pytestmark = [

@@ -4,9 +4,6 @@ from __future__ import annotations
 
 import os
 import signal
-import zlib
-from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
 from pathlib import Path
 
 import attrs
@@ -15,16 +12,9 @@ import trio
 import trio.testing
 
 from swarmtui.agent.containers import lifecycle, probe
-from swarmtui.agent.containers.executor import ContainerExecutor
-from swarmtui.agent.task.environment import TaskEnvironment
 from swarmtui.agent.task.executor import Exit, TaskAction, TaskFailed, TaskRejected, ignore_progress
-from swarmtui.agent.task.output import OutputReader
-from swarmtui.agent.task.ports import Ports
 from swarmtui.engine.api import Engine
-from swarmtui.engine.leftovers import remove_all_containers
 from swarmtui.objects.compose_containers import COMPOSE_LABEL
-from swarmtui.objects.manifest import Manifest
-from swarmtui.objects.records import Task
 from swarmtui.objects.specs import (
     ContainerSpec,
     HealthConfig,
@@ -36,8 +26,8 @@ from swarmtui.objects.specs import (
     TaskSpec,
 )
 from swarmtui.objects.states import MountType, PublishMode, Runtime
-from tests.agent.fakes import NODE, make_task
-from tests.agent.helpers import running_launcher
+from tests.agent.containers.helpers import container, executor, stored_lines
+from tests.agent.fakes import make_task
 from tests.objects.project_files import project
 from tests.real_engine.container_engine import IMAGE, OwnEngine, why_unavailable
 from tests.real_engine.container_registry import own_registry
@@ -56,32 +46,6 @@ class ProgressLog:
     def __call__(self, text: str, trouble: str = "", pull: str = "") -> None:
         self.texts.append(text)
         self.trouble = trouble
-
-
-@asynccontextmanager
-async def executor(root: Path, engine: OwnEngine) -> AsyncIterator[ContainerExecutor]:
-    directory = root / ".swarmtui" / "nodes" / NODE.name
-    directory.mkdir(parents=True, exist_ok=True)
-    manifest = Manifest(id=f"{zlib.crc32(bytes(root)):08x}", name="dev", profile="fast", created_at=0.0, nodes=(NODE,))
-    task_env = TaskEnvironment(manifest, NODE, directory, {**os.environ, "DOCKER_HOST": engine.address})
-    async with running_launcher() as link:
-        yield ContainerExecutor(task_env, link, Ports(*manifest.task_ports))
-    if not engine.names(f"label=swarmtui.cluster={manifest.id}"):
-        await remove_all_containers([directory], manifest.id, print)
-        assert (
-            engine.docker("network", "ls", "--quiet", "--filter", f"label=swarmtui.cluster={manifest.id}").stdout == b""
-        )
-
-
-def container(program: str, *, id: str = "t1", ports: tuple[PortConfig, ...] = (), **more: object) -> Task:
-    spec = ContainerSpec(image=IMAGE, args=("sh", "-c", program), **more)  # type: ignore[arg-type]
-    return make_task(id, spec=TaskSpec(container_spec=spec, runtime=Runtime.CONTAINER), ports=ports)
-
-
-def stored_lines(root: Path, id: str = "t1") -> list[tuple[str, str]]:
-    reader = OutputReader(root / ".swarmtui/nodes/n1/tasks" / id / "output.jsonl")
-    reader.seek_tail(1000)
-    return [(line.stream, line.text) for line in reader.read_chunk()[0]]
 
 
 async def test_a_container_runs_with_its_spec_and_is_removed_on_exit(tmp_path: Path, engine: OwnEngine) -> None:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import shutil
 import socket
-import subprocess
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
@@ -21,7 +20,7 @@ from swarmtui.engine.labels import CLUSTER, COMPOSE_DIRECTORY, COMPOSE_PROJECT, 
 from swarmtui.engine.one_writer import WriterVerdict, judge_use
 from swarmtui.objects.specs import ContainerSpec, Mount
 from swarmtui.objects.states import MountType
-from tests.agent.containers.test_named_volumes import COMPOSES, DATA, NEW, FakeVolumeEngine
+from tests.agent.containers.helpers import COMPOSES, DATA, NEW, FakeVolumeEngine, git
 from tests.agent.fakes import NODE
 
 pytestmark = pytest.mark.skipif(shutil.which("git") is None, reason="not installed: git")
@@ -37,11 +36,6 @@ TRACKED = {
     "empty/marker": "",
     "a.db": "x",
 }
-
-
-def git(directory: Path, *words: str) -> None:
-    user = ("-c", "user.name=Test", "-c", "user.email=test@example.com")
-    subprocess.run(["git", *user, *words], cwd=directory, check=True, capture_output=True)
 
 
 @pytest.fixture(scope="module")

@@ -18,73 +18,18 @@ from swarmtui.datadir.cluster_records import describe_cluster
 from swarmtui.engine.api import EngineRefused
 from swarmtui.engine.labels import CLUSTER, COMPOSE_PROJECT
 from swarmtui.engine.networks import ensure_network
-from swarmtui.engine.responses import Json
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.networks import NetworkSpec
 from swarmtui.objects.specs import ContainerSpec, Mount, TaskSpec
-from swarmtui.objects.states import MountType, Runtime
+from swarmtui.objects.states import Runtime
+from tests.agent.containers.helpers import COMPOSES, DATA, NEW, FakeVolumeEngine
 from tests.agent.fakes import NODE, make_task
 
-NEW = Manifest(
-    id="aaaaaaaa",
-    name="shop",
-    profile="fast",
-    created_at=0.0,
-    nodes=(NODE,),
-    compose_project="shop",
-    uses_compose_volumes=True,
-    uses_compose_names=True,
-)
 OTHER = attrs.evolve(NEW, id="bbbbbbbb")
 SECOND_CHECKOUT = attrs.evolve(NEW, uses_compose_volumes=False)
 OF_0_6_0 = attrs.evolve(NEW, uses_compose_names=False)
-DATA = Mount(MountType.VOLUME, "data", "/data")
 USUAL, WITH_ID = "shop_data", "shop-aaaaaaaa_data"
-COMPOSES = {COMPOSE_PROJECT: "shop"}
 OTHERS = {CLUSTER: OTHER.id, **COMPOSES}
-
-
-class FakeVolumeEngine:
-    """Volumes and networks as in Docker 20.10: creating an existing volume succeeds, and a network may be
-    duplicated.
-    """
-
-    address = "unix:///engine.sock"
-
-    def __init__(self, **labels_by_volume: Mapping[str, str]) -> None:
-        self.labels = labels_by_volume
-        self.created_networks: list[Json] = []
-
-    async def volume(self, name: str) -> Json | None:
-        await trio.lowlevel.checkpoint()
-        return {"Labels": self.labels[name]} if name in self.labels else None
-
-    async def list_volumes(self, labels: Mapping[str, str]) -> list[Json]:
-        return [{"Name": name, "Labels": own} for name, own in self.labels.items() if labels.items() <= own.items()]
-
-    async def create_volume(self, name: str, options: Json) -> None:
-        await trio.lowlevel.checkpoint()
-        self.labels.setdefault(name, options["Labels"])
-
-    async def list_containers(self, labels: Mapping[str, str], **filters: object) -> list[Json]:
-        return []
-
-    async def list_networks(self, labels: Mapping[str, str]) -> list[Json]:
-        await trio.lowlevel.checkpoint()
-        return [one for one in self.created_networks if labels.items() <= one["Labels"].items()]
-
-    async def network(self, name: str) -> Json | None:
-        return next((one for one in self.created_networks if one["Name"] == name), None)
-
-    async def create_network(self, name: str, settings: Json) -> Json:
-        if await self.network(name):
-            raise EngineRefused(409, "already exists")
-        await trio.lowlevel.checkpoint()
-        self.created_networks.append({"Name": name, "Id": object(), **settings})
-        return self.created_networks[-1]
-
-    async def remove_network(self, id: object) -> None:
-        self.created_networks = [one for one in self.created_networks if one["Id"] is not id]
 
 
 async def mounted(

@@ -13,7 +13,7 @@ from swarmtui.agent.task.executor import TaskAction, TaskFailed
 from swarmtui.agent.task_runner import TaskRunner
 from swarmtui.objects.specs import Hook
 from swarmtui.objects.states import TaskState
-from tests.agent.containers.test_containers import container, executor, stored_lines
+from tests.agent.containers.helpers import container, executor, stored_lines
 from tests.real_engine.container_engine import OwnEngine, why_unavailable
 from tests.support.waiting import until
 

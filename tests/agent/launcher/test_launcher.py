@@ -21,22 +21,18 @@ import pytest
 import trio
 
 from swarmtui.agent.launcher.bundle import launcher_program
-from swarmtui.agent.launcher.client import LauncherLink, LauncherRefused, ProcessExit
+from swarmtui.agent.launcher.client import LauncherRefused, ProcessExit
 from swarmtui.agent.launcher.frames import FRAME_BYTES_MAX, LauncherFrameReader, pack
 from swarmtui.agent.launcher.trees import kill, send_signal
 from swarmtui.agent.task.sweep import find_marked, kill_marked, kill_marked_blocking
 from swarmtui.platforms.processes import read_process
 from tests.agent.helpers import ROOT, Sleepers, is_gone, running_launcher
+from tests.agent.launcher.spawning import spawn
 from tests.support.shell import PYTHON
 from tests.support.tiers import linux_only
 from tests.support.waiting import until, wait_for
 
 pytestmark = pytest.mark.cluster
-
-
-async def spawn(link: LauncherLink, directory: Path, program: str, task: str = "task1", cluster: str = "c"):
-    env = {"PATH": os.environ["PATH"], "SWARMTUI_TASK": f"{cluster}/n/{task}"}
-    return await link.spawn(task, ["/bin/sh", "-c", program], env, str(directory), str(directory))
 
 
 def detached_sleepers(sleepers: Sleepers) -> str:

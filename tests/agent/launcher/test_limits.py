@@ -29,7 +29,7 @@ from swarmtui.agent.launcher import trees
 from swarmtui.agent.launcher.shortage import RETRY_INTERVAL_S, SUSPECT_THREADS_MIN, Shortage, is_fork_bomb
 from swarmtui.util.descriptors import PREFERRED_LIMIT
 from tests.agent.helpers import ROOT, running_launcher
-from tests.agent.launcher.test_launcher import spawn
+from tests.agent.launcher.spawning import spawn
 
 pytestmark = pytest.mark.cluster
 

@@ -9,7 +9,7 @@ import pytest
 import trio
 
 from tests.agent.helpers import Sleepers
-from tests.agent.processes.test_executor import _output, executor, shell
+from tests.agent.processes.helpers import executor, shell, stored_output
 from tests.support.waiting import until
 
 pytestmark = pytest.mark.cluster
@@ -23,11 +23,11 @@ async def test_only_the_main_process_gets_the_stop_signal(tmp_path: Path) -> Non
     async with executor(tmp_path) as runner:
         workload = await runner.prepare(shell(master), {})
         await workload.start()
-        await until(lambda: "up" in _output(tmp_path), "the worker to run")
+        await until(lambda: "up" in stored_output(tmp_path), "the worker to run")
         await workload.stop()
         assert (await workload.wait()).code == 0
-    assert "master done" in _output(tmp_path)
-    assert "worker told" not in _output(tmp_path)
+    assert "master done" in stored_output(tmp_path)
+    assert "worker told" not in stored_output(tmp_path)
 
 
 @pytest.mark.parametrize("program", ["{}; echo never", "({}) & wait", "({}); true"])
@@ -37,12 +37,12 @@ async def test_a_shells_command_is_stopped_gracefully(program: str, tmp_path: Pa
         worker = "sh -c \"trap 'sleep 0.2; echo saved; exit' TERM; echo up; while :; do sleep 0.01; done\""
         workload = await runner.prepare(shell(program.format(worker)), {})
         await workload.start()
-        await until(lambda: "up" in _output(tmp_path), "it to run")
+        await until(lambda: "up" in stored_output(tmp_path), "it to run")
         with trio.fail_after(5):
             await workload.stop()
         assert (await workload.wait()).code == 128 + signal.SIGTERM
-    assert "saved" in _output(tmp_path)
-    assert "never" not in _output(tmp_path)
+    assert "saved" in stored_output(tmp_path)
+    assert "never" not in stored_output(tmp_path)
 
 
 async def test_a_shells_orphans_are_killed_after_the_grace_period(tmp_path: Path, sleepers: Sleepers) -> None:
@@ -50,7 +50,7 @@ async def test_a_shells_orphans_are_killed_after_the_grace_period(tmp_path: Path
         deaf = f"sh -c \"trap '' TERM; echo up; {sleepers.sleeper().replace(chr(39), chr(92) + chr(34))}\"; true"
         workload = await runner.prepare(shell(deaf, grace_s=0.3), {})
         await workload.start()
-        await until(lambda: "up" in _output(tmp_path) and sleepers.pids(), "it to run")
+        await until(lambda: "up" in stored_output(tmp_path) and sleepers.pids(), "it to run")
         with trio.fail_after(5):
             await workload.stop()
         await workload.wait()

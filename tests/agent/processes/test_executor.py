@@ -18,37 +18,17 @@ import trio
 from swarmtui.agent.agent import Agent
 from swarmtui.agent.launcher.client import LauncherLink, start_launcher
 from swarmtui.agent.processes.executor import ProcessExecutor
-from swarmtui.agent.task.environment import TaskEnvironment
 from swarmtui.agent.task.executor import Exit, TaskAction, TaskFailed, TaskRejected
 from swarmtui.objects.health import CheckKind
-from swarmtui.objects.manifest import Manifest
-from swarmtui.objects.records import Task
 from swarmtui.objects.specs import ContainerSpec, HealthConfig, PortConfig, TaskSpec
 from swarmtui.objects.states import TaskState
 from tests.agent.fakes import NODE, EventLog, FakeConnector, FakeSession, make_task
 from tests.agent.helpers import Sleepers, running_launcher
+from tests.agent.processes.helpers import executor, shell, stored_output, task_environment
 from tests.support.tiers import linux_only
 from tests.support.waiting import until
 
 pytestmark = pytest.mark.cluster
-
-
-def task_environment(root: Path) -> TaskEnvironment:
-    directory = root / ".swarmtui" / "nodes" / NODE.name
-    directory.mkdir(parents=True, exist_ok=True)
-    manifest = Manifest(id=f"c{root.name}", name="dev", profile="fast", created_at=0.0, nodes=(NODE,))
-    return TaskEnvironment(manifest, NODE, directory, os.environ)
-
-
-def shell(program: str, id: str = "t1", grace_s: float = 10.0, desired: TaskState = TaskState.RUNNING) -> Task:
-    container = ContainerSpec(args=("sh", "-c", program), stop_grace_period_ns=int(grace_s * 1e9))
-    return make_task(id, spec=TaskSpec(container_spec=container), ports=(PortConfig(8080),), desired=desired)
-
-
-@asynccontextmanager
-async def executor(root: Path) -> AsyncIterator[ProcessExecutor]:
-    async with running_launcher() as link:
-        yield ProcessExecutor(task_environment(root), link)
 
 
 async def test_a_task_runs_in_the_project_directory_and_has_a_private_one(tmp_path: Path) -> None:
@@ -88,7 +68,7 @@ async def test_stop_sends_the_stop_signal_and_kills_after_the_grace_period(tmp_p
     async with executor(tmp_path) as runner:
         polite = await runner.prepare(shell("trap 'exit 0' TERM; echo up; while :; do sleep 0.01; done"), {})
         await polite.start()
-        await until(lambda: "up" in _output(tmp_path), "it to listen for the signal")
+        await until(lambda: "up" in stored_output(tmp_path), "it to listen for the signal")
         await polite.stop()
         assert (await polite.wait()).code == 0
         ignores_stop = await runner.prepare(
@@ -100,11 +80,6 @@ async def test_stop_sends_the_stop_signal_and_kills_after_the_grace_period(tmp_p
             await ignores_stop.stop()
         assert (await ignores_stop.wait()).code == 128 + signal.SIGKILL
         assert sleepers.pids() == []
-
-
-def _output(root: Path, task: str = "t1") -> str:
-    path = root / f".swarmtui/nodes/n1/tasks/{task}/output.jsonl"
-    return path.read_text() if path.exists() else ""
 
 
 async def test_a_health_check_command_does_not_need_the_output_directory(tmp_path: Path) -> None:
@@ -127,7 +102,7 @@ async def test_a_paused_task_can_be_stopped(tmp_path: Path) -> None:
     async with executor(tmp_path) as runner:
         workload = await runner.prepare(shell("echo up; exec sleep 600"), {})
         await workload.start()
-        await until(lambda: "up" in _output(tmp_path), "it to run")
+        await until(lambda: "up" in stored_output(tmp_path), "it to run")
         await workload.apply_action(TaskAction.PAUSE)
         with trio.fail_after(5):
             await workload.stop()

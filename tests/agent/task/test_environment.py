@@ -16,19 +16,12 @@ from swarmtui.agent.task.executor import TaskRejected
 from swarmtui.agent.task.ports import Ports, is_free
 from swarmtui.manager.tasks import new_task
 from swarmtui.objects.health import needs_task_port
-from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.specs import HOSTNAME_LABEL, ContainerSpec, HealthConfig, Mount, PortConfig, ServiceSpec, TaskSpec
 from swarmtui.objects.states import MountType, TaskState
 from tests.agent.fakes import NODE, make_task
+from tests.agent.task.environments import task_environment
 from tests.support.ports import free_ports
-
-
-def task_environment(root: Path, **environment: str) -> TaskEnvironment:
-    directory = root / ".swarmtui" / "nodes" / NODE.name
-    directory.mkdir(parents=True, exist_ok=True)
-    manifest = Manifest(id="c1", name="dev", profile="fast", created_at=0.0, nodes=(NODE,), cluster_file="cluster.toml")
-    return TaskEnvironment(manifest, NODE, directory, {"PATH": os.environ["PATH"], **environment})
 
 
 def task_of(*args: str, env: tuple[str, ...] = (), **more: Any) -> Task:

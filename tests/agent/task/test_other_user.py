@@ -25,7 +25,7 @@ from swarmtui.host.provision.node_directories import write_manifest
 from swarmtui.objects.specs import ContainerSpec, TaskSpec
 from swarmtui.storage.files import replace_file
 from tests.agent.fakes import make_task
-from tests.agent.task.test_environment import task_environment
+from tests.agent.task.environments import task_environment
 
 is_root = pytest.mark.skipif(os.geteuid() != 0, reason="only root can become somebody else")
 

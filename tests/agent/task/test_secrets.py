@@ -13,7 +13,7 @@ from swarmtui.agent.task_secrets import TaskSecrets
 from swarmtui.objects.dispatch import ValueGiven
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import ContainerSpec, FileReference, TaskSpec
-from tests.agent.test_unfinished_lines import record
+from tests.agent.recorded_output import record
 
 SPEC = ContainerSpec(secrets=(FileReference("key", id="x1"),), configs=(FileReference("site", "/etc/site", "c1"),))
 TASK = Task(id="t1", service_id="s1", service_name="api", spec=TaskSpec(SPEC))

@@ -2,26 +2,19 @@
 
 from __future__ import annotations
 
-import json
 import signal
 import subprocess
-from urllib.request import urlopen
 
 import psutil
 import pytest
 
 from tests.cluster.conftest import RealCluster
+from tests.cluster.containers.projects import box, compose, page, start_command
 from tests.real_engine.container_engine import IMAGE, OwnEngine, why_unavailable
 from tests.support.ports import free_port
 from tests.support.waiting import wait_for
 
 pytestmark = [pytest.mark.cluster, pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable())]
-
-
-def page(port: int) -> str:
-    with urlopen(f"http://127.0.0.1:{port}/word", timeout=10) as answer:
-        text: str = answer.read().decode()
-        return text.strip()
 
 
 @pytest.mark.slow
@@ -107,23 +100,8 @@ def test_an_image_is_built_when_missing_and_rebuilt_with_build(project: RealClus
     assert "cannot build web: docker build exited with code 1" in project.run("up", "-d", "--build", expect=1).stderr
 
 
-def compose(project: RealCluster, services: dict[str, object], **top: object) -> None:
-    (project.directory / "compose.yaml").write_text(json.dumps({"services": services, **top}))
-
-
-def box(script: str = "exec sleep 300", **more: object) -> dict[str, object]:
-    return {"image": IMAGE, "command": ["sh", "-c", script], "stop_signal": "SIGKILL", **more}
-
-
 def server(ports: str) -> dict[str, object]:
     return {"command": "python -m tests.support.web_server $PORT", "ports": [ports], "healthcheck": {"http": "/"}}
-
-
-def start_command(project: RealCluster, *words: str) -> subprocess.Popen[str]:
-    pipes = dict.fromkeys(("stdin", "stdout"), subprocess.PIPE)
-    return subprocess.Popen(
-        [*project.command, *words], cwd=project.directory, env=project.environment, text=True, **pipes
-    )
 
 
 @pytest.mark.slow

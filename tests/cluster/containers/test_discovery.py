@@ -10,7 +10,7 @@ import pytest
 
 from swarmtui.engine.blocked_peers import HELPER_IMAGE
 from tests.cluster.conftest import RealCluster, ended
-from tests.cluster.containers.test_containers import box
+from tests.cluster.containers.projects import box
 from tests.real_engine.container_engine import IMAGE, OwnEngine, why_unavailable
 from tests.support.waiting import wait_for
 

@@ -6,7 +6,7 @@ import subprocess
 
 import pytest
 
-from tests.cluster.containers.test_containers import box, compose
+from tests.cluster.containers.projects import box, compose
 from tests.real_engine.container_engine import IMAGE, own_engine, why_unavailable
 from tests.support.ports import free_port
 from tests.support.waiting import wait_for

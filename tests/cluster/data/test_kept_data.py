@@ -15,8 +15,8 @@ import pytest
 import swarmtui
 from swarmtui.client import StartFailed
 from tests.cluster.conftest import RealCluster, ended
-from tests.cluster.containers.test_containers import box, compose, start_command
-from tests.cluster.data.test_volumes import volumes
+from tests.cluster.containers.projects import box, compose, start_command
+from tests.cluster.data.engine_volumes import volumes
 from tests.real_engine.container_engine import IMAGE, OwnEngine
 from tests.support.deleting import delete_while_in_use
 

@@ -11,7 +11,7 @@ import psutil
 import pytest
 
 from tests.cluster.conftest import RealCluster, ended
-from tests.cluster.containers.test_containers import box, compose
+from tests.cluster.containers.projects import box, compose
 from tests.real_engine.container_engine import OwnEngine
 from tests.support.waiting import wait_for
 

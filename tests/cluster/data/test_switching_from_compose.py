@@ -7,10 +7,10 @@ import subprocess
 
 import pytest
 
-from tests.agent.containers.test_data_uses import git
+from tests.agent.containers.helpers import git
 from tests.cluster.conftest import RealCluster
-from tests.cluster.containers.test_containers import box, compose
-from tests.cluster.data.test_volumes import volumes
+from tests.cluster.containers.projects import box, compose
+from tests.cluster.data.engine_volumes import volumes
 from tests.compose.runner import why_no_compose
 from tests.real_engine.container_engine import IMAGE, OwnEngine
 from tests.support.waiting import wait_for

@@ -12,7 +12,8 @@ import trio
 
 from swarmtui.commands.machine import shutdown
 from tests.cluster.conftest import RealCluster
-from tests.cluster.containers.test_containers import box, compose
+from tests.cluster.containers.projects import box, compose
+from tests.cluster.data.engine_volumes import volumes
 from tests.real_engine.container_engine import IMAGE, OwnEngine, own_engine, why_unavailable
 from tests.support.waiting import wait_for
 
@@ -43,10 +44,6 @@ def database(slot: str = "{{.Task.Slot}}", **more: object) -> dict[str, object]:
 def wait_starts(project: RealCluster, count: int, slot: str = "1") -> None:
     file, expected = project.directory / "out" / slot, "s" * count + "c" * count
     wait_for(f"{count} starts in the volumes of slot {slot}", lambda: file.exists() and file.read_text() == expected)
-
-
-def volumes(engine: OwnEngine) -> set[str]:
-    return set(engine.docker("volume", "ls", "--quiet").stdout.decode().split())
 
 
 def test_anonymous_volumes_follow_the_slot(project: RealCluster, engine: OwnEngine) -> None:

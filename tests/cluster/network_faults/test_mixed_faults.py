@@ -10,7 +10,7 @@ import attrs
 import pytest
 
 from tests.cluster.conftest import RealCluster, ended
-from tests.cluster.containers.test_containers import box, compose
+from tests.cluster.containers.projects import box, compose
 from tests.real_engine.container_engine import own_engine, why_unavailable
 from tests.support.ports import free_port
 from tests.support.waiting import wait_for

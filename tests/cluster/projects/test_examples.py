@@ -7,7 +7,6 @@ import shutil
 import sys
 from collections.abc import Iterator
 from getpass import getuser
-from importlib.util import find_spec
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from urllib.request import urlopen
@@ -15,6 +14,7 @@ from urllib.request import urlopen
 import pytest
 
 from tests.cluster.conftest import RealCluster, ended
+from tests.cluster.projects.programs import need
 from tests.support.ports import free_port
 
 pytestmark = pytest.mark.cluster
@@ -90,13 +90,6 @@ def greet():
     with psycopg.connect(os.environ["DATABASE"]) as database:
         return database.execute("SELECT 'hel' || 'lo'").fetchone()[0]
 """
-
-
-def need(programs: tuple[str, ...], modules: tuple[str, ...] = ()) -> None:
-    missing = [name for name in programs if shutil.which(name) is None]
-    missing += [name for name in modules if find_spec(name) is None]
-    if missing:
-        pytest.skip(f"not installed: {', '.join(missing)}")
 
 
 def greeting(cluster: RealCluster, port: int, files: dict[str, str]) -> str:

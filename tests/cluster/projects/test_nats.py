@@ -11,7 +11,7 @@ from uuid import uuid4
 import pytest
 
 from tests.cluster.conftest import RealCluster
-from tests.cluster.projects.test_examples import need
+from tests.cluster.projects.programs import need
 from tests.support.ports import free_port
 from tests.support.waiting import wait_for
 

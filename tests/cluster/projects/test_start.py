@@ -9,11 +9,8 @@ import signal
 import socket
 import subprocess
 import sys
-from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
 from pathlib import Path
-from urllib.request import urlopen
 
 import psutil
 import pytest
@@ -24,7 +21,9 @@ from swarmtui.client import NotHealthy, Refused, StartFailed
 from swarmtui.client.temporary import OWNER_MODULE
 from swarmtui.datadir.temporary_clusters import running_temporary_clusters
 from swarmtui.objects.states import TaskState
-from tests.cluster.conftest import RealCluster, ended, is_alive
+from tests.cluster.conftest import RealCluster, is_alive
+from tests.cluster.projects.temporary import WEB, page, temporary_directories, temporary_processes
+from tests.cluster.projects.temporary import project as project
 from tests.real_engine.container_engine import IMAGE, own_engine, why_unavailable
 from tests.support.ports import free_port
 from tests.support.waiting import wait_for
@@ -32,15 +31,6 @@ from tests.support.waiting import wait_for
 pytestmark = pytest.mark.cluster
 slow = pytest.mark.slow
 
-WEB = """
-services:
-  web:
-    command: [sh, -c, 'cp word "$$DATA" && exec python -m http.server -b 127.0.0.1 -d "$$DATA" $$PORT']
-    environment: {DATA: '{{.Volume "data"}}'}
-    ports: ["${WEB_PORT:-0}:auto"]
-    healthcheck: {http: /word, interval: 100ms, start_period: 30s, start_interval: 100ms}
-    restart: always
-"""
 NEVER_HEALTHY = """
 services:
   web:
@@ -53,40 +43,6 @@ services:
     command: [sh, -c, "trap 'sleep 0.5; touch stopped; exit' TERM; echo ready; while :; do sleep 0.1; done"]
     healthcheck: {output: ready}
 """
-
-
-@pytest.fixture
-def project(cluster: RealCluster, monkeypatch: pytest.MonkeyPatch) -> Iterator[RealCluster]:
-    """Write a project into the current directory, and afterwards assert that no temporary cluster remains."""
-    monkeypatch.setenv("XDG_STATE_HOME", cluster.environment["XDG_STATE_HOME"])
-    monkeypatch.chdir(cluster.directory)
-    Path("compose.yaml").write_text(WEB)
-    Path("word").write_text("hello")
-    yield cluster
-    left, running = temporary_directories(cluster), temporary_processes(cluster)
-    for directory in left:
-        ended(RealCluster(directory))
-    assert (left, running) == ([], [])
-
-
-def temporary_directories(project: RealCluster) -> list[Path]:
-    return list(project.directory.glob("state/swarmtui/temporary/*/"))
-
-
-def temporary_processes(project: RealCluster) -> list[psutil.Process]:
-    """Return the hosts, nodes and tasks of all temporary clusters."""
-    found = []
-    for process in psutil.process_iter():
-        with suppress(psutil.Error):
-            words = (*process.cmdline(), process.environ().get("SWARMTUI_TASK_DIR", ""))
-            if any(f"{project.directory}/state/swarmtui/temporary" in word for word in words):
-                found.append(process)
-    return list(filter(is_alive, found))
-
-
-def page(address: str) -> str:
-    with urlopen(f"http://{address}/word", timeout=10) as answer:
-        return answer.read().decode().strip()
 
 
 def test_a_project_runs_inside_the_block_and_an_exception_removes_it(project: RealCluster) -> None:

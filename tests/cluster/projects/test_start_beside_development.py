@@ -11,8 +11,8 @@ import pytest
 import swarmtui
 from swarmtui.client import OldPortWarning, StartFailed
 from tests.cluster.conftest import RealCluster
-from tests.cluster.projects.test_start import WEB, page, project  # noqa: F401  (a fixture)
-from tests.pytest_plugin.test_plugin import run_pytest
+from tests.cluster.projects.temporary import WEB, page, project  # noqa: F401  (a fixture)
+from tests.pytest_plugin.running import run_pytest
 from tests.real_engine.container_engine import IMAGE, OwnEngine, why_unavailable
 from tests.support.ports import free_port
 from tests.support.waiting import wait_for

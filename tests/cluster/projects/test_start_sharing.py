@@ -13,9 +13,9 @@ import pytest
 import swarmtui
 from swarmtui.client import StartFailed
 from tests.cluster.conftest import RealCluster
-from tests.cluster.projects.test_start import project  # noqa: F401  (a fixture)
+from tests.cluster.projects.temporary import project  # noqa: F401  (a fixture)
 from tests.commands.temporary.projects import create
-from tests.pytest_plugin.test_plugin import run_pytest
+from tests.pytest_plugin.running import run_pytest
 from tests.support.ports import free_port
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.usefixtures("project")]

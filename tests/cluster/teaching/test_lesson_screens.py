@@ -2,23 +2,18 @@
 
 from __future__ import annotations
 
-import re
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager
-from typing import TypeVar
 
 import pytest
 
 from swarmtui.commands.teaching.catalogue import packaged_lessons
 from tests.cluster.conftest import RealCluster
-from tests.console.real_terminal import RealTerminal, on_terminal
-from tests.support.waiting import wait_for
+from tests.cluster.teaching.student import OFF_COURSE, PAGE_DOWN, Student
+from tests.console.real_terminal import on_terminal
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
-T = TypeVar("T")
-PAGE_DOWN = "\x1b[6~"
-OFF_COURSE = "gone off course"
 ANSWER = r"The answer is (\d+)"
 LAST_MAJORITY = r"AT RISK.*2 of 3"
 NO_ALARMS = r"(?s)\A(?!.*(NO QUORUM|no quorum|NO LEADER|LEADER\?|AT RISK|writes stopped|pre-vote|△))"
@@ -149,43 +144,6 @@ CLAIMS = {
         "yet green is committed": [LAST_MAJORITY, "n4: green", "put colour=green: acknowledged"],
     },
 }
-
-
-class Student:
-    def __init__(self, terminal: RealTerminal, heading: str = "─ Lesson ") -> None:
-        self.terminal, self._caption = terminal, re.compile(f"(?s){heading}(.*?)╰[^\n]*")
-
-    def checks(self, claims: dict[str, list[str]]) -> None:
-        for claim, patterns in claims.items():
-            groups = self.read_until(claim)
-            for pattern in patterns:
-                self.sees(pattern.format(*groups))
-
-    def read_until(self, pattern: str) -> tuple[str, ...]:
-        """Turn pages until the text matches, and return the pattern's groups."""
-        page = self._wait("a page", self._page)
-        while not (found := re.search(pattern, page)):
-            assert OFF_COURSE not in page, self.terminal.read()
-            self.terminal.type(PAGE_DOWN)
-            page = self._wait(f"a page with {pattern!r}", lambda old=page: (new := self._page()) != old and new)
-        return found.groups()
-
-    def sees(self, pattern: str) -> None:
-        self._wait(repr(pattern), lambda: re.search(pattern, self._caption.sub("", self.terminal.read())))
-
-    def _page(self) -> str:
-        """Return the lesson's text, or "" while a step runs or the panel is being redrawn."""
-        screens = [self.terminal.read() for _ in range(2)]
-        first, second = ("".join(self._caption.findall(screen)) for screen in screens)
-        text = re.split("type .* here", first)[0].replace("│", "")
-        return " ".join(text.split()) if first == second and all("PgUp" in screen for screen in screens) else ""
-
-    def _wait(self, what: str, look: Callable[[], T]) -> T:
-        try:
-            return wait_for(what, look)
-        except BaseException as error:
-            error.add_note(self.terminal.read())
-            raise
 
 
 @contextmanager

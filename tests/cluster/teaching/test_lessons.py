@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from swarmtui.commands.teaching.catalogue import packaged_lessons
-from tests.lessons.test_files import BEGINNING
+from tests.lessons.samples import BEGINNING
 
 pytestmark = pytest.mark.cluster
 

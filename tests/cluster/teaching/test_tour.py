@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.cluster.teaching.test_lesson_screens import Student
+from tests.cluster.teaching.student import Student
 from tests.console.real_terminal import on_terminal
 
 pytestmark = pytest.mark.cluster

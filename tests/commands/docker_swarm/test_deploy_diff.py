@@ -10,40 +10,9 @@ import subprocess
 import pytest
 
 from swarmtui.commands.docker_swarm.deploy.preview import _Recorder
-from swarmtui.commands.machine.machine import ThisMachine
-from tests.commands.docker_swarm.conftest import Shell, writes
-
-DRY_RUN = "stack deploy --dry-run --resolve-image never"
-WEB = {"image": "box:1", "command": ["sleep", "100000"], "deploy": {"replicas": 3}}
-
-
-@pytest.fixture
-def shell(fake_swarm, monkeypatch, tmp_path):
-    """The stack shop has the service web, with a task on each of n1 to n3."""
-    (tmp_path / "shop").mkdir()
-    monkeypatch.chdir(tmp_path / "shop")
-    service = fake_swarm.add_service("shop_web", 3, stack="shop")
-    service["Spec"]["Labels"]["com.docker.stack.image"] = "box:1"
-    for template in templates(fake_swarm):
-        template["ContainerSpec"]["Privileges"] = {"CredentialSpec": None, "SELinuxContext": None}
-        template |= {"Resources": {}, "Networks": [{"Target": "shop_default", "Aliases": ["web"]}]}
-    write({"web": WEB})
-    return Shell(fake_swarm.context, monkeypatch, machine=ThisMachine())
-
-
-def templates(swarm):
-    services = (service["Spec"]["TaskTemplate"] for service in swarm.services.values())
-    return [*services, *(task["Spec"] for task in swarm.tasks.values())]
-
-
-def write(services, name="compose.yaml", **tables):
-    with open(name, "w") as file:
-        json.dump({"services": services} | tables, file)
-
-
-def write_text(name, text):
-    with open(name, "w") as file:
-        file.write(text)
+from tests.commands.docker_swarm.conftest import writes
+from tests.commands.docker_swarm.stack_files import DRY_RUN, WEB, templates, write, write_text
+from tests.commands.docker_swarm.stack_files import shell as shell
 
 
 def without_tags(text):

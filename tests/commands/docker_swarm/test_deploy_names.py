@@ -4,8 +4,8 @@ import pytest
 
 from swarmtui.commands.machine.machine import ThisMachine
 from tests.commands.docker_swarm.conftest import Shell
-from tests.commands.docker_swarm.test_deploy_diff import DRY_RUN, WEB, templates, write, write_text
-from tests.commands.docker_swarm.test_deploy_diff import shell as shell
+from tests.commands.docker_swarm.stack_files import DRY_RUN, WEB, templates, write, write_text
+from tests.commands.docker_swarm.stack_files import shell as shell
 
 DATA = {"web": WEB | {"volumes": ["db:/db"]}}
 NAMED = {"db": {"name": "db-${COMPOSE_PROJECT_NAME}"}}

@@ -3,35 +3,22 @@
 from __future__ import annotations
 
 import itertools
-from pathlib import Path
 
 import pytest
 from msgspec.structs import replace
 
 from swarmtui.commands.down.plan import DownFacts, DownOptions, DownStep, DownTarget, Rules, Volume, plan_down, why_kept
 from swarmtui.commands.framework.refusal import CommandRefusal, RefusalReason
-from swarmtui.commands.selection.identity import ProjectIdentity
 from swarmtui.engine.labels import Owner, parse_slot_volume
 from swarmtui.objects.manifest import Manifest
-from swarmtui.project.stated_name import StatedName
+from tests.commands.down.identities import BOTH, identities
 
-BOTH = (False, True)
 KINDS = {
     "named": Volume(name="shop_data", engine="e", key="data"),
     "anonymous": Volume(name="shop-aaaaaaaa_db.1.0badf00d.k3v9x2ab", engine="e", service="db"),
     "of a process": Volume(name="data", key="data"),
 }
 USED = {"named": "container_volumes", "anonymous": "services", "of a process": "process_volumes"}
-
-
-def identities() -> list[ProjectIdentity]:
-    differences = itertools.product((None, StatedName("test", "-p")), (None, Path("/shop/mail/compose.yaml")), BOTH)
-    return [
-        ProjectIdentity(
-            cluster="shop", base=Path("/shop"), other_name=name, included_file=file, has_other_files=has_files
-        )
-        for name, file, has_files in differences
-    ]
 
 
 @pytest.mark.parametrize("kind", KINDS)

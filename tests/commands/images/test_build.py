@@ -8,28 +8,9 @@ import pytest
 from swarmtui.commands.images.build_context import BuildContext, copy_additional_context
 from swarmtui.commands.machine.docker_command import docker_argv_for_shell
 from swarmtui.project.compose.build import Build
+from tests.commands.images.build_contexts import FILES, IGNORED, make_files
 
-FILES = {"a.log", "b.py", "src/a.log", "src/b.py", "src/deep/c.py"}
-IGNORED = {
-    "": "",
-    "*.log": "a.log",
-    "**/*.log": "a.log src/a.log",
-    "**.log": "a.log src/a.log",
-    "\ufeff ./src/deep/ \r\n# a.log\r\n/b.p?": "src/deep/c.py b.py",
-    "*\n!src\nsrc/[^b].*": "a.log b.py src/a.log",
-    "src\n! src/deep/*.py": "src/a.log src/b.py",
-    "src/**\n!**/*.py\n!.swarmtui": "src/a.log src/deep/c.py",
-    "!b.py\n*/*.py\nb\\.py": "b.py src/b.py",
-}
 """The files that each `.dockerignore` excludes."""
-
-
-def make_files(top: Path, ignored: str, *more: str) -> Path:
-    for name in (*FILES, "Dockerfile", *more):
-        (top / name).parent.mkdir(parents=True, exist_ok=True)
-        (top / name).touch()
-    (top / ".dockerignore").write_text(ignored, "utf-8")
-    return top
 
 
 @pytest.mark.parametrize("ignored", IGNORED)

@@ -21,7 +21,7 @@ from swarmtui.objects.states import TaskState, UpdateState
 from swarmtui.wire.host_calls import PublishedPort
 from tests.commands.fake_answers import NOW
 from tests.commands.fakes import FakeCluster
-from tests.commands.up.test_up import texts
+from tests.commands.up.output import texts
 from tests.support.ports import free_port
 
 FILE = """

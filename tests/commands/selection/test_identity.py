@@ -27,8 +27,8 @@ from swarmtui.datadir.volume_lock import try_lock
 from swarmtui.objects.manifest import Manifest
 from swarmtui.project.stated_name import StatedName
 from swarmtui.version import __version__
+from tests.commands.selection.command_lines import commands, line_of
 from tests.commands.selection.conftest import IdleMachine, Used, make_cluster, project, write
-from tests.commands.selection.test_scopes import commands, line_of
 
 CHANGING = ("up -d", "run db true", "down", "down -v", "restart", "kv put a b")
 WAYS = ("option", "variable", "dot env", "env file", "file", "override", "second file", "COMPOSE_FILE")

@@ -13,19 +13,14 @@ from swarmtui.commands.temporary.isolation import isolate_project
 from swarmtui.commands.temporary.old_ports import old_port_warnings
 from swarmtui.commands.temporary.ports import fixed_ports, tcp_port_changes, with_own_ports
 from swarmtui.objects.addresses import published_address
-from swarmtui.objects.specs import ContainerSpec
 from swarmtui.project.cluster_file import ClusterFile
-from tests.commands.temporary.projects import read
+from tests.commands.temporary.projects import container, read
 
 
 def moved(file: ClusterFile, inherited: Mapping[str, str] = {}, *, free_ports: bool = True) -> ClusterFile:
     """Replace the file's ports with 100, 200 and so on."""
     ports = itertools.count(100, 100)
     return with_own_ports(file, lambda count: next(ports), inherited, free_ports=free_ports)
-
-
-def container(file: ClusterFile, service: str) -> ContainerSpec:
-    return file.services[service].task_template.container_spec
 
 
 def addresses(file: ClusterFile) -> dict[str, str]:

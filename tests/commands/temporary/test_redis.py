@@ -9,8 +9,7 @@ import pytest
 from swarmtui.commands.temporary.databases import reachable_databases
 from swarmtui.commands.temporary.redis import spared_redis_files, with_own_redis_data
 from swarmtui.project.cluster_file import ClusterFile
-from tests.commands.temporary.projects import create, read
-from tests.commands.temporary.test_isolation import container
+from tests.commands.temporary.projects import container, create, read
 
 
 def listed(file: ClusterFile, project: Path) -> list[str]:

@@ -14,7 +14,7 @@ from swarmtui.commands.up.checkouts import Checkout, gets_compose_volumes
 from swarmtui.commands.up.plan import DataFacts, DirectoryState, Prepare, UpFacts, plan_up
 from swarmtui.engine.one_writer import DataUse, ProjectRun, Relation, Runner
 from swarmtui.version import __version__
-from tests.commands.down.test_plan import BOTH, identities
+from tests.commands.down.identities import BOTH, identities
 
 WITHOUT_CLUSTER = (DirectoryState.NO_CLUSTER, DirectoryState.COPY, DirectoryState.DELETED)
 USE = DataUse(

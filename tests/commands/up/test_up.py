@@ -30,6 +30,7 @@ from swarmtui.wire.host_calls import FaultReport, Power, PublishedPort
 from tests.commands.fake_answers import NOW
 from tests.commands.fake_machine import FakeMachine
 from tests.commands.fakes import FakeCluster
+from tests.commands.up.output import texts
 
 FILE = """
 [cluster]
@@ -46,12 +47,6 @@ def write(base: Path, text: str = FILE) -> Path:
     path = base / "cluster.toml"
     path.write_text(text)
     return path
-
-
-def texts(out) -> list[str]:
-    """Return the output texts, without a leading "using cluster.toml"."""
-    messages = [item.text for item in out.items if isinstance(item, (Line, Note, Failure))]
-    return messages[1:] if messages[:1] == ["using cluster.toml"] else messages
 
 
 async def test_up_creates_applies_waits_and_returns(run_command, empty, tmp_path, autojump_clock):

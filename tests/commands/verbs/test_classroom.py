@@ -6,7 +6,7 @@ import pytest
 
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.wire.host_calls import PublishedPort
-from tests.commands.up.test_up import texts
+from tests.commands.up.output import texts
 
 WEB = "[services.web]\ncommand = ['serve']\nports = ['8080:auto']\n"
 

@@ -21,7 +21,7 @@ from swarmtui.objects.specs import Dependency, ReplicatedJobMode
 from swarmtui.objects.states import DependencyCondition, TaskState, UpdateState
 from swarmtui.objects.updates import apply_rollback, apply_stop
 from tests.commands.fakes import FakeCluster
-from tests.commands.verbs.test_update import FAILED, FAILURE, set_state
+from tests.commands.verbs.update_states import FAILED, FAILURE, set_state
 
 
 @pytest.fixture(autouse=True)

@@ -13,20 +13,11 @@ from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.commands.framework.output import CollectedOutput, Line
 from swarmtui.commands.waiting.services import wait_for_services
 from swarmtui.objects.operations import Update
-from swarmtui.objects.records import UpdateStatus
 from swarmtui.objects.specs import ReplicatedMode, UpdateConfig
 from swarmtui.objects.states import FailureAction, UpdateOrder, UpdateState
-from swarmtui.objects.updates import MANUAL_ROLLBACK, apply_rollback, tasks_digest, with_spec
+from swarmtui.objects.updates import MANUAL_ROLLBACK, apply_rollback, with_spec
 from tests.commands.fakes import FakeCluster
-
-FAILURE = "web.1: exit status 1"
-FAILED = f"due to failure or early termination of task {FAILURE}"
-
-
-def set_state(cluster: FakeCluster, state: UpdateState, message: str) -> None:
-    service = cluster.service("web")
-    status = UpdateStatus(state, message=message, tasks=tasks_digest(service.spec))
-    cluster.write(Update(attrs.evolve(service, update_status=status), version=service.version))
+from tests.commands.verbs.update_states import FAILED, FAILURE, set_state
 
 
 async def test_policy_options_keep_the_settings_that_are_not_given(run_command, cluster):

@@ -114,7 +114,6 @@ def test_ignored_directories_and_link_cycles_are_not_entered(tmp_path: Path) -> 
 
 WATCH_BESIDE_UNREADABLE = """
 import os, pathlib, sys, trio
-from tests.commands.watch.test_watched_directories import watching, write
 async def main(base):
     assert not os.access(base / "m", os.R_OK)
     async with watching(base, ".") as reported:

@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-import re
 import shutil
 
 import pytest
 
 from tests.cluster.conftest import RealCluster, ended
-from tests.console.real_terminal import RealTerminal, on_terminal
+from tests.console.real_terminal import on_terminal
+from tests.console.recordings import RECORDING
+from tests.console.share.urls import shared_url
 from tests.console.share.viewer import changes_until, request
-from tests.console.test_election_diagram import RECORDING
 from tests.support.waiting import wait_for
 
 pytestmark = [pytest.mark.slow, pytest.mark.cluster]
@@ -36,11 +36,6 @@ def cluster(tmp_path):
     real = RealCluster(tmp_path)
     yield real
     ended(real)
-
-
-def shared_url(terminal: RealTerminal) -> str:
-    terminal.type("", "SHARED 0", "ctrl+o hide")
-    return re.search(r"SHARED 0  (\S+)", terminal.read())[1]
 
 
 def test_browsers_follow_the_console(cluster, browser, tmp_path):

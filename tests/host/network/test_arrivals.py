@@ -14,8 +14,8 @@ from swarmtui.host.faults import FaultTable
 from swarmtui.host.node_control import NodeControl
 from swarmtui.objects.traffic import OUTSIDE, TrafficRule
 from swarmtui.wire.host_calls import Heal, SetTraffic
-from tests.host.test_ports import PublishedService, published_service
-from tests.objects.test_traffic import sides
+from tests.host.published import PublishedService, published_service
+from tests.objects.traffic_samples import sides
 
 BURST = 15
 

@@ -9,7 +9,7 @@ from swarmtui.objects.records import Service
 from swarmtui.objects.specs import ContainerSpec, Dependency, EndpointSpec, PortConfig, ServiceSpec, TaskSpec
 from swarmtui.objects.states import PublishMode, Runtime
 from swarmtui.objects.traffic import OUTSIDE, OUTSIDE_PLACE, Delay, TaskPlace, TrafficRule
-from tests.objects.test_traffic import sides
+from tests.objects.traffic_samples import sides
 
 
 def service(name: str, *ports: PortConfig, runtime: Runtime = Runtime.PROCESS) -> Service:

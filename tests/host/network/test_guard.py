@@ -10,8 +10,8 @@ from swarmtui.datadir.temporary_clusters import TemporaryCluster, is_test_of
 from swarmtui.engine.api import EngineRefused
 from swarmtui.host.network import guard
 from swarmtui.host.network.guard import BridgePeer, CallerProcess, Match, Unseen, _running_containers, match_caller
-from tests.host.network.test_proxy import Scene, send_and_close
-from tests.host.test_ports import published_service
+from tests.host.network.proxy_scene import Scene, send_and_close
+from tests.host.published import published_service
 
 NO, PERHAPS, YES = Match.NO, Match.PERHAPS, Match.YES
 ON_BRIDGE = {"Id": "a", "NetworkSettings": {"Networks": {"shared": {"IPAddress": "10.0.0.2"}}}}

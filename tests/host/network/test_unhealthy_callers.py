@@ -8,7 +8,7 @@ import trio
 
 from swarmtui.host import port_forwarding
 from swarmtui.objects.states import TaskState
-from tests.host.network.test_proxy import QUIET_S, Program, Scene, scene  # noqa: F401  (a fixture)
+from tests.host.network.proxy_scene import QUIET_S, Program, Scene, scene  # noqa: F401  (a fixture)
 from tests.support.waiting import until
 
 # ruff: noqa: F811

@@ -1,0 +1,21 @@
+"""Every way in which a project can differ from the one that its cluster runs."""
+
+from __future__ import annotations
+
+import itertools
+from pathlib import Path
+
+from swarmtui.commands.selection.identity import ProjectIdentity
+from swarmtui.project.stated_name import StatedName
+
+BOTH = (False, True)
+
+
+def identities() -> list[ProjectIdentity]:
+    differences = itertools.product((None, StatedName("test", "-p")), (None, Path("/shop/mail/compose.yaml")), BOTH)
+    return [
+        ProjectIdentity(
+            cluster="shop", base=Path("/shop"), other_name=name, included_file=file, has_other_files=has_files
+        )
+        for name, file, has_files in differences
+    ]

@@ -1,0 +1,12 @@
+"""Reads the address of a shared screen."""
+
+from __future__ import annotations
+
+import re
+
+from tests.console.real_terminal import RealTerminal
+
+
+def shared_url(terminal: RealTerminal) -> str:
+    terminal.type("", "SHARED 0", "ctrl+o hide")
+    return re.search(r"SHARED 0  (\S+)", terminal.read())[1]
