@@ -1,6 +1,7 @@
 """Reads and validates a project's files, before anything is changed. Start with `project`.
 
-project          the project that `up` is to start
+project          reads the project that `up` is to start
+loaded_project   the result: where its services and its data come from
 cluster_files    the selected files with their variables
 file_choice      which files a cluster uses
 timing           `up --timing`

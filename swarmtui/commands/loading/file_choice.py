@@ -18,7 +18,8 @@ from msgspec.structs import replace
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note
-from swarmtui.commands.loading.project import LoadedProject, describe_files, load_project, short_path
+from swarmtui.commands.loading.loaded_project import LoadedProject, SelectedFiles
+from swarmtui.commands.loading.project import describe_files, load_project, short_path
 from swarmtui.commands.loading.temporary_rules import refuse_project_files
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.selection.files import PIPED_NAME
@@ -36,7 +37,7 @@ def load_with_chosen_files(context: Context, options: UpOptions) -> LoadedProjec
     if selection is None or selection.is_named or selection.defaults in ((), selection.files):
         return project
     names_other_project = project.identity is not None and project.identity.other_name is not None
-    if options.for_run or project.settings_of_copy is not None or names_other_project:
+    if options.for_run or project.is_copy or names_other_project:
         return project
     kept_files = describe_files(selection.files, start)
     default_files = describe_files(selection.defaults, start)
@@ -95,15 +96,16 @@ def _env_files_to_name(context: Context, first_file: Path) -> list[Path]:
 
 def remember_project_files(context: Context, options: UpOptions, project: LoadedProject, *, is_new: bool) -> None:
     """Save the project's file list for later commands, unless the old list still applies. The cluster must exist."""
-    if (selection := project.selection) is None:
+    if not isinstance(project.source, SelectedFiles):
         return
+    selection = project.source.selection
     kept_files = read_kept_files(project.directory, context.machine.manifest(project.directory))
     names = tuple(os.path.relpath(path, project.base) for path in selection.files)
     is_from_run = is_new and options.for_run
     # If `run` creates the cluster under a stated name, later commands must state that name too (see `identity`).
     is_named_by_run = (
         is_from_run
-        and project.states_name
+        and project.source.states_name
         and (project.former_cluster is None or project.former_cluster.is_named_by_run)
     )
     texts = {path.name: text for path, text in selection.piped.items()}

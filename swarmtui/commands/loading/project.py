@@ -8,9 +8,8 @@ from __future__ import annotations
 
 import os
 import shlex
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import attrs
 from msgspec.structs import replace
@@ -19,6 +18,17 @@ from swarmtui.client.discovery import DEFAULT_NAME, check_trusted, describe_copy
 from swarmtui.commands.framework.command import Context, ProjectOptions
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.commands.loading.cluster_files import Choice, read_project_files, to_command_error
+from swarmtui.commands.loading.loaded_project import (
+    BuiltInDefault,
+    CopiedCluster,
+    ExistingCluster,
+    FormerCluster,
+    LoadedProject,
+    NodesOnly,
+    RestoredBackup,
+    SelectedFiles,
+    has_cluster_files,
+)
 from swarmtui.commands.machine.machine import CLUSTER_DIRECTORY
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.selection.files import NO_PROJECT, PIPED_NAME, project_file_in
@@ -28,86 +38,13 @@ from swarmtui.commands.selection.links import entered_project
 from swarmtui.commands.selection.project import Selection, select
 from swarmtui.commands.selection.resolved import resolve_project
 from swarmtui.commands.selection.scopes import Scope
-from swarmtui.datadir.cluster_records import ClusterRecord, is_remainder
+from swarmtui.datadir.cluster_records import is_remainder
 from swarmtui.objects.manifest import Manifest
-from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.templates import VOLUMES_DIRECTORY
 from swarmtui.project.cluster_file import ClusterFile, InvalidClusterFile, nodes_only_file, parse_cluster_file
 from swarmtui.project.file_text import is_yaml
 from swarmtui.project.naming import cluster_name_for
 from swarmtui.project.stated_name import compose_name
-
-if TYPE_CHECKING:
-    from swarmtui.host.provision.restore import Backup
-
-
-@attrs.frozen
-class LoadedProject:
-    """The cluster and project that `up` acts on. `file` is None for a cluster that is resumed without one."""
-
-    base: Path  # the directory that holds `.swarmtui/`
-    file: ClusterFile | None
-    paths: tuple[Path, ...] = ()  # the project's files; empty for the packaged default or a bare cluster
-    introduction: str = ""  # the first note that the command shows, which says what files or cluster it uses
-    backup: Backup | None = None  # the initial state of a new cluster
-    settings_of_copy: ClusterFile | None = None  # the new cluster's settings, if the directory was copied
-    is_packaged: bool = False  # it is the built-in default cluster
-    selection: Selection | None = None  # how the files were found
-    identity: ProjectIdentity | None = None  # None if the directory has no data yet that another project could reach
-    former_cluster: ClusterRecord | None = None  # the directory's deleted cluster, whose volumes a new one takes back
-    name_in_compose: str = ""  # the name that Compose gives these files, whatever the cluster is named
-    directory_name: str = ""  # as Compose sees it, which may be the name of a link
-    states_name: bool = False  # the command or its files state a name that is not the directory's
-    existing_cluster: Manifest | None = None  # the cluster as it was when the project was read
-
-    @property
-    def first_path(self) -> Path | None:
-        return self.paths[0] if self.paths else None
-
-    @property
-    def file_to_apply(self) -> ClusterFile | None:
-        """The file whose services `up` applies, or None when restoring a backup without a project."""
-        return None if self.backup is not None and not self.paths else self.file
-
-    @property
-    def services(self) -> Mapping[str, ServiceSpec]:
-        return self.file_to_apply.services if self.file_to_apply is not None else {}
-
-    @property
-    def has_containers(self) -> bool:
-        return any(service.task_template.is_container for service in self.services.values())
-
-    @property
-    def is_second_file(self) -> bool:
-        """Whether another file created the cluster, so that `down --volumes` with this one would not delete it."""
-        return self.identity is not None and self.identity.names_second_file
-
-    @property
-    def is_restore(self) -> bool:
-        """Whether the backup was given with --restore. A copied directory has a `backup` too: its own state."""
-        return self.backup is not None and self.settings_of_copy is None
-
-    @property
-    def directory(self) -> Path:
-        return self.base / CLUSTER_DIRECTORY
-
-    @property
-    def env_file(self) -> Path:
-        """The `.env` file whose variables each task gets when it starts."""
-        return (self.first_path.parent if self.first_path is not None else self.base) / ".env"
-
-    @property
-    def cluster_exists(self) -> bool:
-        return _has_cluster_files(self.directory)
-
-
-def _has_cluster_files(directory: Path) -> bool:
-    try:
-        return any(directory.iterdir()) and not is_remainder(directory)
-    except (FileNotFoundError, NotADirectoryError):
-        return False
-    except OSError:
-        return True  # the error is reported when the directory is read
 
 
 def load_project(context: Context, options: UpOptions) -> LoadedProject:
@@ -159,11 +96,9 @@ def _load_cluster_from_copy(context: Context, project: LoadedProject) -> LoadedP
         name = project.file.name
         file = attrs.evolve(file, compose_project=project.file.compose_project)
     elif name == cluster_name_for(original.parent.name):
-        name = cluster_name_for(project.directory_name)
+        name = cluster_name_for(entered_project(context, project.base).name)
     introduction = f"{describe_copy(project.directory, original)}; it becomes a separate cluster"
-    return attrs.evolve(
-        project, introduction=introduction, backup=backup, settings_of_copy=attrs.evolve(file, name=name)
-    )
+    return attrs.evolve(project, introduction=introduction, origin=CopiedCluster(backup, attrs.evolve(file, name=name)))
 
 
 def _load_restore(context: Context, options: UpOptions, backup_path: str) -> LoadedProject:
@@ -177,7 +112,8 @@ def _load_restore(context: Context, options: UpOptions, backup_path: str) -> Loa
         project = _load_selected_project(context, options)
     else:
         file = context.machine.cluster_file_from_backup(backup)
-        project = LoadedProject(start, file, (), f"{NO_PROJECT}: using the backup's nodes and settings")
+        introduction = f"{NO_PROJECT}: using the backup's nodes and settings"
+        project = LoadedProject(start, NodesOnly(file), introduction=introduction)
     if project.cluster_exists:
         advice = "restore the backup in another directory"
         if not project.is_second_file:
@@ -187,7 +123,7 @@ def _load_restore(context: Context, options: UpOptions, backup_path: str) -> Loa
     if is_remainder(project.directory) and any(volumes.glob("*")):
         advice = "restore the backup in another directory, or move them away"
         raise CommandFailed(f"an earlier cluster has left volumes in {volumes}; {advice}")
-    return attrs.evolve(project, backup=backup)
+    return attrs.evolve(project, origin=RestoredBackup(backup))
 
 
 def _has_node_counts(options: UpOptions) -> bool:
@@ -203,76 +139,73 @@ def _load_selected_project(context: Context, options: UpOptions) -> LoadedProjec
         check_trusted(selection.directory)
     if selection.is_packaged:
         return _load_default_cluster(context, base)
-    project, cluster = _identify(context, selection, may_take_back=options.restore is None)
-    if options.takes_new_name and project.identity is not None and project.identity.new_name:
-        cluster = None
-    name = cluster.name if cluster is not None else cluster_name_for(project.directory_name)
+    origin = _find_cluster(context, selection, may_take_back=options.restore is None)
+    cluster = origin.manifest if origin is not None and _keeps_name(origin.identity, options) else None
+    name = cluster.name if cluster is not None else cluster_name_for(entered_project(context, base).name)
     if selection.files:
-        return _with_files(context, options, project, name, cluster)
+        files = _read_files(context, options, selection, name, cluster)
+        return LoadedProject(base, files, origin, _introduce_files(context, selection))
     if is_new:
         try:
             file = nodes_only_file(context.place.project.name or name, options.managers, options.workers)
         except InvalidClusterFile as error:
             raise to_command_error(error, "") from None
-        return attrs.evolve(project, file=file)
-    if unused_file := project_file_in(base):
-        file_argument = shlex.quote(os.path.relpath(unused_file, context.place.working_directory))
-        introduction = f"using the cluster in {base}, which was created without a file"
-        return attrs.evolve(
-            project, introduction=f"{introduction}; to use {unused_file}: swarmtui up -f {file_argument}"
-        )
-    return project
+        return LoadedProject(base, NodesOnly(file), origin)
+    return LoadedProject(base, None, origin, _mention_unused_file(context, base))
 
 
-def _identify(context: Context, selection: Selection, *, may_take_back: bool) -> tuple[LoadedProject, Manifest | None]:
-    """Return the project without its file, and the cluster, present or former, after which it is named.
-
-    That cluster is None if there is none, or if the command states another name. A former cluster is considered only
-    with `may_take_back`.
-    """
+def _find_cluster(
+    context: Context, selection: Selection, *, may_take_back: bool
+) -> ExistingCluster | FormerCluster | None:
+    """Return the directory's cluster. A former one is considered only with `may_take_back`."""
     directory = selection.directory
-    former = None
-    cluster = existing = _existing_manifest(context, selection.base)
-    if cluster is None and may_take_back and not _has_cluster_files(directory):
-        former = find_former_cluster(context, selection)
-    if former is not None:
-        cluster = former.manifest
-    identity = read_identity(context, directory, cluster, selection) if cluster is not None else None
-    is_compose = bool(selection.files) and is_yaml(selection.files[0].name)
+    existing = _existing_manifest(context, selection.base)
+    if existing is not None:
+        return ExistingCluster(existing, read_identity(context, directory, existing, selection))
+    if not may_take_back or has_cluster_files(directory):
+        return None
+    former = find_former_cluster(context, selection)
+    if former is None:
+        return None
+    return FormerCluster(former, read_identity(context, directory, former.manifest, selection))
+
+
+def _keeps_name(identity: ProjectIdentity, options: UpOptions) -> bool:
+    """Whether the project is named after the directory's cluster."""
+    is_renamed = options.takes_new_name and identity.new_name
+    return not (identity.other_name or is_renamed)
+
+
+def _read_files(
+    context: Context, options: UpOptions, selection: Selection, name: str, cluster: Manifest | None
+) -> SelectedFiles:
+    """Parse the selected files. `name` applies if nothing states another."""
     stated = stated_name(context, selection)
-    directory_name = entered_project(context, selection.base).name
-    name_in_compose = ""
-    if is_compose:
-        name_in_compose = compose_name(stated.name if stated else directory_name)
-    project = LoadedProject(
-        selection.base,
-        None,
-        selection=selection if selection.files else None,
-        identity=identity,
-        former_cluster=former,
-        existing_cluster=existing,
-        name_in_compose=name_in_compose,
-        directory_name=directory_name,
-        states_name=stated is not None and compose_name(stated.name) != compose_name(directory_name),
-    )
-    if identity is not None and identity.other_name:
-        return project, None
-    return project, cluster
-
-
-def _with_files(
-    context: Context, options: UpOptions, project: LoadedProject, name: str, cluster: Manifest | None
-) -> LoadedProject:
-    """Return the project with its selected files parsed. `name` applies if nothing states another."""
-    place = context.place
-    selection = project.selection
-    assert selection is not None
+    name_of_directory = compose_name(entered_project(context, selection.base).name)
+    project_name = compose_name(stated.name) if stated is not None else name_of_directory
     choice = Choice(services=options.names, no_deps=options.no_deps, awaited=options.exit_code_from)
     resolved = resolve_project(context, selection, options.profile)
-    file = read_project_files(resolved, choice, name, options.managers, options.workers, cluster)
-    is_resumed = place.selector is not None and not selection.is_named
-    introduction = "" if is_resumed else f"using {describe_files(selection.files, place.working_directory)}"
-    return attrs.evolve(project, file=file, paths=selection.files, introduction=introduction)
+    return SelectedFiles(
+        file=read_project_files(resolved, choice, name, options.managers, options.workers, cluster),
+        selection=selection,
+        name_in_compose=project_name if is_yaml(selection.files[0].name) else "",
+        states_name=project_name != name_of_directory,
+    )
+
+
+def _introduce_files(context: Context, selection: Selection) -> str:
+    is_resumed = context.place.selector is not None and not selection.is_named
+    return "" if is_resumed else f"using {describe_files(selection.files, context.place.working_directory)}"
+
+
+def _mention_unused_file(context: Context, base: Path) -> str:
+    """Say how to use the project file beside a cluster that was created without one, or return ""."""
+    unused_file = project_file_in(base)
+    if not unused_file:
+        return ""
+    file_argument = shlex.quote(os.path.relpath(unused_file, context.place.working_directory))
+    introduction = f"using the cluster in {base}, which was created without a file"
+    return f"{introduction}; to use {unused_file}: swarmtui up -f {file_argument}"
 
 
 def describe_files(paths: Sequence[Path], start: Path) -> str:
@@ -294,13 +227,13 @@ def _load_default_cluster(context: Context, base: Path) -> LoadedProject:
     except InvalidClusterFile as error:
         raise to_command_error(error, "packaged ") from None
     introduction = f"{NO_PROJECT}: using the built-in default cluster {file.name!r}, with data in {base}"
-    return LoadedProject(base, file, (), introduction, is_packaged=True)
+    return LoadedProject(base, BuiltInDefault(file), introduction=introduction)
 
 
 def _existing_manifest(context: Context, base: Path) -> Manifest | None:
     """Return the manifest of the cluster in `base`, or None if there is none or it is a copy of another cluster."""
     directory = base / CLUSTER_DIRECTORY
-    if _has_cluster_files(directory) and context.machine.find_copy_source(directory) is None:
+    if has_cluster_files(directory) and context.machine.find_copy_source(directory) is None:
         return context.machine.manifest(directory)
     return None
 

@@ -25,7 +25,7 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed, FailedWith, SomeFailed
 from swarmtui.commands.framework.output import Item, Line, Note, Output
 from swarmtui.commands.images.provide import provide_images
-from swarmtui.commands.loading.project import LoadedProject
+from swarmtui.commands.loading.loaded_project import LoadedProject
 from swarmtui.commands.machine.child import SIGNALED
 from swarmtui.commands.machine.last_run import read_run, save_run
 from swarmtui.commands.machine.shutdown import shut_down

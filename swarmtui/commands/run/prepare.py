@@ -13,7 +13,7 @@ from swarmtui.commands.framework.errors import TryLater
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.framework.refusal import CommandRefusal
 from swarmtui.commands.loading.file_choice import refuse_unused_compose_file
-from swarmtui.commands.loading.project import LoadedProject
+from swarmtui.commands.loading.loaded_project import LoadedProject
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.resources.data_rules import record_data_rules
 from swarmtui.commands.run.dependencies import StderrOutput, running_dependencies
@@ -53,7 +53,7 @@ async def prepared_for_run(
         await prepare_cluster(stderr_context, run_options, survey.project, state, plan.prepare)
     # Both those steps and the `up` of the dependencies turn a copied directory into a cluster of its own.
     has_own_cluster = bool(plan.prepare) or plan.starts_dependencies
-    prepared = attrs.evolve(project, settings_of_copy=None) if has_own_cluster else project
+    prepared = attrs.evolve(project, origin=None) if project.is_copy and has_own_cluster else project
     async with AsyncExitStack() as stack:
         if plan.starts_dependencies:
             await stack.enter_async_context(running_dependencies(context, options, name, project))
@@ -72,7 +72,7 @@ def _narrowed(project: LoadedProject, name: str, *, no_deps: bool) -> LoadedProj
     services = select_services(project.file.services, [name], no_deps)
     unselected = [other for other in project.file.services if other not in services]
     others = (*project.file.inactive_services, *unselected)
-    return attrs.evolve(project, file=attrs.evolve(project.file, services=services, inactive_services=others))
+    return project.with_file(attrs.evolve(project.file, services=services, inactive_services=others))
 
 
 def _needs_cluster_volumes(service: ServiceSpec) -> bool:

@@ -21,7 +21,7 @@ from swarmtui.commands.framework.command import Context, ProjectOptions
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import CollectedOutput, Failure, Note
 from swarmtui.commands.loading.cluster_files import Choice, read_project_files
-from swarmtui.commands.loading.project import LoadedProject
+from swarmtui.commands.loading.loaded_project import BorrowedFiles, LoadedProject
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.query.views import fetch
 from swarmtui.commands.resources.declared_volumes import ask_engine
@@ -144,7 +144,7 @@ async def start_project(
             warn(warning)
     for text in describe_used_databases(moved_file, directory, inherited):
         warn(StartWarning(text, is_allowed_use=True))
-    loaded = LoadedProject(base, with_own_redis_data(moved_file, directory, base), project.paths)
+    loaded = LoadedProject(base, BorrowedFiles(with_own_redis_data(moved_file, directory, base), project.paths))
     recorder = CollectedOutput()
     context = attrs.evolve(context, out=recorder)
     try:

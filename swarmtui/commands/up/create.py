@@ -13,7 +13,7 @@ from swarmtui.commands.framework.docker_text import counted
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.loading.file_choice import remember_project_files
-from swarmtui.commands.loading.project import LoadedProject
+from swarmtui.commands.loading.loaded_project import FormerCluster, LoadedProject
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.resources.data_rules import record_data_rules
 from swarmtui.commands.resources.secrets import withhold_secret_variables
@@ -48,9 +48,9 @@ async def prepare_cluster(
             case Prepare.TAKE_BACK_VOLUMES:
                 from swarmtui.commands.up.take_back import take_back_volumes  # loads an HTTP client
 
-                assert project.former_cluster is not None
-                former = await take_back_volumes(context, project.former_cluster, has_containers=project.has_containers)
-                project = attrs.evolve(project, former_cluster=former)
+                assert isinstance(project.origin, FormerCluster)
+                former = await take_back_volumes(context, project.origin.record, has_containers=project.has_containers)
+                project = attrs.evolve(project, origin=FormerCluster(former, project.origin.identity))
             case Prepare.CREATE_CLUSTER:
                 _create_cluster(context, project)
             case Prepare.RECORD_PROJECT:
@@ -67,7 +67,7 @@ async def provide_project_images(context: Context, options: UpOptions, project: 
     from swarmtui.commands.images.provide import provide_images  # imported only when needed
 
     assert project.file is not None
-    return attrs.evolve(project, file=await provide_images(context, project.file, project.env_file.parent, options))
+    return project.with_file(await provide_images(context, project.file, project.env_file.parent, options))
 
 
 def _record_project(context: Context, options: UpOptions, project: LoadedProject, state: DirectoryState) -> None:
@@ -116,13 +116,13 @@ def _record_services_for_next_start(
     record_left_out(project.directory, unselected_names, names_in_files)
 
     # A stopped or copied cluster has services already. Their old versions must not start before `up` applies the file.
-    has_stored_services = had_cluster or project.settings_of_copy is not None
+    has_stored_services = had_cluster or project.is_copy
     set_holds_pending(project.directory, has_stored_services and not is_running)
 
 
 def _create_cluster(context: Context, project: LoadedProject) -> None:
     """Create the cluster and report it. If another `up` has just created it, report that instead."""
-    file = project.settings_of_copy or project.file
+    file = project.settings
     if file is None:
         raise CommandFailed(f"there is no cluster in {project.base}")
     try:

@@ -12,7 +12,7 @@ import attrs
 from swarmtui.agent.containers.data_uses import find_data_uses
 from swarmtui.agent.task.environment import TaskEnvironment
 from swarmtui.commands.framework.command import Context
-from swarmtui.commands.loading.project import LoadedProject
+from swarmtui.commands.loading.loaded_project import LoadedProject
 from swarmtui.commands.resources.declared_volumes import ask_engine
 from swarmtui.commands.up.checkouts import Checkout
 from swarmtui.commands.up.plan import DirectoryState

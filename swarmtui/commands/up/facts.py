@@ -11,7 +11,7 @@ import attrs
 import trio
 
 from swarmtui.commands.framework.command import Context
-from swarmtui.commands.loading.project import LoadedProject
+from swarmtui.commands.loading.loaded_project import LoadedProject
 from swarmtui.commands.machine.deleted_cluster import wait_until_ended
 from swarmtui.commands.machine.machine import permission_advice
 from swarmtui.commands.resources.data_rules import find_changed_volume_names, shared_volumes_of
@@ -94,7 +94,7 @@ async def read_state(context: Context, project: LoadedProject) -> DirectoryState
     with try_lock(project.directory, alone=False) as is_free:
         if not is_free:
             return DirectoryState.BEING_DELETED
-    if project.settings_of_copy is not None:
+    if project.is_copy:
         return DirectoryState.COPY
     # A deleted cluster holds the project's ports until its host has exited. So wait for it even if the new cluster is
     # not going to take back its volumes.
@@ -166,7 +166,7 @@ def _manifest_after_creation(context: Context, project: LoadedProject, state: Di
     The stand-in has only what the names of volumes depend on. Its ID is empty and so matches no volume's label, unless
     it takes the ID of a former cluster.
     """
-    file = project.settings_of_copy or project.file
+    file = project.settings
     if state.has_cluster or file is None:
         return context.machine.manifest(project.directory)
     planned = Manifest(
@@ -202,9 +202,7 @@ async def _with_compose_volumes_decided(context: Context, project: LoadedProject
         checkout = await with_compose_history(context, checkout, file.compose_project, project.base)
     gets_volumes = gets_compose_volumes(checkout)
     is_linked = checkout.is_linked_worktree and not gets_volumes
-    return attrs.evolve(
-        project, file=attrs.evolve(file, uses_compose_volumes=gets_volumes, is_linked_worktree=is_linked)
-    )
+    return project.with_file(attrs.evolve(file, uses_compose_volumes=gets_volumes, is_linked_worktree=is_linked))
 
 
 def _name_in_main_worktree(context: Context, project: LoadedProject) -> str | None:

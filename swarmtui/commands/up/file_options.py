@@ -6,7 +6,7 @@ import attrs
 
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
-from swarmtui.commands.loading.project import LoadedProject
+from swarmtui.commands.loading.loaded_project import LoadedProject
 from swarmtui.commands.loading.timing import with_timing_profile
 from swarmtui.commands.options.service import scaled_spec
 from swarmtui.commands.options.up import UpOptions
@@ -20,9 +20,10 @@ def with_up_options(context: Context, project: LoadedProject, options: UpOptions
     project = _with_scale(project, options)
     manifest = context.machine.manifest(project.directory) if project.cluster_exists else None
     file = with_timing_profile(project.file, options.timing, manifest, project.is_second_file)
-    if file is not None:
-        refuse_port_conflicts(file.services)
-    return attrs.evolve(project, file=file)
+    if file is None:
+        return project
+    refuse_port_conflicts(file.services)
+    return project.with_file(file)
 
 
 def _with_scale(project: LoadedProject, options: UpOptions) -> LoadedProject:
@@ -31,7 +32,7 @@ def _with_scale(project: LoadedProject, options: UpOptions) -> LoadedProject:
         if project.file is None or name not in project.services:
             raise CommandFailed(f"--scale: no such service: {name}; {typo_hint(name, project.services)}")
         services = {**project.services, name: scaled_spec(project.services[name], replicas)}
-        project = attrs.evolve(project, file=attrs.evolve(project.file, services=services))
+        project = project.with_file(attrs.evolve(project.file, services=services))
     return project
 
 

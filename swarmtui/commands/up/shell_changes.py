@@ -10,7 +10,7 @@ from collections.abc import Collection, Mapping
 
 import psutil
 
-from swarmtui.commands.loading.project import LoadedProject
+from swarmtui.commands.loading.loaded_project import LoadedProject
 from swarmtui.commands.selection.variables import read_dot_env
 from swarmtui.datadir.host_info import running_host
 from swarmtui.datadir.markers.shell_variables import NAMES

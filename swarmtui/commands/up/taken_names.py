@@ -11,7 +11,7 @@ from swarmtui.agent.containers.volumes import create_volume, engine_mount
 from swarmtui.agent.task.environment import TaskEnvironment
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Note
-from swarmtui.commands.loading.project import LoadedProject
+from swarmtui.commands.loading.loaded_project import LoadedProject, SelectedFiles
 from swarmtui.commands.resources.declared_volumes import ask_engine
 from swarmtui.commands.up.engine_facts import first_node_environment, named_mounts
 from swarmtui.engine.api import Engine
@@ -56,7 +56,7 @@ async def _other_compose_volume_notes(
 
     That happens, for example, if the cluster was created from a Procfile and is now started with a Compose file.
     """
-    name = project.name_in_compose
+    name = project.source.name_in_compose if isinstance(project.source, SelectedFiles) else ""
     if not name or (name == manifest.compose_project and manifest.uses_compose_names):
         return []
     compose_volume = f"{name}_{mount.source}"

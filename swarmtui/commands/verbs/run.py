@@ -41,7 +41,7 @@ from swarmtui.project.compose.secrets import secret_variables
 from swarmtui.util.errors import ExpectedError
 
 if TYPE_CHECKING:
-    from swarmtui.commands.loading.project import LoadedProject
+    from swarmtui.commands.loading.loaded_project import LoadedProject
     from swarmtui.objects.records import Service
     from swarmtui.objects.specs import ServiceSpec
 
@@ -72,7 +72,9 @@ async def _without_file_services(context: Context, project: LoadedProject, name:
     """
     if name not in await _running_services(context, project.directory):
         refuse_project_files(project.existing_cluster)
-    return attrs.evolve(project, file=project.file and attrs.evolve(project.file, services={}))
+    if project.file is None:
+        return project
+    return project.with_file(attrs.evolve(project.file, services={}))
 
 
 async def _run_one_off(context: Context, arguments: Arguments, project: LoadedProject) -> None:
@@ -89,12 +91,12 @@ async def _run_one_off(context: Context, arguments: Arguments, project: LoadedPr
         file_with_images = await provide_images(context, single_service_file, project.env_file.parent, options, Note)
         file_specs |= file_with_images.services
     deployed: dict[str, Service] = {}
-    if project.settings_of_copy is None:
+    if not project.is_copy:
         deployed = await _running_services(context, project.directory)
     service = with_overrides(_effective_spec(name, file_specs, deployed), arguments, context.place.working_directory)
     file = str(project.first_path.relative_to(project.base)) if project.first_path is not None else ""
     manifest = None
-    if project.cluster_exists and project.settings_of_copy is None:
+    if project.cluster_exists and not project.is_copy:
         manifest = context.machine.manifest(project.directory)
     sources = project.file.sources if project.file is not None else ()
     files = read_task_files(context, service, sources)
