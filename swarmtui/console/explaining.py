@@ -38,7 +38,7 @@ def list_subjects(screen: ClusterScreen, view: View) -> list[Subject]:
     stepped: list[Subject] = [view.time.event] if view.time and view.time.is_past and view.time.event else []
     if current_pane is not screen.nodes or screen.nodes.chosen_task:
         return [*chosen, *stepped, None]
-    if banner is not None and screen.nodes.chosen in " ".join(banner.parts).split():
+    if banner is not None and screen.nodes.chosen in banner.nodes:
         return [*stepped, None, *chosen]
     return [*stepped, *chosen, None]
 

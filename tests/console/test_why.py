@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+
 import pytest
 
 
@@ -50,6 +52,15 @@ def test_a_drain_is_summed_up_as_its_tasks_move(observed):
     assert (banner.settled, banner.why) == (True, ())
     cluster.apply_command("activate", "n2")
     assert observed.snapshot().banner.parts[0].startswith("n2 no longer drained")
+
+
+@pytest.mark.parametrize("fault", ["kill n1", "kill n6", "kill n1 n2 n3", "pause n2", "partition n1 n2", "drain n2"])
+def test_a_banner_lists_the_nodes_that_its_text_names(observed, fault):
+    for command in (fault, "heal"):
+        observed.cluster.apply_command(*command.split())
+        observed.cluster.step(2, writes=1)
+        banner = observed.snapshot().banner
+        assert set(banner.nodes) == set(re.findall(r"\bn\d\b", " ".join(banner.parts)))
 
 
 @pytest.mark.slow

@@ -14,7 +14,7 @@ from swarmtui.console.model.cluster_snapshot import Banner
 from swarmtui.console.model.incident_tracker import ClusterState, IncidentTracker
 from swarmtui.console.model.record_cache import RecordCache
 from swarmtui.console.model.task_moves import MoveReason
-from swarmtui.console.model.task_places import describe_moves, first_few
+from swarmtui.console.model.task_places import describe_moves, first_few, nodes_of_moves
 from swarmtui.objects.records import Cluster, Node, Service, Task
 from swarmtui.objects.spec_merging import differing_keys
 from swarmtui.objects.specs import ReplicatedMode
@@ -41,15 +41,15 @@ class Scaling:
         remaining = {task.name for task in tasks}
         is_done = len(running) == len(tasks) == replicas
         steps = [] if is_done else [f"{len(running)} of {replicas} running"]
-        if started := [f"{task.name} on {task.node}" for task in running if task.name not in self.nodes_before]:
-            steps.append(f"started {first_few(started)}")
-        if stopped := [
-            f"{name} on {node}" for name, node in self.nodes_before.items() if node and name not in remaining
-        ]:
-            steps.append(f"stopped {first_few(stopped)}")
+        started = [(task.name, task.node) for task in running if task.name not in self.nodes_before]
+        stopped = [(name, node) for name, node in self.nodes_before.items() if node and name not in remaining]
+        for verb, places in (("started", started), ("stopped", stopped)):
+            if texts := [f"{name} on {node}" for name, node in places]:
+                steps.append(f"{verb} {first_few(texts)}")
+        nodes = tuple(node for _, node in started + stopped)
         is_outdated = latest is None or latest.stopped or _replicas(latest) != replicas
         heading = f"{self.service.name} scaled from {self.replicas_before} to {replicas}"
-        return _row(heading, steps, self.began, is_settled=is_done or is_outdated)
+        return _row(heading, steps, self.began, is_settled=is_done or is_outdated, nodes=nodes)
 
 
 @attrs.frozen
@@ -69,11 +69,12 @@ class Rollout:
             row = _row(heading, [brief_update_message(status)], self.began, ink="bad")
             return attrs.evolve(row, paused_service=latest.id)
         service_moves = (move for move in state.moves if move.service == self.service.name and move.at >= self.began)
-        moves = describe_moves(move for move in service_moves if move.reason is MoveReason.UPDATED)
+        moves = [move for move in service_moves if move.reason is MoveReason.UPDATED]
+        nodes = nodes_of_moves(moves)
         if status.state is UpdateState.UPDATING:
-            return _row(heading, ["in progress", *moves], self.began, is_settled=False)
+            return _row(heading, ["in progress", *describe_moves(moves)], self.began, nodes=nodes, is_settled=False)
         took = format_duration(max(0.0, status.completed_at - self.began))
-        return _row(heading, [f"completed in {took}", *moves], self.began)
+        return _row(heading, [f"completed in {took}", *describe_moves(moves)], self.began, nodes=nodes)
 
     def _heading(self) -> str:
         """Name the keys that have changed, but not their values, which may be secret."""
@@ -98,12 +99,14 @@ class RoleChange:
         if is_voter == (self.node.spec.role is NodeRole.MANAGER):
             quorum = f"the quorum is now {assessment.quorum.needed} of {assessment.quorum.voters}"
             steps = [quorum, *catch_ups.steps_since(self.began).get(name, ())]
-            return _row(heading, steps, self.began, is_settled=name not in catch_ups.under_way(assessment))
+            return _row(
+                heading, steps, self.began, nodes=(name,), is_settled=name not in catch_ups.under_way(assessment)
+            )
         if latest is not None and latest.spec.role is not self.node.spec.role:
-            return _row(heading, ["undone"], self.began)
+            return _row(heading, ["undone"], self.began, nodes=(name,))
         if is_voter:
-            return _row(heading, ["it still votes"], self.began, is_settled=False)
-        return _row(heading, ["no vote until it has caught up"], self.began, is_settled=latest is None)
+            return _row(heading, ["it still votes"], self.began, nodes=(name,), is_settled=False)
+        return _row(heading, ["no vote until it has caught up"], self.began, nodes=(name,), is_settled=latest is None)
 
 
 Change = Scaling | Rollout | RoleChange
@@ -134,7 +137,8 @@ class Changes:
             for node in nodes.values():
                 changes += self._node_changes(self._nodes.get(node.id), node, now)
             for node_id in sorted(self._nodes.keys() - nodes.keys()):
-                self._incident_tracker.write_note(now, f"{self._nodes[node_id].name} left the swarm", "good")
+                name = self._nodes[node_id].name
+                self._incident_tracker.write_note(now, f"{name} left the swarm", "good", nodes=(name,))
         self._services = services
         self._nodes = nodes
         self._tasks = records.records_of(Task)
@@ -180,7 +184,7 @@ class Changes:
         is_manager = node.spec.role is NodeRole.MANAGER
         if before is None and not is_manager:
             self._incident_tracker.write_note(
-                moment, f"{node.name} joined as a worker → the quorum is unchanged", "good"
+                moment, f"{node.name} joined as a worker → the quorum is unchanged", "good", nodes=(node.name,)
             )
         elif before is None or before.spec.role is not node.spec.role:
             if is_manager:
@@ -229,5 +233,13 @@ def _update_target(service: Service) -> str:
     return "" if status is None or status.state.is_rollback else status.tasks
 
 
-def _row(heading: str, steps: list[str], since: float, *, is_settled: bool = True, ink: str = "good") -> Banner:
-    return Banner((" → ".join([heading, *steps[:1]]), *steps[1:]), is_settled, ink, since)
+def _row(
+    heading: str,
+    steps: list[str],
+    since: float,
+    *,
+    nodes: tuple[str, ...] = (),
+    is_settled: bool = True,
+    ink: str = "good",
+) -> Banner:
+    return Banner((" → ".join([heading, *steps[:1]]), *steps[1:]), is_settled, ink, since, nodes=nodes)

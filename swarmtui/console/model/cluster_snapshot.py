@@ -99,6 +99,7 @@ class Banner:
     why: tuple[str, ...] = ()  # explanations, the most important first
     term: int = attrs.field(default=0, eq=False)
     faults: tuple[int, ...] = attrs.field(default=(), eq=False)
+    nodes: tuple[str, ...] = attrs.field(default=(), eq=False)  # the names of the nodes that it reports on
     task: str = attrs.field(default="", eq=False)  # the name of the task, if it reports a signal to one
     paused_service: str = attrs.field(default="", eq=False)  # the service's ID, if it reports a paused update
     bad_news: tuple[str, ...] = attrs.field(default=(), eq=False)  # the steps that are left out last for lack of room

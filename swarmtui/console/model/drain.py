@@ -10,7 +10,7 @@ from swarmtui.console.model.cluster_assessment import ClusterAssessment
 from swarmtui.console.model.cluster_snapshot import Banner
 from swarmtui.console.model.services import TaskRow
 from swarmtui.console.model.task_moves import TaskMove
-from swarmtui.console.model.task_places import describe_moves
+from swarmtui.console.model.task_places import describe_moves, nodes_of_moves
 from swarmtui.explain.explanation import join_names
 from swarmtui.util.durations import format_duration
 
@@ -37,7 +37,8 @@ class Drain:
 
     def banner(self, assessment: ClusterAssessment) -> Banner:
         parts = [f"{' '.join(self.nodes)} drained → {self._tasks_text()}"]
-        parts += describe_moves(move for move in self.moves if move.name in self.replaced_after_s)
+        moves = [move for move in self.moves if move.name in self.replaced_after_s]
+        parts += describe_moves(moves)
         if len(self.global_tasks) == 1:
             parts.append("1 global task stops")
         elif self.global_tasks:
@@ -46,7 +47,10 @@ class Drain:
             verb = "votes" if len(voters) == 1 else "vote"
             parts.append(f"{join_names(voters)} still {verb}")
         is_settled = len(self.replaced_after_s) == len(self.slots)
-        return Banner(tuple(parts), settled=is_settled, ink="good" if is_settled else "warn", since=self.began)
+        nodes = (*self.nodes, *nodes_of_moves(moves))
+        return Banner(
+            tuple(parts), settled=is_settled, ink="good" if is_settled else "warn", since=self.began, nodes=nodes
+        )
 
     def _tasks_text(self) -> str:
         total = len(self.slots)

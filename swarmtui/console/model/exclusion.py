@@ -20,4 +20,4 @@ def exclusion_row(assessment: ClusterAssessment) -> Banner | None:
         "term and index jump, so that no version is reused",
         f"{names[0]}: {advice}",
     )
-    return Banner(parts, settled=True, ink="warn", since=min(power.since for power in powers))
+    return Banner(parts, settled=True, ink="warn", since=min(power.since for power in powers), nodes=tuple(names))

@@ -206,7 +206,7 @@ class Model:
         self._recorded_banner = opening.banner
         self.incident_tracker.forget_rows()
         if opening.banner is not None and opening.banner.settled:
-            self.incident_tracker.banners.write("recorded", _restore_banner(opening.banner))
+            self.incident_tracker.banners.write("recorded", _restore_banner(opening.banner, self.nodes))
 
     def _set_nodes(self, nodes: Iterable[NodeEntry]) -> None:
         """Replace the set of nodes, keeping the state of known IDs. A reused name with a new ID is a new node."""
@@ -450,11 +450,13 @@ class Model:
             return banner
         if banner and banner.since > recorded.recorded_at:
             return banner
-        return _restore_banner(recorded)
+        return _restore_banner(recorded, self.nodes)
 
 
-def _restore_banner(recorded: observations.RecordedBanner) -> Banner:
-    return Banner(recorded.parts, recorded.settled, recorded.ink, recorded.since, recorded.why)
+def _restore_banner(recorded: observations.RecordedBanner, node_names: Iterable[str]) -> Banner:
+    words = " ".join(recorded.parts).split()  # a recording has only the text of its first banner
+    nodes = tuple(name for name in node_names if name in words)
+    return Banner(recorded.parts, recorded.settled, recorded.ink, recorded.since, recorded.why, nodes=nodes)
 
 
 def _condition_may_differ(before: Mark, after: Mark) -> bool:

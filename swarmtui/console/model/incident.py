@@ -18,7 +18,7 @@ from swarmtui.console.model.cluster_snapshot import Banner
 from swarmtui.console.model.leaderships import LeadershipSpan
 from swarmtui.console.model.services import TaskRow
 from swarmtui.console.model.task_moves import TaskMove
-from swarmtui.console.model.task_places import describe_moves
+from swarmtui.console.model.task_places import describe_moves, nodes_of_moves
 from swarmtui.health.connectivity import WriteAvailability
 from swarmtui.health.quorum import QuorumHealth, QuorumState
 from swarmtui.util.durations import format_duration
@@ -48,6 +48,7 @@ class Incident:
     subject: str = ""
     command_id: str = ""  # identifies the command, if it affected several nodes
     earlier: tuple[str, ...] = ()
+    earlier_nodes: tuple[str, ...] = ()  # the nodes of those faults
     shown_at: float = attrs.Factory(lambda self: self.began, takes_self=True)  # the time of its row
     last_fault_at: float = attrs.Factory(lambda self: self.began, takes_self=True)
     # whether the host lists the network fault, or the last of `nodes` is seen to be dead or paused
@@ -91,6 +92,7 @@ class Incident:
             leader_before=self.leader_before,
             stopped_writes=self.stopped_writes,
             earlier=self.earlier if has_same_verb else (*self.earlier, self._fault_text()),
+            earlier_nodes=self.earlier_nodes if has_same_verb else (*self.earlier_nodes, *self.nodes),
             nodes=tuple(dict.fromkeys((*self.nodes, *later.nodes))) if has_same_verb else later.nodes,
             faults=self.faults + later.faults if has_same_verb else later.faults,
             slots=self.slots | later.slots,
@@ -144,7 +146,7 @@ class Incident:
         # Tasks that are only cut off keep running, and without a leader nobody gives them up.
         are_tasks_lost = quorum.held or self.verb != CUT_OFF
         if self.has_taken_effect and (self.slots or self.global_tasks) and are_tasks_lost:
-            steps += describe_moves(move for move in self.moves if move.name in self.replaced_after_s)
+            steps += describe_moves(self._finished_moves)
             steps.append(self._tasks_text(quorum))
         ink = "good"
         if quorum.health in (QuorumHealth.NO_QUORUM, QuorumHealth.UNKNOWN):
@@ -158,7 +160,22 @@ class Incident:
             since=self.shown_at,
             term=self.term_after,
             faults=self.faults,
+            nodes=(*self.earlier_nodes, *self.nodes, *self._leaders(assessment), *nodes_of_moves(self._finished_moves)),
         )
+
+    @property
+    def _finished_moves(self) -> list[TaskMove]:
+        return [move for move in self.moves if move.name in self.replaced_after_s]
+
+    def _leaders(self, assessment: ClusterAssessment) -> Sequence[str]:
+        """Return the node that leads after the fault, or those that try to."""
+        if self.kept_leader:
+            return [self.kept_leader[0]]
+        if assessment.minority_leader is not None and not assessment.quorum.held:
+            return [assessment.minority_leader.name]
+        if self.leader_after:
+            return [self.leader_after]
+        return [] if assessment.quorum.held else assessment.split_candidates
 
     def _heading(self) -> str:
         between = ["…"] if len(self.earlier) > 1 else []

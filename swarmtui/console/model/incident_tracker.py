@@ -123,7 +123,7 @@ class IncidentTracker:
         """Write a row for a node that is ready again, if there was a row when it was marked down."""
         if node in self._reported_downs:
             self._reported_downs.remove(node)
-            self.write_note(moment, f"{node} is ready again", "good")
+            self.write_note(moment, f"{node} is ready again", "good", nodes=(node,))
 
     # ------------------------------------------------------------------------------------------------------- causes
 
@@ -161,7 +161,7 @@ class IncidentTracker:
         match change:
             case NodeFailed(time, node, is_refused=True):
                 self._refusal_row_keys[node] = time, f"{node} could not be started"
-                self.write_note(*self._refusal_row_keys[node], "bad")
+                self.write_note(*self._refusal_row_keys[node], "bad", nodes=(node,))
             case NodeFailed(time, node):
                 self.open_incident(Incident(time, "exited unexpectedly", (node,)), state)
             case NodeReturned(time, node, was_paused):
@@ -177,17 +177,26 @@ class IncidentTracker:
             case FaultEnded() if change.nodes:
                 is_any_fault_left = any(fault.is_between_nodes for fault in self._host_changes.in_force.values())
                 healed = change.text if is_any_fault_left else Recovery.NETWORK
-                self._open_recovery(Recovery(change.time, healed=(healed,), faults=(change.id,)), state)
+                nodes = change.nodes if is_any_fault_left else ()
+                recovery = Recovery(change.time, healed=(healed,), healed_nodes=nodes, faults=(change.id,))
+                self._open_recovery(recovery, state)
             case FaultEnded():
                 self.write_note(change.time, change.text, "good")
             case FaultChange():
-                self.write_note(change.time, change.text, "warn", faults=(change.id,))
+                self.write_note(change.time, change.text, "warn", faults=(change.id,), nodes=change.nodes)
 
     def write_note(
-        self, moment: float, text: str, ink: str, *more: str, faults: tuple[int, ...] = (), task: str = ""
+        self,
+        moment: float,
+        text: str,
+        ink: str,
+        *more: str,
+        faults: tuple[int, ...] = (),
+        nodes: tuple[str, ...] = (),
+        task: str = "",
     ) -> None:
         """Write a row that has nothing to measure."""
-        row = Banner((text, *more), settled=True, ink=ink, since=moment, faults=faults, task=task)
+        row = Banner((text, *more), settled=True, ink=ink, since=moment, faults=faults, nodes=nodes, task=task)
         self.banners.write((moment, text), row)
 
     def open_incident(self, opened: Incident, state: ClusterState) -> None:
@@ -242,7 +251,7 @@ class IncidentTracker:
         if isinstance(self.current, Drain) and node in self.current.nodes:
             self.current.closed = True
         text = f"{node} no longer drained → running tasks stay where they are"
-        self.write_note(moment, text, "good", "`service rebalance` spreads them out")
+        self.write_note(moment, text, "good", "`service rebalance` spreads them out", nodes=(node,))
 
     def _measure(self, opened: Measured, state: ClusterState, *, is_same_row: bool) -> None:
         """Make `opened` the current row. With `is_same_row`, it replaces the row that was current."""
@@ -327,7 +336,8 @@ class IncidentTracker:
         """Write a row for a Raft snapshot, unless the cluster has only one voter."""
         if len(assessment.voters) > 1 and self._is_after_opening(event.time):
             steps = [f"it keeps its log from entry {event.data['first']} on"] if "first" in event.data else []
-            self.write_note(event.time, f"{event.node} took a snapshot up to entry {event.index}", "good", *steps)
+            text = f"{event.node} took a snapshot up to entry {event.index}"
+            self.write_note(event.time, text, "good", *steps, nodes=(event.node,))
 
     def _report_exclusion(self, assessment: ClusterAssessment) -> None:
         """Write one row for a forced cluster, in place of the rows about the refused starts of its old managers.
@@ -358,7 +368,7 @@ class IncidentTracker:
         elif assessment.now - moment >= HEARD_LATE_S:
             del self._unreported_downs[node]
             self._reported_downs.add(node)
-            self.write_note(moment, f"{node} marked down", "warn", reason)
+            self.write_note(moment, f"{node} marked down", "warn", reason, nodes=(node,))
 
     def _report_election(self, win: Event, assessment: ClusterAssessment) -> bool:
         """Write a row for an election that no fault's row reports, such as a transfer.
@@ -378,7 +388,7 @@ class IncidentTracker:
                 return win.term < leadership.term
         self._reported_terms.append(win.term)
         text = f"election → {win.node} leads term {win.term}"
-        row = Banner((text,), settled=True, ink="good", since=win.time, term=win.term)
+        row = Banner((text,), settled=True, ink="good", since=win.time, term=win.term, nodes=(win.node,))
         self.banners.write(("election", win.term), row)
         return True
 

@@ -7,7 +7,7 @@ from collections.abc import Collection, Sequence
 from swarmtui.console.model.banner_history import BannerHistory
 from swarmtui.console.model.cluster_snapshot import Banner
 from swarmtui.console.model.task_moves import MoveReason, TaskMove
-from swarmtui.console.model.task_places import describe_moves
+from swarmtui.console.model.task_places import describe_moves, nodes_of_moves
 
 # An update has its own row, and a program that keeps crashing would push all other rows out.
 HEADINGS = {
@@ -43,9 +43,8 @@ class OtherMoves:
         for reason, group in groups.items():
             key = "moves", group[0].new_id
             banners.remove(key)
-            banners.write(
-                key, Banner((HEADINGS[reason], *describe_moves(group)), settled=True, ink="good", since=group[0].at)
-            )
+            parts = (HEADINGS[reason], *describe_moves(group))
+            banners.write(key, Banner(parts, settled=True, ink="good", since=group[0].at, nodes=nodes_of_moves(group)))
 
     def _remove_reported_rows(self, reported_ids: Collection[str], banners: BannerHistory) -> None:
         """Remove the rows whose moves a fault's row now reports. A fault can be reported after its tasks have moved."""

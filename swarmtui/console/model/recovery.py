@@ -30,6 +30,7 @@ class Recovery:
     began: float
     returned: dict[str, str] = attrs.field(factory=dict)
     healed: tuple[str, ...] = ()
+    healed_nodes: tuple[str, ...] = ()  # the nodes that `healed` names
     faults: tuple[int, ...] = ()
     last_change_at: float = attrs.Factory(lambda self: self.began, takes_self=True)
     had_leader: bool = False  # whether the cluster had a leader when the recovery began
@@ -52,6 +53,7 @@ class Recovery:
             self,
             returned=self.returned | later.returned,
             healed=later.healed if later.healed == (self.NETWORK,) else self.healed + later.healed,
+            healed_nodes=() if later.healed == (self.NETWORK,) else self.healed_nodes + later.healed_nodes,
             faults=self.faults + later.faults,
             last_change_at=later.began,
             has_taken_effect=False,
@@ -87,16 +89,20 @@ class Recovery:
 
     def banner(self, assessment: ClusterAssessment, catch_ups: CatchUps) -> Banner:
         quorum = assessment.quorum
-        cut_off = self._cut_off_text(assessment) if self.has_taken_effect else ""
+        cut_off = self._cut_off_text(assessment)
         parts = [f"{self._heading()} → {cut_off or self._describe_returned_nodes()}"]
+        nodes = [*self.nodes, *self.healed_nodes, *self._still_cut_off(assessment)]
         if self.leader_after and quorum.voters > 1:  # a single manager always leads
+            nodes.append(self.leader_after)
             parts.append(
                 f"{self.leader_after} leads term {self.term_after} after {format_duration(self.leader_after_s or 0.0)}"
             )
         if self.outage_s is not None:
             parts.append(f"writes stopped for {format_duration(self.outage_s)}")
-        for steps in catch_ups.steps_since(self.began).values():
-            parts += steps
+        for node, steps in catch_ups.steps_since(self.began).items():
+            if steps:
+                nodes.append(node)
+                parts += steps
         health = quorum.health
         if health.stops_writes:
             parts.append("no writes yet")
@@ -108,7 +114,9 @@ class Recovery:
         awaits_writes = self.leader_after and self.outage_began is not None and self.outage_s is None
         is_settled = bool(self.has_taken_effect and is_back and quorum.held and not awaits_writes)
         is_settled &= not catch_ups.under_way(assessment)
-        return Banner(tuple(parts), settled=is_settled, ink=ink, since=self.began, term=self.term_after)
+        return Banner(
+            tuple(parts), settled=is_settled, ink=ink, since=self.began, term=self.term_after, nodes=tuple(nodes)
+        )
 
     def _heading(self) -> str:
         parts = list(self.healed)
@@ -118,9 +126,14 @@ class Recovery:
                 parts.append(f"{' '.join(nodes)} {verb}")
         return ", ".join(parts)
 
+    def _still_cut_off(self, assessment: ClusterAssessment) -> list[str]:
+        if not self.has_taken_effect:
+            return []
+        return [name for name in self.nodes or assessment.nodes if name in assessment.cut_off_nodes]
+
     def _cut_off_text(self, assessment: ClusterAssessment) -> str:
         """Describe the nodes that link faults still isolate, such as `n1 is still cut off`, or return ""."""
-        names = [name for name in self.nodes or assessment.nodes if name in assessment.cut_off_nodes]
+        names = self._still_cut_off(assessment)
         if not names:
             return ""
         if len(names) > 1:

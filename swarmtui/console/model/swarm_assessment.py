@@ -97,4 +97,4 @@ class SwarmAssessment(ClusterAssessment):
         newest = max(down, key=lambda node: node.updated_at)
         text = f"{newest.name} is down: {newest.status.message}".removesuffix(": ")
         others = [f"{len(down) - 1} more down"] if len(down) > 1 else []
-        return Banner((text, *others), settled=True, ink="warn", since=newest.updated_at)
+        return Banner((text, *others), settled=True, ink="warn", since=newest.updated_at, nodes=(newest.name,))

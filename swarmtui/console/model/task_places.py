@@ -28,3 +28,7 @@ def describe_moves(moves: Iterable[TaskMove]) -> list[str]:
         texts.append(f"{move.name}{verb}{origin} to {move.target}")
         source = move.source
     return [first_few(texts)] if texts else []
+
+
+def nodes_of_moves(moves: Iterable[TaskMove]) -> tuple[str, ...]:
+    return tuple(node for move in moves for node in (move.source, move.target))
