@@ -348,7 +348,7 @@ class ConsoleApp(ShareableApp):
             self.main_screen.task_list.toggle_past_attempts()
 
     def action_sort(self, step: int) -> None:
-        view_keys.sort_active_pane(self._key_context, step)
+        view_keys.sort_current_list(self._key_context, step)
 
     def action_save(self, name: str = "") -> None:
         view_keys.save_screenshot(self._key_context, name)
@@ -372,7 +372,7 @@ class ConsoleApp(ShareableApp):
 
     def action_interrupt(self) -> None:
         """Handle Ctrl-C: copy the selection, offer to stop the project, or else say how to quit."""
-        if self.screen is self.main_screen and self.main_screen.active_pane.selection():
+        if self.screen is self.main_screen and self.main_screen.current_list.selection():
             self._text_keys.copy()
         elif self.offers_stop and self._may_be_running:
             self.push_screen(StopOrLeave(self.state.model.manifest.name), self._stop_or_leave)

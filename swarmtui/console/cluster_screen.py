@@ -22,6 +22,7 @@ from swarmtui.console.keys.commands import KeyTarget
 from swarmtui.console.keys.table import DEFAULT_HINTS, MOVE_KEYS
 from swarmtui.console.layouts import EVENTS, OUTPUT, RAFT, SERVICES, TASKS, ScreenLayout
 from swarmtui.console.model.cluster_snapshot import ConnectionState
+from swarmtui.console.open_order import OpenOrder
 from swarmtui.console.output_follower import EVERYTHING
 from swarmtui.console.panes.command_line import CommandLine
 from swarmtui.console.panes.command_menu import CommandMenu
@@ -77,7 +78,6 @@ class ClusterScreen(Screen[None]):
         self.hides_services = False  # the Raft layout hides the Services pane until the user opens it
         self._place_panes: Callable[[PaneNeeds], Regions] = arrange
         self._shows_tabs = True
-        self.active = RAFT  # the number of the list pane that was selected last
         self._scrolled_to_service = ""  # the service that the task list was last scrolled to
         self._banner_since = opened_at  # an earlier banner must not clear the warnings shown at startup
         self.is_too_small = False
@@ -107,11 +107,10 @@ class ClusterScreen(Screen[None]):
             EVENTS: self.event_stream,
         }
         self.output_target: KeyTarget | None = None  # the target whose output is shown
-        self._current_pane: ListPane | NodeStrip = self.nodes
-        self._lower_pane = EVENTS  # the pane at the bottom: OUTPUT or EVENTS
+        self._last_focused: ListPane | NodeStrip = self.nodes
+        self._open_order = OpenOrder.initial(layout)
         self._view: View | None = None
         self._is_repaint_scheduled = False
-        self._is_focus_on_nodes = False  # whether the user moved the focus to the nodes
         self._arranged_for: PaneNeeds | None = None  # the input of the current placement
         self._all_panes: dict[int, FramedPane] = {
             NODES: self.nodes,
@@ -136,7 +135,6 @@ class ClusterScreen(Screen[None]):
             self._show_log_boxes()
         for pane in (self.nodes, *self.panes.values()):
             pane.is_current_pane = pane is current_pane
-        self._is_focus_on_nodes = current_pane is self.nodes
         self.status.shows_raft = (
             self.pane_layout is not ScreenLayout.SERVICES or len(snapshot.managers) > 1 or self.is_swarm
         )
@@ -165,7 +163,7 @@ class ClusterScreen(Screen[None]):
         self.key_bar.is_output = current_pane is self.output_view
         self.key_bar.is_at_all_services = self.selected_output == EVERYTHING
         self.key_bar.target = self.target  # read only now, because showing the view can change the selection
-        self.key_bar.is_searching = bool(self.active_pane.search)
+        self.key_bar.is_searching = bool(self.current_list.search)
         self.key_bar.shows_raft = self.status.shows_raft
         self.key_bar.has_rows = self._has_rows
         self.key_bar.show(view)
@@ -227,14 +225,8 @@ class ClusterScreen(Screen[None]):
         self.pane_layout = layout
         self.is_full = False
         self.service_list.offer_all(layout is ScreenLayout.SERVICES and not self.is_swarm)
-        if layout is ScreenLayout.RAFT:
-            self.active = RAFT
-            self._lower_pane = EVENTS
-            self.show_pane(NODES)
-        else:
-            self.active = SERVICES
-            self._lower_pane = OUTPUT
-            self.show_pane(SERVICES)
+        self._open_order = OpenOrder.initial(layout)
+        self.show_pane(NODES if layout is ScreenLayout.RAFT else SERVICES)
 
     def use_arrangement(self, place_panes: Callable[[PaneNeeds], Regions], *, shows_tabs: bool) -> None:
         """Place the panes with `place_panes` instead of `arrange`. With `shows_tabs`, hidden panes get tabs."""
@@ -248,13 +240,15 @@ class ClusterScreen(Screen[None]):
         self._arrange_panes()
         self._schedule_repaint()
 
-    def _arrange_panes(self) -> None:
-        """Place the panes again, if anything that their placement depends on has changed."""
-        if self.active in (OUTPUT, EVENTS):
-            self._lower_pane = self.active
+    def _arrange_panes(self, next_focus: FramedPane | None = None) -> None:
+        """Place the panes again, if anything that their placement depends on has changed.
+
+        `next_focus` is a pane that is about to get the focus, which it can take only once it is shown.
+        """
         if self._view is None:
             return
-        needs = self._layout_needs(self._view)
+        current_pane = self.current_pane if next_focus is None else next_focus
+        needs = self._layout_needs(self._view, is_at_nodes=current_pane is self.nodes)
         if needs == self._arranged_for:
             return
         regions = self._place_panes(needs)
@@ -280,7 +274,7 @@ class ClusterScreen(Screen[None]):
             hidden.remove(RAFT)
         return tuple((number, self.panes[number].TITLE) for number in hidden)
 
-    def _layout_needs(self, view: View) -> PaneNeeds:
+    def _layout_needs(self, view: View, *, is_at_nodes: bool) -> PaneNeeds:
         snapshot = view.snapshot
         screen = self.app.size
         width, height = self._body.size if self._body.size else (screen.width, screen.height - 2)
@@ -293,14 +287,14 @@ class ClusterScreen(Screen[None]):
             layout=ScreenLayout.RAFT if is_replaying_election else self.pane_layout,
             width=width,
             height=height,
-            active=RAFT if is_replaying_election else self.active,
-            lower=self._lower_pane,
+            active=RAFT if is_replaying_election else self._open_order.latest,
+            lower=self._open_order.lower,
             is_full=self.is_full and not is_replaying_election,
             nodes=node_heights,
             task_rows=task_rows,
             has_connections=snapshot.has_connections,
             shows_nodes=len(snapshot.nodes) > 1 and self.status.shows_raft,
-            is_at_nodes=self._is_focus_on_nodes,
+            is_at_nodes=is_at_nodes,
             managers=len(snapshot.managers),
             lists_entries=self.log_grid.shows_list and not is_replaying_election,
             services=None if self.hides_services or is_replaying_election else len(snapshot.services),
@@ -315,20 +309,19 @@ class ClusterScreen(Screen[None]):
         opens_tasks = number == TASKS and not self.task_list.display and self.current_pane is not self.output_view
         selected = self.target
         if number:
-            self.active = number
+            self._open_order = self._open_order.after_opening(number)
         else:
             self.is_full = False
             self._show_log_boxes()
-        if focus:
-            self._is_focus_on_nodes = not number
-        self._arrange_panes()
-        self._all_panes[number].display = True  # even before the first view, so that it can take the focus
+        pane = self._all_panes[number]
+        self._arrange_panes(next_focus=pane if focus else None)
+        pane.display = True  # even before the first view, so that it can take the focus
         if number and self._view is not None:
             self.panes[number].activate(self._view)
             if opens_tasks:
                 self.task_list.open_at(selected, self._view.snapshot)
         if focus:  # focus immediately, because the next key may act on this pane's selection
-            self.set_focus(self.panes[number] if number else self.nodes)
+            self.set_focus(pane)
         self._schedule_repaint()
 
     def _show_log_boxes(self) -> None:
@@ -341,12 +334,12 @@ class ClusterScreen(Screen[None]):
         if self.current_pane is self.nodes:
             self.show_again()
         else:
-            self.show_pane(self.active)
+            self.show_pane(self._open_order.latest)
 
     @property
     def is_log_replaced(self) -> bool:
         """Whether a pane that the user has opened takes the place of the log."""
-        is_other_open = self.pane_layout is ScreenLayout.RAFT and self._shows_tabs and self.active != RAFT
+        is_other_open = self.pane_layout is ScreenLayout.RAFT and self._shows_tabs and self._open_order.latest != RAFT
         return is_other_open and not self.log_grid.display
 
     @property
@@ -354,14 +347,14 @@ class ClusterScreen(Screen[None]):
         """The pane that keys act on: the focused one, or the last focused one while no pane has the focus."""
         focused = self.focused  # ask the screen, because a pane's own `has_focus` is updated later
         if isinstance(focused, ListPane | NodeStrip):
-            self._current_pane = focused
-        return self._current_pane if self._current_pane.display else self.nodes
+            self._last_focused = focused
+        return self._last_focused if self._last_focused.display else self.nodes
 
     @property
-    def active_pane(self) -> ListPane:
-        """The list pane that keys act on. While the nodes have the focus, this is the last selected list pane."""
+    def current_list(self) -> ListPane:
+        """The list pane that keys act on. While the nodes have the focus, this is the one that was opened last."""
         current_pane = self.current_pane
-        return current_pane if isinstance(current_pane, ListPane) else self.panes[self.active]
+        return current_pane if isinstance(current_pane, ListPane) else self.panes[self._open_order.latest]
 
     @property
     def target(self) -> KeyTarget | None:
@@ -422,7 +415,7 @@ class ClusterScreen(Screen[None]):
         if self.current_pane is self.nodes:
             self.nodes.action_move_sideways(steps)
             return
-        self.active_pane.action_move_sideways(steps)
+        self.current_list.action_move_sideways(steps)
         self.show_again()  # repaint, because the pane's frame shows the scroll offset
 
     def action_home(self) -> None:
@@ -440,9 +433,8 @@ class ClusterScreen(Screen[None]):
         self.focus_previous()
 
     def on_descendant_focus(self) -> None:
-        for number, pane in self.panes.items():
-            if pane is self.focused and number != self.active:
-                self.active = number
+        if isinstance(self.focused, ListPane):
+            self._open_order = self._open_order.after_opening(self.focused.NUMBER)
         self._schedule_repaint()
 
     def on_body_resized(self) -> None:

@@ -109,7 +109,7 @@ def test_a_click_on_the_name_of_a_hidden_pane_shows_it(ui) -> None:
         await settle(app, pilot)
         await pilot.click(offset=(shown(app).splitlines()[-2].index("Tasks"), 18))
         await settle(app, pilot)
-        assert app.main_screen.active == 3
+        assert app.main_screen.current_list is app.main_screen.task_list
 
     ui(scene, size=(60, 20))
 

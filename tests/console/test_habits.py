@@ -40,7 +40,7 @@ def test_ctrl_c_cancels_the_input_line_and_fg_repaints_everything(ui):
     async def scene(app, cluster, pilot):
         await pilot.press("slash", "x", "ctrl+c")
         assert not app.main_screen.command_line.display
-        assert not app.main_screen.active_pane.filter
+        assert not app.main_screen.current_list.filter
         painted = []
         app.screen_diff.strip_unchanged = lambda update: painted.append(type(update).__name__)
         app.post_message(Driver.SignalResume())

@@ -41,7 +41,7 @@ class InputLine:
 
     def open_for_filter(self) -> None:
         self._pane_to_refocus = self._screen.current_pane
-        self._screen.command_line.open("/", self._screen.active_pane.filter, f"filter by {PATTERN_HINT}")
+        self._screen.command_line.open("/", self._screen.current_list.filter, f"filter by {PATTERN_HINT}")
 
     def close_after_click(self) -> None:
         """Close the input line after a click on a pane, because keys now trigger actions again."""
@@ -54,11 +54,11 @@ class InputLine:
             case CommandLine.Typed() if self._screen.command_line.display:
                 self._screen.menu.narrow_to(message.text)
             case CommandLine.Filtered():
-                self._screen.panes[self._screen.active].set_filter(message.words)
+                self._screen.current_list.set_filter(message.words)
             case CommandLine.Left():
                 self._screen.menu.narrow_to(None)
                 if message.sign == "/" and message.done:  # focus the filtered rows
-                    self._screen.set_focus(self._screen.panes[self._screen.active])
+                    self._screen.set_focus(self._screen.current_list)
                 elif not isinstance(self._screen.focused, ListPane | NodeStrip):  # unless the command moved the focus
                     self._screen.set_focus(self._pane_to_refocus)
                 self._paint()

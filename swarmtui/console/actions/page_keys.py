@@ -22,7 +22,7 @@ class PageKeys:
 
     def show_details(self) -> None:
         if self._screen.current_pane in (self._screen.log_grid, self._screen.event_stream):
-            self._screen.active_pane.ensure_cursor()
+            self._screen.current_list.ensure_cursor()
             self.show_explanation()  # the explanation already has every detail of an entry or an event
             return
         target = self._screen.target or self._screen.selected_output

@@ -37,23 +37,23 @@ class TextKeys:
         }
 
     def prompt_for_search(self) -> None:
-        self._focus_active_pane()
+        self._focus_current_list()
         self._prompt(SEARCH, f"search for {PATTERN_HINT}")
 
     def handle_input(self, text: str) -> None:
-        pane = self._screen.panes[self._screen.active]
+        pane = self._screen.current_list
         pane.search = text or pane.search
         # In a pane that grows at the end, search backwards from the newest row.
         self._jump_to_match(pane, -1 if isinstance(pane, StreamPane) else 1, include_cursor=True)
 
     def go_to_next_hit(self) -> None:
-        self._jump_to_match(self._focus_active_pane(), 1)
+        self._jump_to_match(self._focus_current_list(), 1)
 
     def go_to_previous_hit(self) -> None:
-        self._jump_to_match(self._focus_active_pane(), -1)
+        self._jump_to_match(self._focus_current_list(), -1)
 
     def toggle_selection(self) -> None:
-        self._focus_active_pane().toggle_selection()
+        self._focus_current_list().toggle_selection()
 
     def copy(self) -> None:
         current_pane = self._screen.current_pane
@@ -70,9 +70,9 @@ class TextKeys:
         else:
             self._copy(list(self._summary_by_node().values()))
 
-    def _focus_active_pane(self) -> ListPane:
+    def _focus_current_list(self) -> ListPane:
         """Give the focus to the active list pane, and return it."""
-        pane = self._screen.active_pane
+        pane = self._screen.current_list
         self._screen.set_focus(pane)
         return pane
 

@@ -10,8 +10,8 @@ from swarmtui.console.terminal.screen_files import save_screen, unused_paths
 from swarmtui.console.terminal.textual_internals import has_notifications
 
 
-def sort_active_pane(context: KeyContext, step: int) -> None:
-    pane = context.screen.active_pane
+def sort_current_list(context: KeyContext, step: int) -> None:
+    pane = context.screen.current_list
     if pane.SORTS and pane.has_header:
         pane.sort_by_next_column(step)
     else:
@@ -34,7 +34,7 @@ def save_screenshot(context: KeyContext, name: str) -> None:
 
 def handle_escape(context: KeyContext) -> None:
     """Close the first of: notification, selection, search, filter, full screen, pane, banner."""
-    pane = context.screen.active_pane
+    pane = context.screen.current_list
     screen = context.screen
     if has_notifications(context.app):
         context.app.clear_notifications()
