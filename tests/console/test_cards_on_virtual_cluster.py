@@ -175,12 +175,17 @@ async def test_an_update_its_rollback_and_its_pause_can_be_watched(world: World)
 @simulated
 async def test_the_late_vote_of_a_paused_leader_is_not_counted(world: World):
     await world.must("up -d --managers 3")
-    await world.lead("n1")
     async with watching(world) as console:
-        await trio.sleep(STEP_S)  # so that the logs are equal
-        for command in ("pause n1", "resume n1"):
-            screen = await Steps(console).run(command, 4)
-            assert "won 2 of 3 votes" in screen
+        has_voted_late = False
+        while not has_voted_late:  # it refuses instead if it notices its pause before it reads the request
+            await trio.sleep(STEP_S)  # so that the logs are equal
+            leader = world.leader
+            earlier_count = len(world.events)
+            for command in (f"pause {leader}", f"resume {leader}"):
+                screen = await Steps(console).run(command, 4)
+                assert "won 2 of 3 votes" in screen
+            texts = [event.text for event in world.events[earlier_count:] if event.node == leader]
+            has_voted_late = any(text.startswith("vote granted") for text in texts)
     explanation = " ".join((await world.must(f"explain {re.search('term [0-9]+', screen)[0]}")).split())
     assert "2 of 3 votes" in explanation
     assert "it voted only after the election" in explanation

@@ -6,8 +6,6 @@ import os
 import shutil
 import subprocess
 import sys
-from collections.abc import AsyncIterator, Awaitable, Callable
-from contextlib import asynccontextmanager
 from pathlib import Path
 
 import pytest
@@ -17,7 +15,7 @@ from swarmtui.commands.watch import file_changes
 from swarmtui.commands.watch.watched_directories import WatchedDirectories
 from swarmtui.commands.watch.watched_files import WatchedFiles
 from swarmtui.project.compose.watch import WatchRule
-from tests.support.waiting import until
+from tests.commands.watch.watching import watching, write
 
 
 @pytest.fixture(params=["directories", "trees", pytest.param("polling", marks=pytest.mark.slow)])
@@ -29,33 +27,6 @@ def base(request, monkeypatch, tmp_path: Path) -> Path:
         monkeypatch.setenv("WATCHFILES_FORCE_POLLING", "1")
         monkeypatch.setenv("WATCHFILES_POLL_DELAY_MS", "5")
     return tmp_path
-
-
-def write(base: Path, *names: str) -> None:
-    for name in names:
-        (base / name).parent.mkdir(parents=True, exist_ok=True)
-        (base / name).write_text("1")
-
-
-@asynccontextmanager
-async def watching(base: Path, path: str) -> AsyncIterator[Callable[[str], Awaitable[None]]]:
-    """Watch `path`, and yield a function that waits until a file has been reported."""
-    rule, seen = WatchRule(path), set()
-
-    async def on_changes(changed: list[Path]) -> None:
-        seen.update(WatchedFiles(rule, base).matching_files(changed))
-
-    async with trio.open_nursery() as nursery:
-        paths = WatchedFiles(rule, base).paths
-        nursery.start_soon(
-            file_changes.follow_changes, paths, on_changes, lambda: WatchedFiles(rule, base).may_match_below
-        )
-        with trio.fail_after(20):
-            while not seen:  # the watcher may not have started yet
-                write(base / path, f"ready{trio.current_time()}")
-                await trio.sleep(3 * file_changes.QUIET_MS / 1000)
-        yield lambda name: until(lambda: base / name in seen, f"a change of {name}")
-        nursery.cancel_scope.cancel()
 
 
 async def test_a_path_inside_node_modules_is_watched(base: Path) -> None:
@@ -114,6 +85,7 @@ def test_ignored_directories_and_link_cycles_are_not_entered(tmp_path: Path) -> 
 
 WATCH_BESIDE_UNREADABLE = """
 import os, pathlib, sys, trio
+from tests.commands.watch.watching import watching, write
 async def main(base):
     assert not os.access(base / "m", os.R_OK)
     async with watching(base, ".") as reported:
