@@ -36,7 +36,8 @@ from swarmtui.datadir.markers.exited import keeps_stopped_containers
 from swarmtui.datadir.markers.left_out import are_holds_pending
 from swarmtui.engine.leftovers import remove_node_containers
 from swarmtui.objects.dispatch import Assignment
-from swarmtui.objects.events import Narrate
+from swarmtui.objects.event_data import Narrate, StrayProcesses, TaskReport, TaskSignal
+from swarmtui.objects.events import EventKind
 from swarmtui.objects.manifest import NodeEntry
 from swarmtui.objects.records import NODE_WAS_RESTARTED, NodeDescription, Task, TaskStatus
 from swarmtui.objects.specs import Resources
@@ -151,7 +152,7 @@ class Agent:
             return str(error)
         name = self._display_name(runner.task)
         text = f"{action} {name} on {self._node.name}, as requested"
-        self._narrate("fault", text, object=task_id, data={"signal": task_action.value, "task": name})
+        self._narrate(EventKind.FAULT, text, object=task_id, data=TaskSignal(signal=task_action.value, task=name))
         if task_action in (TaskAction.PAUSE, TaskAction.RESUME) and self._leader_session.is_open:
             with trio.move_on_after(LAST_REPORT_S):  # so that the caller's next read shows the change
                 await self._leader_session.wait_until_acknowledged()
@@ -281,18 +282,20 @@ class Agent:
             self._log_cleanup(f"killed {len(killed_pids)} processes left by earlier tasks", killed_pids)
 
     def _log_cleanup(self, text: str, pids: Sequence[int] = ()) -> None:
-        self._narrate("task", text, object=self._node.id, data={"pids": list(pids)})
+        self._narrate(EventKind.TASK, text, object=self._node.id, data=StrayProcesses(pids=list(pids)))
 
     async def _on_launcher_lost(self) -> None:
         self._narrate(
-            "task", f"the launcher of {self._node.name} was killed; its tasks died with it", object=self._node.id
+            EventKind.TASK,
+            f"the launcher of {self._node.name} was killed; its tasks died with it",
+            object=self._node.id,
         )
         await self._kill_leftovers()
 
     def _on_output_lost(self, task_id: str, reason: str) -> None:
         runner = self._runners.get(task_id)
         name = task_id if runner is None else self._display_name(runner.task)
-        self._narrate("task", f"output of {name} is lost on {self._node.name}: {reason}", object=task_id)
+        self._narrate(EventKind.TASK, f"output of {name} is lost on {self._node.name}: {reason}", object=task_id)
 
     async def _write_fence_on_change(self) -> None:
         while True:
@@ -304,7 +307,7 @@ class Agent:
         try:
             await self._fence.write()
         except DamagedState as error:  # Harmless: only the index is unsaved, and the next assignment retries.
-            self._narrate("node", f"{self._node.name}: {error}", object=self._node.id)
+            self._narrate(EventKind.NODE, f"{self._node.name}: {error}", object=self._node.id)
 
     # ---- assignments ----
 
@@ -316,7 +319,7 @@ class Agent:
                 f"ignored stale assignment (term {assignment.term} index {assignment.index}): "
                 f"already applied term {term} index {index}"
             )
-            self._narrate("refused", text, object=self._node.id)
+            self._narrate(EventKind.REFUSED, text, object=self._node.id)
             return
         try:
             await self._fence.advance(assignment.term, assignment.index)
@@ -410,14 +413,18 @@ class Agent:
             or status.cause == TaskCause.NODE_STOPPING
         )
         if status.state is TaskState.READY and status.error:
-            self._narrate("task", f"{self._display_name(task)} on {self._node.name} {status.error}", object=task.id)
+            self._narrate(
+                EventKind.TASK, f"{self._display_name(task)} on {self._node.name} {status.error}", object=task.id
+            )
         if (status.state is TaskState.RUNNING and not is_amended) or status.state.is_terminal:
             text = f"{self._display_name(task)} {status.message} on {self._node.name}{_status_suffix(status)}"
-            data = {"state": status.state.name.lower(), "pid": status.pid, "exit_code": status.exit_code}
+            data = TaskReport(state=status.state.name.lower(), pid=status.pid, exit_code=status.exit_code)
             if status.error and status.state.is_terminal:  # for consoles, which may have no leader to tell them
-                data |= {"error": status.error, "end_cause": status.cause, "detail": status.detail}
-                data["by_user"] = status.ended_by_user
-            self._narrate("task", text, object=task.id, data=data)
+                data.error = status.error
+                data.end_cause = status.cause
+                data.detail = status.detail
+                data.by_user = status.ended_by_user
+            self._narrate(EventKind.TASK, text, object=task.id, data=data)
 
     def _display_name(self, task: Task) -> str:
         """Return the task's display name: `web.2`, or `agent.n3` for a global service."""
@@ -427,7 +434,7 @@ class Agent:
         """Log a warning only once, because it usually concerns a file that many tasks read."""
         if note not in self._warnings and len(self._warnings) < WARNINGS_MAX:
             self._warnings.add(note)
-            self._narrate("task", f"{self._display_name(task)} on {self._node.name}: {note}", object=task.id)
+            self._narrate(EventKind.TASK, f"{self._display_name(task)} on {self._node.name}: {note}", object=task.id)
 
     async def _persist_status(self, task: Task, status: TaskStatus) -> None:
         await self._write_status(task.id, self._display_name(task), status)
@@ -437,7 +444,7 @@ class Agent:
             await run_in_thread(TaskDirectory(self._tasks_directory, task_id).save_status, status)
         except (OSError, ValueError) as error:  # The disk is full. After a restart the task is reported as failed.
             reason = getattr(error, "strerror", None) or error
-            self._narrate("task", f"the state of {name} could not be saved: {reason}", object=task_id)
+            self._narrate(EventKind.TASK, f"the state of {name} could not be saved: {reason}", object=task_id)
 
 
 def _status_suffix(status: TaskStatus) -> str:

@@ -30,7 +30,8 @@ from swarmtui.objects.dispatch import (
     ValueGiven,
     ValueWanted,
 )
-from swarmtui.objects.events import Narrate
+from swarmtui.objects.event_data import Narrate
+from swarmtui.objects.events import EventKind
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.manifest import NodeEntry
 from swarmtui.objects.records import NodeDescription
@@ -110,7 +111,7 @@ class LeaderSession:
             was_open, reason = await self._run_session()
             if (was_open or not is_loss_logged) and not self._leave_reason:
                 text = f"{self._node.name} has no session with a leader: {reason}; its tasks keep running"
-                self._narrate("node", text, object=self._node.id)
+                self._narrate(EventKind.NODE, text, object=self._node.id)
             is_loss_logged = True
             pause_s = RECONNECT_S_MIN if was_open else min(pause_s * 2, RECONNECT_S_MAX)
             await trio.sleep(pause_s * random.uniform(0.5, 1.0))
@@ -128,7 +129,7 @@ class LeaderSession:
                 self._current_session = (session, session_id)
                 self.is_open = True
                 text = f"{self._node.name} registered with the leader of term {registered.term}"
-                self._narrate("node", text, object=self._node.id)
+                self._narrate(EventKind.NODE, text, object=self._node.id)
                 try:
                     return True, await self._run_loops(session, session_id, registered)
                 finally:

@@ -13,7 +13,8 @@ import attrs
 
 from swarmtui.docker_swarm.quorum import SwarmQuorum
 from swarmtui.docker_swarm.snapshot import Snapshot
-from swarmtui.objects.events import Event
+from swarmtui.objects.event_data import EventData, RecordChange, TaskReport
+from swarmtui.objects.events import Event, EventKind
 from swarmtui.objects.records import Cluster, Node, Service, Task
 from swarmtui.objects.specs import replicas_of
 from swarmtui.objects.states import TaskState
@@ -45,26 +46,30 @@ class Differences:
         after = self._after
         node_names = {node.id: node.name for node in after.nodes}
 
-        def event(kind: str, id: str, text: str, **data: Any) -> Event:
-            data["derived"] = True
-            return Event(after.time, after.cluster.name, next(serials), kind, one_line(text), object=id, data=data)
+        def event(kind: EventKind, id: str, text: str, data: EventData | None = None) -> Event:
+            data = data or EventData()
+            data.derived = True
+            source = after.cluster.name
+            return Event(after.time, source, next(serials), kind.value, one_line(text), object=id, data=data.as_dict())
 
         for id, text in _manager_changes(self._before.quorum, after.quorum):
-            yield event("node", id, text)
+            yield event(EventKind.NODE, id, text)
         for new in self.changed:
             old: Any = self._old.get(new.id)
             if isinstance(new, Node):
-                yield from (event("node", new.id, text) for text in _node_changes(old, new))
+                yield from (event(EventKind.NODE, new.id, text) for text in _node_changes(old, new))
             elif isinstance(new, Service):
-                yield from (event("service", new.id, text, name=new.name) for text in _service_changes(old, new))
+                for text in _service_changes(old, new):
+                    yield event(EventKind.SERVICE, new.id, text, RecordChange(name=new.name))
             elif isinstance(new, Task):
                 text = _task_change(old, new, node_names.get(new.node_id, ""))
                 if text:
-                    state = new.status.state.name.lower()
-                    yield event("task", new.id, text, state=state, exit_code=new.status.exit_code)
+                    report = TaskReport(state=new.status.state.name.lower(), exit_code=new.status.exit_code)
+                    yield event(EventKind.TASK, new.id, text, report)
         for table, id in self.removed:
             if table in (Node.TABLE, Service.TABLE):
-                yield event(table, id, f"{table} {self._old[id].name} removed", name=self._old[id].name)
+                name = self._old[id].name
+                yield event(EventKind(table), id, f"{table} {name} removed", RecordChange(name=name))
 
 
 def _by_id(snapshot: Snapshot) -> dict[str, SwarmRecord]:

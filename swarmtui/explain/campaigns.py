@@ -10,13 +10,10 @@ from collections.abc import Sequence
 
 import attrs
 
-from swarmtui.explain.elections import new_role
+from swarmtui.explain.event_fields import PRE_VOTE_ANSWERS, candidate_of, recipient, starts_pre_vote
 from swarmtui.explain.faults import REPORT_DELAY_S
+from swarmtui.objects.event_data import RaftRole, ReasonCode, event_name, new_role, reason_code
 from swarmtui.objects.events import Event
-
-
-def starts_pre_vote(event: Event) -> bool:
-    return new_role(event) == "pre-candidate" or event.data.get("what") == "pre-vote asked again"
 
 
 def without_earlier_attempts(events: Sequence[Event], term: int, before: Sequence[Event] = ()) -> list[Event]:
@@ -35,7 +32,7 @@ def without_earlier_attempts(events: Sequence[Event], term: int, before: Sequenc
     gave_up_at = {
         event.node: event.time
         for event in (*before, *events)
-        if event.data.get("rule") == "leader-heard" and event.term < term
+        if reason_code(event) == ReasonCode.LEADER_HEARD and event.term < term
     }
     asking: set[str] = set()  # the nodes that have started a pre-vote that is kept
     relevant = []
@@ -64,7 +61,7 @@ def _questions_first(events: Sequence[Event]) -> list[Event]:
     for event in events:
         position = len(ordered)
         is_pre_vote = starts_pre_vote(event)
-        is_request = is_pre_vote or new_role(event) == "candidate"
+        is_request = is_pre_vote or new_role(event) == RaftRole.CANDIDATE
         if is_request and (event.node, event.term, is_pre_vote) not in seen:
             seen.add((event.node, event.term, is_pre_vote))
             answer_positions = (index for index, earlier in enumerate(ordered) if _is_answer_to(earlier, event))
@@ -79,7 +76,7 @@ def _questions_first(events: Sequence[Event]) -> list[Event]:
 def _is_answer_to(event: Event, request: Event) -> bool:
     """Whether an event that was reported before a request for votes or pre-votes is an answer to it."""
     return (
-        event.data.get("to") == request.node
+        recipient(event) == request.node
         and bool(pre_vote_asker(event)) == starts_pre_vote(request)
         and request.time - event.time < REPORT_DELAY_S
     )
@@ -87,12 +84,12 @@ def _is_answer_to(event: Event, request: Event) -> bool:
 
 def pre_vote_asker(event: Event) -> str:
     """Return the node whose pre-vote this event starts or answers, or "" for any other event."""
-    is_pre_vote = starts_pre_vote(event) or str(event.data.get("what")).startswith("pre-vote")
-    return str(event.data.get("to", event.node)) if is_pre_vote else ""
+    is_pre_vote = starts_pre_vote(event) or event_name(event) in PRE_VOTE_ANSWERS
+    return candidate_of(event) if is_pre_vote else ""
 
 
 def _involved_nodes(events: Sequence[Event]) -> set[str]:
     """Return the candidates, and the nodes that answered one of them or were answered by one."""
-    candidates = {event.node for event in events if new_role(event) in ("candidate", "leader")}
-    pairs = ({event.node, event.data["to"]} for event in events if "to" in event.data)
+    candidates = {event.node for event in events if new_role(event) in (RaftRole.CANDIDATE, RaftRole.LEADER)}
+    pairs = ({event.node, recipient(event)} for event in events if recipient(event))
     return candidates.union(*(pair for pair in pairs if pair & candidates))

@@ -5,15 +5,17 @@ from __future__ import annotations
 import attrs
 
 from swarmtui.explain import rules
-from swarmtui.explain.elections import describe_election_event, explain_term, find_win, new_role
-from swarmtui.explain.entries import describe_truncations, explain_truncation, is_truncation
-from swarmtui.explain.event_fields import new_availability
+from swarmtui.explain.elections import describe_election_event, explain_term, find_win
+from swarmtui.explain.entries import describe_truncations, explain_truncation, truncations_in
+from swarmtui.explain.event_fields import is_replacement, new_availability
 from swarmtui.explain.explanation import Explanation, join_names
 from swarmtui.explain.facts import Facts
 from swarmtui.explain.faults import REPORT_DELAY_S, is_fault_or_repair
 from swarmtui.explain.tasks import tasks_in_slot, why_not_replaced
+from swarmtui.objects.event_data import ReasonCode, new_role, reason_code
 from swarmtui.objects.events import Event
 from swarmtui.objects.records import Task
+from swarmtui.objects.slots.restart_rule import ReplacementCause
 from swarmtui.objects.states import Availability, NodeState, TaskState
 
 TASKS_SHOWN = 8
@@ -26,16 +28,15 @@ def explain_cluster(facts: Facts) -> Explanation:
     recent = [event for event in facts.events if event.time >= since]
     head = f"At {facts.format_time(cause.time)}: {cause.text}. " if cause is not None else ""
     # A leader steps down with the reason "contact-lost" when it no longer reaches a majority.
-    resigned = [event for event in recent if new_role(event) and event.data.get("rule") == "contact-lost"]
+    resigned = [event for event in recent if new_role(event) and reason_code(event) == ReasonCode.CONTACT_LOST]
     resignation = [f"{describe_election_event(event, facts.events)}." for event in resigned[-1:]]
     answer = [head + _describe_quorum(facts), *resignation]
     displaced_text = _describe_displaced_tasks(facts, recent)
     cited = [rules.DRAIN] if cause is not None and _is_drain(cause) else [rules.MAJORITY]
-    if truncations := list(filter(is_truncation, recent)):
-        detail = explain_truncation(max(truncations, key=lambda event: event.data["last"]))
-        return attrs.evolve(
-            detail, title=TITLE, answer=[*answer, f"{describe_truncations(truncations)}.", displaced_text]
-        )
+    if truncations := truncations_in(recent):
+        event, truncation = max(truncations, key=lambda found: found[1].last)
+        detail = explain_truncation(event, truncation)
+        return attrs.evolve(detail, title=TITLE, answer=[*answer, f"{describe_truncations(recent)}.", displaced_text])
     win = find_win(recent, facts.raft_states[facts.leader].term) if facts.leader else None
     if win is not None:
         detail = explain_term(win.term, facts)
@@ -64,7 +65,9 @@ def _describe_quorum(facts: Facts) -> str:
 
 def _describe_displaced_tasks(facts: Facts, recent: list[Event]) -> str:
     """Describe each task of a lost or drained node: where its replacement runs, or why it has none yet."""
-    displaced_ids = {event.object for event in recent if event.data.get("cause") in ("lost", "drained")}
+    displaced_ids = {
+        event.object for event in recent if is_replacement(event, ReplacementCause.LOST, ReplacementCause.DRAINED)
+    }
     unreachable_ids = {
         node.id
         for node in facts.nodes.values()

@@ -7,10 +7,32 @@ from collections import Counter
 from collections.abc import Mapping, Sequence
 
 from swarmtui.explain import rules
+from swarmtui.explain.event_fields import (
+    PRE_VOTE_ANSWERS,
+    PRE_VOTE_STARTS,
+    candidate_of,
+    election_step,
+    reason_operands,
+    recipient,
+    requested_term,
+    voter_of,
+    voters_at_win,
+    winning_votes,
+)
 from swarmtui.explain.explanation import Explanation, join_names, natural_order
 from swarmtui.explain.facts import Facts
 from swarmtui.explain.faults import why_unreachable
-from swarmtui.objects.events import Event
+from swarmtui.objects.event_data import (
+    EventName,
+    RaftRole,
+    Reason,
+    ReasonCode,
+    RoleChange,
+    event_name,
+    new_role,
+    reason_code,
+)
+from swarmtui.objects.events import Event, EventKind
 from swarmtui.objects.membership import majority
 from swarmtui.objects.older_wording import event_reason
 from swarmtui.util.durations import format_duration
@@ -44,47 +66,55 @@ REASON_TEXTS: Mapping[str, str] = {
 }
 """The text of common reasons, from the reporting node's point of view. Other reasons use the event's own text.
 
-A key is the reason's code in `raft.reasons`, and `code/variant` is a special case that `describe_reason` recognizes.
+A key is the reason's code in `raft.reasons`, and `code/variant` is a special case that `_text_key` recognizes.
 The placeholders are the reason's operands, without any `_ms` suffix, and `other` is the node that made the request.
 """
 
 
 def describe_reason(event: Event, requester: str = "") -> str:
     """Return the reason for an event. `requester` is the node whose request was answered."""
-    name = str(event.data.get("rule"))
+    reason = Reason.from_event(event)
+    if reason is None or reason.operands is None:
+        return event_reason(event.text)
     try:
-        operands = dict(event.data["operands"])
-        if name == "log-behind" and operands["my_term"] != operands["its_term"]:
-            name += "/term"
-        elif name == "timer" and "forced" in operands:
-            name += "/asked"
-        elif name == "living-leader" and "leader" not in operands:
-            name += "/itself"
-        elif name == "old-term" and event.data.get("what") == "pre-vote refused":
-            name += "/pre-vote"
-        elif name == "conflict" and not operands["here"]:
-            name += "/missing"
         durations = {
-            key[:-3]: format_duration(_event_duration_s(event, key)) for key in operands if key.endswith("_ms")
+            key.removesuffix("_ms"): format_duration(_real_seconds(value, event))
+            for key, value in reason.operands.items()
+            if key.endswith("_ms")
         }
-        return REASON_TEXTS[name].format_map({**operands, **durations, "other": requester})
+        return REASON_TEXTS[_text_key(event)].format_map({**reason.operands, **durations, "other": requester})
     except (KeyError, TypeError):  # an event from another swarmtui version may lack the fields that the text needs
         return event_reason(event.text)
 
 
-def _event_duration_s(event: Event, operand: str) -> float:
+def _text_key(event: Event) -> str:
+    """Return the key of the event's reason in `REASON_TEXTS`."""
+    operands = reason_operands(event)
+    match reason_code(event):
+        case ReasonCode.LOG_BEHIND if operands.my_term != operands.its_term:
+            return "log-behind/term"
+        case ReasonCode.TIMER if operands.forced:
+            return "timer/asked"
+        case ReasonCode.LIVING_LEADER if operands.leader is None:
+            return "living-leader/itself"
+        case ReasonCode.OLD_TERM if event_name(event) == EventName.PRE_VOTE_REFUSED:
+            return "old-term/pre-vote"
+        case ReasonCode.CONFLICT if operands.here == 0:
+            return "conflict/missing"
+    return reason_code(event)
+
+
+def _real_seconds(duration_ms: float, event: Event) -> float:
     """Return one of the event's durations in real seconds. Events record milliseconds at normal speed."""
-    return float(event.data["operands"][operand] / 1000 * event.data.get("pace", 1))
-
-
-def new_role(event: Event) -> str:
-    """Return the role that the node entered, or "" if the event is not a role change."""
-    return str(event.data.get("role", "")) if event.kind == "election" else ""
+    reason = Reason.from_event(event)
+    pace = reason.pace if reason and reason.pace else 1
+    return duration_ms / 1000 * pace
 
 
 def find_win(events: Sequence[Event], term: int) -> Event | None:
     """Return the event in which a node became the leader of `term`, if there is one."""
-    return next((event for event in reversed(events) if event.term == term and new_role(event) == "leader"), None)
+    wins = (event for event in reversed(events) if event.term == term and new_role(event) == RaftRole.LEADER)
+    return next(wins, None)
 
 
 def votes_in_term(events: Sequence[Event], term: int) -> dict[str, str]:
@@ -93,16 +123,16 @@ def votes_in_term(events: Sequence[Event], term: int) -> dict[str, str]:
     for event in events:
         if event.term != term:
             continue
-        if new_role(event) in ("candidate", "leader"):
-            votes |= dict.fromkeys((event.node, *event.data.get("votes", ())), event.node)
-        elif event.data.get("what") == "vote granted":
-            votes[event.node] = event.data["to"]
+        if new_role(event) in (RaftRole.CANDIDATE, RaftRole.LEADER):
+            votes |= dict.fromkeys((event.node, *winning_votes(event)), event.node)
+        elif event_name(event) == EventName.VOTE_GRANTED:
+            votes[event.node] = recipient(event)
     return votes
 
 
 def _late_voters(events: Sequence[Event], win: Event) -> set[str]:
     """Return the names of the nodes that voted in the winner's term, but too late to have played a part."""
-    granted = (event for event in events if event.term == win.term and event.data.get("what") == "vote granted")
+    granted = (event for event in events if event.term == win.term and event_name(event) == EventName.VOTE_GRANTED)
     return {event.node for event in granted if event.time > win.time + LATE_VOTE_S}
 
 
@@ -112,7 +142,7 @@ def describe_win(events: Sequence[Event], term: int) -> str:
     if win is None:
         return ""
     cause = describe_reason(win)
-    if win.data.get("rule") == "timer" and "forced" not in win.data["operands"] and _timed_out_first(win, events):
+    if reason_code(win) == ReasonCode.TIMER and not reason_operands(win).forced and _timed_out_first(win, events):
         cause += " first"
     late_voters = _late_voters(events, win)
     supporters = [name for name, vote in votes_in_term(events, term).items() if vote == win.node]
@@ -124,10 +154,10 @@ def describe_win(events: Sequence[Event], term: int) -> str:
 
 def _timed_out_first(win: Event, events: Sequence[Event]) -> bool:
     """Return whether the winner's election timer was the first to expire."""
-    by_timer = (event for event in events if event.time <= win.time and event.data.get("rule") == "timer")
-    timeouts = [event for event in by_timer if new_role(event) in ("", "pre-candidate")]
+    by_timer = (event for event in events if event.time <= win.time and reason_code(event) == ReasonCode.TIMER)
+    timeouts = [event for event in by_timer if new_role(event) in ("", RaftRole.PRE_CANDIDATE)]
     expired_at = max((event.time for event in timeouts if event.node == win.node), default=win.time)
-    started_at = expired_at - _event_duration_s(win, "timer_ms")
+    started_at = expired_at - _real_seconds(reason_operands(win).timer_ms, win)
     return not any(started_at < event.time < expired_at for event in timeouts if event.node != win.node)
 
 
@@ -152,13 +182,13 @@ def _why_no_winner(term: int, facts: Facts) -> tuple[str, rules.CitedRule]:
         return f"{join_names(counts)} split the votes", rules.ONE_VOTE
     roles = [event for event in facts.events if new_role(event)]
     term_ended_at = min((event.time for event in roles if event.term > term), default=facts.now)
-    pre_votes = (event for event in roles if new_role(event) == "pre-candidate")
+    pre_votes = (event for event in roles if new_role(event) == RaftRole.PRE_CANDIDATE)
     retry = next((event for event in pre_votes if event.node == candidate and event.term == term), None)
     if retry is None:
         state = why_unreachable(candidate, candidate, term_ended_at, facts.events)
         if state:
             return f"the candidate {candidate} was {state}", rules.ELECTION
-    if retry is not None and retry.data.get("rule") == "dial-refused":  # only reported by version 0.5.0 and earlier
+    if retry is not None and reason_code(retry) == ReasonCode.DIAL_REFUSED:  # only from version 0.5.0 and earlier
         return f"{candidate} started over before its votes arrived", rules.EARLY
     if count < facts.quorum_size:
         return f"too few voted for {candidate}", rules.MAJORITY
@@ -182,47 +212,42 @@ def _leader_in_term(term: int, facts: Facts) -> str:
     if win := find_win(facts.events, term):
         return win.node
     leaders = [raft_state.follows for raft_state in facts.raft_states.values() if raft_state.term == term]
-    leaders += [
-        facts.node_name(event.data.get("leader", ""))
-        for event in facts.events
-        if event.term == term and new_role(event)
-    ]
+    changes = (RoleChange.from_event(event) for event in facts.events if event.term == term)
+    leaders += [facts.node_name(change.leader) for change in changes if change and change.leader]
     return next(filter(None, leaders), "")
 
 
 def describe_election_event(event: Event, events: Sequence[Event]) -> str:
     node = event.node
     term = event.term
-    data = event.data
-    match new_role(event) or data.get("what"):
-        case "leader":
+    match election_step(event):
+        case RaftRole.LEADER:
             return describe_win(events, term) or describe_win([event], term)
-        case "pre-candidate" | "pre-vote asked again":
+        case RaftRole.PRE_CANDIDATE | EventName.PRE_VOTE_ASKED_AGAIN:
             return f"{node} asked whether it would win term {term + 1}: {describe_reason(event)}"
-        case "candidate":
+        case RaftRole.CANDIDATE:
             return f"{node} became a candidate in term {term} and voted for itself: {describe_reason(event)}"
-        case "follower" | "learner" as role:
-            was_leader = _previous_role(event, events) == "leader" or data.get("rule") == "contact-lost"
-            if was_leader:
+        case RaftRole.FOLLOWER | RaftRole.LEARNER as role:
+            if _previous_role(event, events) == RaftRole.LEADER or reason_code(event) == ReasonCode.CONTACT_LOST:
                 return f"{node} stepped down: {describe_reason(event)}"
             return f"{node} is a {role} in term {term}: {describe_reason(event)}"
-        case "vote granted":
-            requester = data["to"]
+        case EventName.VOTE_GRANTED:
+            requester = recipient(event)
             return (
                 f"{node} voted for {requester}: it had not voted in term {term} yet, "
                 f"and {requester}'s log is not behind its own"
             )
-        case "pre-vote granted":
-            requester = data["to"]
-            asked_term = data.get("asked", term + 1)
+        case EventName.PRE_VOTE_GRANTED:
+            requester = recipient(event)
+            asked_term = requested_term(event) or term + 1
             return (
                 f"{node} would vote for {requester} in term {asked_term}: it hears no leader, "
                 f"and {requester}'s log is not behind its own"
             )
-        case "vote refused" | "pre-vote refused" as subtype:
-            candidate = data.get("to", node)
-            refused = f"{candidate}'s pre-vote" if subtype == "pre-vote refused" else candidate
-            return f"{data.get('by', node)} refused {refused}: {describe_reason(event, candidate)}"
+        case EventName.VOTE_REFUSED | EventName.PRE_VOTE_REFUSED as subtype:
+            candidate = candidate_of(event)
+            refused = f"{candidate}'s pre-vote" if subtype == EventName.PRE_VOTE_REFUSED else candidate
+            return f"{voter_of(event)} refused {refused}: {describe_reason(event, candidate)}"
     return f"{node}: {event.text}"
 
 
@@ -244,28 +269,28 @@ def _previous_role(event: Event, events: Sequence[Event]) -> str:
 
 def cited_rules(event: Event) -> list[rules.CitedRule]:
     """Return the rules that explain an election event, most specific first. There is always at least one."""
-    step = new_role(event) or str(event.data.get("what"))
-    reason_rule = rules.BY_REASON.get(str(event.data.get("rule")))
+    step = election_step(event)
+    reason_rule = rules.BY_REASON.get(reason_code(event))
     cited = []
     if reason_rule:
         cited.append(reason_rule)
-    elif step == "vote granted":
+    elif step == EventName.VOTE_GRANTED:
         cited += [rules.ONE_VOTE, rules.UP_TO_DATE]
-    if step.startswith("pre-"):
+    if step in (*PRE_VOTE_STARTS, *PRE_VOTE_ANSWERS):
         cited.append(rules.PRE_VOTE)
     return cited or [rules.ELECTION]
 
 
 def explain_term(term: int, facts: Facts) -> Explanation:
     title = f"term {term}"
-    events = [event for event in facts.events if event.kind == "election"]
+    events = [event for event in facts.events if event.kind == EventKind.ELECTION]
     votes = _known_votes(term, facts)
     win = find_win(events, term)
     if facts.raft_states and term > facts.term and not votes:
         return Explanation(title, [f"Term {term} has not begun: the current term is {facts.term}."], [rules.ELECTION])
     refusals = _vote_refusals(events, term, win)
     late_voters = _late_voters(events, win) if win else set()
-    voters = win.data.get("voters", facts.voters) if win else facts.voters
+    voters = (win and voters_at_win(win)) or facts.voters
     rows = []
     for name in natural_order([*votes, *voters]):
         why = _describe_voter(name, votes.get(name, ""), name in late_voters, refusals, events)
@@ -293,18 +318,18 @@ def _vote_refusals(events: Sequence[Event], term: int, win: Event | None) -> lis
     """
     last_refusals: dict[tuple[str, str], Event] = {}
     for event in events:
-        subtype = event.data.get("what")
+        subtype = event_name(event)
         is_before_win = win is None or event.time <= win.time
-        is_pre_vote_refusal = subtype == "pre-vote refused" and event.term == term - 1 and is_before_win
-        is_vote_refusal = subtype == "vote refused" and event.term == term
-        if is_vote_refusal or (is_pre_vote_refusal and event.data.get("rule") == "log-behind"):
-            last_refusals[event.data.get("by", event.node), event.data.get("to", event.node)] = event
+        is_pre_vote_refusal = subtype == EventName.PRE_VOTE_REFUSED and event.term == term - 1 and is_before_win
+        is_vote_refusal = subtype == EventName.VOTE_REFUSED and event.term == term
+        if is_vote_refusal or (is_pre_vote_refusal and reason_code(event) == ReasonCode.LOG_BEHIND):
+            last_refusals[voter_of(event), candidate_of(event)] = event
     return list(last_refusals.values())
 
 
 def _describe_voter(name: str, vote: str, is_late: bool, refusals: Sequence[Event], events: Sequence[Event]) -> str:
     """Return the WHY column for the voter `name`, or "" if it neither voted nor refused. `vote` is its candidate."""
-    parts = [describe_election_event(event, events) for event in refusals if event.data.get("by", event.node) == name]
+    parts = [describe_election_event(event, events) for event in refusals if voter_of(event) == name]
     if is_late:
         parts.insert(0, "it voted only after the election")
     elif vote:
@@ -315,13 +340,14 @@ def _describe_voter(name: str, vote: str, is_late: bool, refusals: Sequence[Even
 def _why_no_vote(name: str, term: int, facts: Facts) -> str:
     """Explain why neither a vote nor a refusal is known for a voter."""
     of_term = [event for event in facts.events if event.term == term]
-    request = find_win(of_term, term) or next((event for event in of_term if new_role(event) == "candidate"), None)
+    candidacies = (event for event in of_term if new_role(event) == RaftRole.CANDIDATE)
+    request = find_win(of_term, term) or next(candidacies, None)
     if request is not None:
         if state := why_unreachable(name, request.node, request.time, facts.events):
             return f"it was {state}"
-        if request.data.get("rule") == "dial-refused" and request.data["operands"].get("leader") == name:
+        if reason_code(request) == ReasonCode.DIAL_REFUSED and reason_operands(request).leader == name:
             return "its process was gone"
-    if any(event.node == name and event.data.get("rule") == "leader-heard" for event in of_term):
+    if any(event.node == name and reason_code(event) == ReasonCode.LEADER_HEARD for event in of_term):
         return "it heard from the winner before any request for its vote"
     if name not in facts.raft_states:
         return "no vote is known: it is not responding"
@@ -353,10 +379,10 @@ def _describe_end_of_leadership(win: Event, facts: Facts) -> str:
         return "It is still the leader."
     later = [event for event in facts.events if event.time > win.time and new_role(event)]
     next_role_change = next((event for event in later if event.node == win.node), None)
-    if next_role_change is not None and _previous_role(next_role_change, facts.events) == "leader":
+    if next_role_change is not None and _previous_role(next_role_change, facts.events) == RaftRole.LEADER:
         description = describe_election_event(next_role_change, facts.events)
         return f"At {facts.format_time(next_role_change.time)} {description}."
-    next_win = next((event for event in later if new_role(event) == "leader"), None)
+    next_win = next((event for event in later if new_role(event) == RaftRole.LEADER), None)
     if next_win is not None:
         return f"At {facts.format_time(next_win.time)} {next_win.node} took over, in term {next_win.term}."
     return "It cannot reach a majority now." if win.node in facts.raft_states else "It is not responding."

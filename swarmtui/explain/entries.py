@@ -10,6 +10,7 @@ from swarmtui.explain import rules
 from swarmtui.explain.elections import find_win
 from swarmtui.explain.explanation import Explanation, join_names, natural_order
 from swarmtui.explain.facts import Facts, ReportedRaftState
+from swarmtui.objects.event_data import RecordChange, Truncation
 from swarmtui.objects.events import Event
 from swarmtui.objects.older_wording import changed_nothing
 
@@ -35,14 +36,18 @@ class Copy:
 
 
 def is_truncation(event: Event) -> bool:
-    return event.data.get("what") == "truncated"
+    return Truncation.from_event(event) is not None
+
+
+def truncations_in(events: Iterable[Event]) -> list[tuple[Event, Truncation]]:
+    return [(event, truncation) for event in events if (truncation := Truncation.from_event(event))]
 
 
 def describe_truncations(events: Iterable[Event]) -> str:
     """Describe truncations, as in `n1 discarded entries 41 to 43: never committed`, or return ""."""
     spans: dict[tuple[int, int], list[str]] = {}
-    for event in filter(is_truncation, events):
-        spans.setdefault((event.data["after"] + 1, event.data["last"]), []).append(event.node)
+    for event, truncation in truncations_in(events):
+        spans.setdefault((truncation.after + 1, truncation.last), []).append(event.node)
     parts = []
     for (first, last), nodes in spans.items():
         if first == last:
@@ -52,13 +57,13 @@ def describe_truncations(events: Iterable[Event]) -> str:
     return f"{', '.join(parts)}: never committed" if parts else ""
 
 
-def explain_truncation(event: Event) -> Explanation:
-    rows = [(str(index), str(term), text) for index, term, text in event.data.get("entries", ())]
+def explain_truncation(event: Event, truncation: Truncation) -> Explanation:
+    rows = [(str(index), str(term), text) for index, term, text in truncation.entries]
     if rows:
-        unlisted_count = event.data["last"] - event.data["after"] - len(rows)
+        unlisted_count = truncation.last - truncation.after - len(rows)
         if unlisted_count:
             rows.append(("", "", f"and {unlisted_count} more"))
-    reason = f"The leader of term {event.term} has a different log after {event.data['after']}."
+    reason = f"The leader of term {event.term} has a different log after {truncation.after}."
     answer = f"{describe_truncations([event])}. {reason}"
     return Explanation("discarded entries", [answer], [rules.REPAIR], ("INDEX", "TERM", "DISCARDED"), rows)
 
@@ -151,23 +156,27 @@ def _describe_changes(index: int, entry: Copy, facts: Facts) -> str:
     if entry.without_effect or changed_nothing(entry.text):
         return "It changed nothing: when it was applied, it was a duplicate or its condition no longer held."
     at_index = (event for event in facts.events if event.index == index)
-    # An event that reports a change of the store has a name, and no other data but these optional keys.
-    texts = [event.text for event in at_index if event.data.keys() - {"availability", "brief"} == {"name"}]
+    texts = [event.text for event in at_index if _reports_change(event)]
     more = f"; and {len(texts) - CHANGES_SHOWN} more" if len(texts) > CHANGES_SHOWN else ""
     return f"What it changed: {'; '.join(texts[:CHANGES_SHOWN])}{more}." if texts else ""
 
 
+def _reports_change(event: Event) -> bool:
+    """Whether the event reports the change of a record other than a task. The leader's decisions have more fields."""
+    change = RecordChange.from_event(event)
+    return change is not None and not change.recorded and change.is_all_of(event)
+
+
 def _describe_overwrite(index: int, facts: Facts) -> str:
     """Say which managers had a different entry at `index` and discarded it, or return "" if none did."""
-    events = [
-        event for event in facts.events if is_truncation(event) and event.data["after"] < index <= event.data["last"]
-    ]
-    if not events:
+    found = [(event, lost) for event, lost in truncations_in(facts.events) if lost.after < index <= lost.last]
+    if not found:
         return ""
-    discarded = events[0].data.get("entries", ())
+    first_event, truncation = found[0]
+    discarded = truncation.entries
     contents = "".join(f" (term {term}: {text})" for entry_index, term, text in discarded if entry_index == index)
-    nodes = join_names(event.node for event in events)
-    return f"{nodes} had a different entry {index}{contents} and discarded it at {facts.format_time(events[0].time)}."
+    nodes = join_names(event.node for event, _ in found)
+    return f"{nodes} had a different entry {index}{contents} and discarded it at {facts.format_time(first_event.time)}."
 
 
 def _describe_copy(index: int, entry: Copy, copy: Copy | None, raft_state: ReportedRaftState | None) -> str:

@@ -1,39 +1,127 @@
-"""Reads the fields of events. Events from older versions lack some, so `older_wording` reads their text."""
+"""Answers the questions that several readers ask of an event.
+
+Events from older versions lack some fields, so `older_wording` reads their text.
+"""
 
 from __future__ import annotations
 
+import msgspec
+
 from swarmtui.objects import older_wording
-from swarmtui.objects.events import Event
+from swarmtui.objects.event_data import (
+    EventName,
+    HostFault,
+    Operands,
+    RaftNote,
+    RaftRole,
+    Reason,
+    RecordChange,
+    Replacement,
+    Win,
+    event_name,
+    new_role,
+    recorded_brief,
+)
+from swarmtui.objects.events import Event, EventKind
+from swarmtui.objects.slots.restart_rule import ReplacementCause
 
 
 def event_subtype(event: Event) -> str:
-    """Return the event's subtype, such as "snapshot taken", or "" if it has none."""
-    if subtype := event.data.get("what") or event.data.get("milestone"):
-        return str(subtype)
-    return older_wording.event_subtype(event.kind, event.text)
+    """Return the event's `EventName`, also if its version gave it none, or else ""."""
+    return event_name(event) or older_wording.event_subtype(event.kind, event.text)
 
 
 def brief_text(event: Event) -> str:
     """Return the event's text for a narrow column."""
-    return str(event.data.get("brief") or older_wording.abbreviate(event.text))
+    return recorded_brief(event) or older_wording.abbreviate(event.text)
 
 
 def new_availability(event: Event) -> str:
     """Return the availability that a node was given, or "" for any other event."""
-    if event.kind != "node":
+    if event.kind != EventKind.NODE:
         return ""
-    return str(event.data.get("availability") or older_wording.new_availability(event.text))
+    change = RecordChange.from_event(event)
+    return change.availability if change and change.availability else older_wording.new_availability(event.text)
 
 
-def partition_sides(partition: Event) -> list[set[str]]:
-    """Return the names of the nodes on each side of a network partition."""
-    if "sides" in partition.data:
-        return [set(side) for side in partition.data["sides"]]
-    return older_wording.partition_sides(partition.text)
+def is_replacement(event: Event, *causes: ReplacementCause) -> bool:
+    """Whether the event is the leader's decision on a task that needs a replacement for one of these causes."""
+    replacement = Replacement.from_event(event)
+    return replacement is not None and any(replacement.cause == cause.value for cause in causes)
 
 
-def cut_directions(cut: Event) -> list[tuple[str, str]]:
-    """Return each (source, target) between which a cut of two nodes drops messages."""
-    if "blocks" in cut.data:
-        return [(source, target) for source, target in cut.data["blocks"]]
-    return older_wording.cut_directions(cut.text)
+# ---- elections ----
+
+PRE_VOTE_STARTS = (RaftRole.PRE_CANDIDATE, EventName.PRE_VOTE_ASKED_AGAIN)
+PRE_VOTE_ANSWERS = (EventName.PRE_VOTE_GRANTED, EventName.PRE_VOTE_REFUSED)
+GRANTS = (EventName.PRE_VOTE_GRANTED, EventName.VOTE_GRANTED)
+
+
+def election_step(event: Event) -> str:
+    """Return the node's new `RaftRole`, or else the `EventName` of what it did."""
+    return new_role(event) or event_name(event)
+
+
+def starts_pre_vote(event: Event) -> bool:
+    return election_step(event) in PRE_VOTE_STARTS
+
+
+def recipient(event: Event) -> str:
+    """Return the node to which the event's node sent an answer or a snapshot, or ""."""
+    note = RaftNote.from_event(event)
+    return note.to if note else ""
+
+
+def voter_of(answer: Event) -> str:
+    """Return the node that granted or refused a vote. Both it and the candidate may report that."""
+    note = RaftNote.from_event(answer)
+    return note.by if note and note.by else answer.node
+
+
+def candidate_of(answer: Event) -> str:
+    """Return the node that asked for a vote."""
+    return recipient(answer) or answer.node
+
+
+def requested_term(answer: Event) -> int:
+    """Return the term for which a vote was asked, or 0 if the answer does not say."""
+    note = RaftNote.from_event(answer)
+    return note.asked if note and note.asked else reason_operands(answer).asked
+
+
+def winning_votes(event: Event) -> list[str]:
+    """Return the nodes that elected the event's node, if the event names them."""
+    win = Win.from_event(event)
+    return win.votes if win else []
+
+
+def voters_at_win(event: Event) -> list[str]:
+    """Return all voters at the time of a win, if the event names them."""
+    win = Win.from_event(event)
+    return win.voters if win else []
+
+
+def reason_operands(event: Event) -> Operands:
+    """Return the operands of the event's reason. They have their defaults if they are missing or malformed."""
+    reason = Reason.from_event(event)
+    if reason is None or not reason.operands:
+        return Operands()
+    try:
+        return msgspec.convert(reason.operands, Operands)
+    except msgspec.ValidationError:
+        return Operands()
+
+
+# ---- faults ----
+
+
+def partition_sides(partition: HostFault, text: str) -> list[set[str]]:
+    """Return the names of the nodes on each side of a network partition. `text` is that of its event."""
+    if partition.sides is None:
+        return older_wording.partition_sides(text)
+    return [set(side) for side in partition.sides]
+
+
+def cut_directions(cut: HostFault, text: str) -> list[tuple[str, str]]:
+    """Return each (source, target) between which a cut of two nodes drops messages. `text` is that of its event."""
+    return older_wording.cut_directions(text) if cut.blocks is None else cut.blocks

@@ -6,36 +6,55 @@ import attrs
 
 from swarmtui.explain import elections, rules
 from swarmtui.explain.entries import describe_truncations, explain_truncation, is_truncation
-from swarmtui.explain.event_fields import event_subtype, new_availability
+from swarmtui.explain.event_fields import event_subtype, is_replacement, new_availability
 from swarmtui.explain.explanation import Explanation
 from swarmtui.explain.facts import Facts
 from swarmtui.explain.faults import REPORT_DELAY_S, is_fault_or_repair
 from swarmtui.explain.nodes import explain_node
 from swarmtui.explain.services import explain_service
 from swarmtui.explain.tasks import explain_task
-from swarmtui.objects.events import Event
+from swarmtui.objects.event_data import (
+    EventName,
+    MemberChange,
+    RaftNote,
+    RaftRole,
+    ReasonCode,
+    RecordChange,
+    Truncation,
+    new_role,
+    reason_code,
+    reported_state,
+)
+from swarmtui.objects.events import Event, EventKind
 from swarmtui.objects.records import Task
+from swarmtui.objects.slots.restart_rule import ReplacementCause
 from swarmtui.objects.states import TaskState
 from swarmtui.util.durations import format_duration
 
 FOLLOWS_WITHIN_S = 60.0  # an event counts as a consequence of a fault only this long after it
-RULES_BY_KIND = {
-    "raft": rules.DURABLE,
-    "node": rules.NODE_DOWN,
-    "service": rules.DESIRED_STATE,
-    "task": rules.DESIRED_STATE,
-    "lock": rules.LEASE,
-    "refused": rules.ADMISSION,
-    "gap": rules.GAP,
+RULES_BY_KIND: dict[str, rules.CitedRule] = {
+    EventKind.RAFT: rules.DURABLE,
+    EventKind.NODE: rules.NODE_DOWN,
+    EventKind.SERVICE: rules.DESIRED_STATE,
+    EventKind.TASK: rules.DESIRED_STATE,
+    EventKind.LOCK: rules.LEASE,
+    EventKind.REFUSED: rules.ADMISSION,
+    EventKind.GAP: rules.GAP,
 }
-RULES_BY_SUBTYPE = {
-    **dict.fromkeys(("snapshot begun", "snapshot received", "snapshot refused"), rules.SNAPSHOT),
-    **dict.fromkeys(("snapshot taken", "snapshot installed"), rules.SNAPSHOT),
-    **dict.fromkeys(("transfer begun", "transfer given up"), rules.TRANSFER),
-    **dict.fromkeys(("hears no majority", "hears a majority again"), rules.STEP_DOWN),
-    **dict.fromkeys(("members", "promoted"), rules.MEMBERS),
-    "leading": rules.OWN_TERM,
-    "gap": rules.GAP,
+RULES_BY_SUBTYPE: dict[str, rules.CitedRule] = {
+    EventName.SNAPSHOT_BEGUN: rules.SNAPSHOT,
+    EventName.SNAPSHOT_RECEIVED: rules.SNAPSHOT,
+    EventName.SNAPSHOT_REFUSED: rules.SNAPSHOT,
+    EventName.SNAPSHOT_TAKEN: rules.SNAPSHOT,
+    EventName.SNAPSHOT_INSTALLED: rules.SNAPSHOT,
+    EventName.TRANSFER_BEGUN: rules.TRANSFER,
+    EventName.TRANSFER_GIVEN_UP: rules.TRANSFER,
+    EventName.HEARS_NO_MAJORITY: rules.STEP_DOWN,
+    EventName.HEARS_A_MAJORITY_AGAIN: rules.STEP_DOWN,
+    EventName.MEMBERS: rules.MEMBERS,
+    EventName.PROMOTED: rules.MEMBERS,
+    EventName.LEADING: rules.OWN_TERM,
+    EventName.GAP: rules.GAP,
 }
 """Rules for Raft events that carry no reason."""
 
@@ -45,28 +64,28 @@ def explain_event(event: Event, facts: Facts) -> Explanation:
 
 
 def _explain(event: Event, facts: Facts) -> Explanation:
-    if elections.new_role(event) == "leader":
+    if new_role(event) == RaftRole.LEADER:
         return elections.explain_term(event.term, facts)
-    if event.kind == "election":
+    if event.kind == EventKind.ELECTION:
         return Explanation(
             "", [f"{elections.describe_election_event(event, facts.events)}."], elections.cited_rules(event)
         )
-    if is_truncation(event):
-        return explain_truncation(event)
+    if truncation := Truncation.from_event(event):
+        return explain_truncation(event, truncation)
     description = f"{_describe_event(event)}."
-    if event.kind == "fault":
+    if event.kind == EventKind.FAULT:
         condition = f"Writes continue while {facts.quorum_size} of {len(facts.voters)} managers reach one another."
         answer = [description, condition]
         return Explanation(
             "", answer, [rules.HOST, rules.MAJORITY], ("AFTER", "WHAT FOLLOWED"), _consequence_rows(event, facts)
         )
-    if event.kind == "task" and event.object in facts.tasks:
+    if event.kind == EventKind.TASK and event.object in facts.tasks:
         if delay := _why_not_shown_yet(event, facts.tasks[event.object], facts):
             return Explanation("", [description, delay], [rules.TASK_REPORTS])
         current = explain_task(facts.tasks[event.object], facts)
-    elif event.kind == "service" and event.object in facts.services:
+    elif event.kind == EventKind.SERVICE and event.object in facts.services:
         current = explain_service(facts.services[event.object], facts)
-    elif event.kind == "node" and event.object in facts.nodes:
+    elif event.kind == EventKind.NODE and event.object in facts.nodes:
         current = attrs.evolve(explain_node(facts.node_name(event.object), facts), rows=(), rules=[_cited_rule(event)])
     else:
         return Explanation("", [description], [_cited_rule(event)])
@@ -76,40 +95,39 @@ def _explain(event: Event, facts: Facts) -> Explanation:
 def _why_not_shown_yet(event: Event, task: Task, facts: Facts) -> str:
     """Explain why the task's record lags behind this event, or return "" if it does not."""
     shown = f"{facts.task_name(task)} is still shown as {task.status.state.word.lower()}"
-    if reported := TaskState.__members__.get(str(event.data.get("state")).upper()):  # reported by the task's node
+    if reported := TaskState.__members__.get(reported_state(event).upper()):  # reported by the task's node
         if task.status.state < reported and not task.status.state.is_terminal:
             return f"At this moment the report is not committed yet, so {shown}."
-    elif "name" in event.data and event.index > task.version:  # reported by the leader after applying the entry
+    elif RecordChange.from_event(event) and event.index > task.version:  # the leader has applied the entry
         return f"Entry {event.index} is committed, but had not reached this view at that moment, so {shown}."
     return ""
 
 
 def _describe_event(event: Event) -> str:
     node = event.node
-    data = event.data
-    match data.get("what"):
-        case "append refused":
-            return f"{node} rejected AppendEntries from {data['to']}: {elections.describe_reason(event, data['to'])}"
-        case "hears no majority":
+    match RaftNote.from_event(event):
+        case RaftNote(what=EventName.APPEND_REFUSED) as note:
+            return f"{node} rejected AppendEntries from {note.to}: {elections.describe_reason(event, note.to)}"
+        case RaftNote(what=EventName.HEARS_NO_MAJORITY):
             return f"{node} is still the leader, but {elections.describe_reason(event)}"
-        case "snapshot begun":
-            problem = f"{data['to']} needs entry {data['needs']}, which {node} no longer has"
-            return f"{problem}: it gets snapshot {data['index']}"
-        case "write" | "read" | "transfer" as request:
+        case RaftNote(what=EventName.SNAPSHOT_BEGUN) as note:
+            problem = f"{note.to} needs entry {note.needs}, which {node} no longer has"
+            return f"{problem}: it gets snapshot {note.index}"
+        case RaftNote(what=EventName.WRITE_REFUSED | EventName.READ_REFUSED | EventName.TRANSFER_REFUSED as request):
             return f"{node} refused a {request}: {elections.describe_reason(event)}"
-    if event.kind == "fault" or event.text.startswith(node):
+    if event.kind == EventKind.FAULT or event.text.startswith(node):
         return event.text
     return f"{node} reported: {event.text}"
 
 
 def _cited_rule(event: Event) -> rules.CitedRule:
-    if rule := rules.BY_REASON.get(str(event.data.get("rule"))):
+    if rule := rules.BY_REASON.get(reason_code(event)):
         return rule
-    if event.kind == "raft":
+    if event.kind == EventKind.RAFT:
         rule = RULES_BY_SUBTYPE.get(event_subtype(event))
         if rule is not None:
             return rule
-    if event.kind == "node" and "member" in event.data:
+    if MemberChange.from_event(event):
         return rules.MEMBERS
     if new_availability(event):
         return rules.DRAIN
@@ -125,9 +143,9 @@ def _consequence_rows(fault: Event, facts: Facts) -> list[tuple[str, str]]:
             break
         if after_s < -REPORT_DELAY_S:
             continue
-        role = elections.new_role(event)
-        if role == "leader" or (role and event.data.get("rule") == "contact-lost"):
+        role = new_role(event)
+        if role == RaftRole.LEADER or (role and reason_code(event) == ReasonCode.CONTACT_LOST):
             rows.append((format_duration(after_s), elections.describe_election_event(event, facts.events)))
-        elif is_truncation(event) or event.data.get("cause") == "lost":
+        elif is_truncation(event) or is_replacement(event, ReplacementCause.LOST):
             rows.append((format_duration(after_s), describe_truncations([event]) or event.text))
     return rows

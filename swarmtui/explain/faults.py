@@ -4,64 +4,74 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from msgspec import Struct
+
 from swarmtui.explain.event_fields import cut_directions, partition_sides
-from swarmtui.objects.events import Event
+from swarmtui.objects.event_data import FaultAction, HostFault
+from swarmtui.objects.events import Event, EventKind
+from swarmtui.objects.fault_kinds import FaultKind
 
 REPORT_DELAY_S = 0.3  # nodes may notice a fault this long before the host reports it
 # The kinds of fault that affect a node's process and not its network, each with the word for the node's state.
-POWER_STATES = {"kill": "killed", "stop": "stopped", "pause": "paused"}
+POWER_STATES: dict[str, str] = {FaultKind.KILL: "killed", FaultKind.STOP: "stopped", FaultKind.PAUSE: "paused"}
+
+
+class FaultInForce(Struct):
+    event: Event  # with which it began or last changed
+    details: HostFault
 
 
 def is_fault_or_repair(event: Event) -> bool:
     """Whether the event begins or ends a fault that can have consequences. A change of slow motion's pace has none."""
-    return event.kind == "fault" and event.data.get("kind") != "pace"
+    if fault := HostFault.from_event(event):
+        return fault.kind != FaultKind.PACE
+    return event.kind == EventKind.FAULT
 
 
-def fault_between(node: str, peer: str, moment: float, events: Sequence[Event]) -> Event | None:
+def fault_between(node: str, peer: str, moment: float, events: Sequence[Event]) -> FaultInForce | None:
     """Return the fault that kept `node` from answering `peer` at `moment`. Process faults take precedence."""
-    node_faults = [fault for fault in _faults_in_force(events, moment, REPORT_DELAY_S) if node in fault.data["nodes"]]
-    process_fault = next((fault for fault in node_faults if fault.data["kind"] in POWER_STATES), None)
+    node_faults = [fault for fault in _faults_in_force(events, moment, REPORT_DELAY_S) if node in fault.details.nodes]
+    process_fault = next((fault for fault in node_faults if fault.details.kind in POWER_STATES), None)
     return process_fault or next((fault for fault in node_faults if _fault_separates(fault, node, peer)), None)
 
 
 def is_dropped(source: str, target: str, moment: float, events: Sequence[Event]) -> bool:
     """Whether a cut or a partition dropped the messages that `source` sent to `target` at `moment`."""
     for fault in _faults_in_force(events, moment, 0.0):
-        if source not in fault.data["nodes"] or not _fault_separates(fault, source, target):
+        if source not in fault.details.nodes or not _fault_separates(fault, source, target):
             continue
-        if fault.data["kind"] != "cut" or (source, target) in cut_directions(fault):
+        if fault.details.kind != FaultKind.CUT or (source, target) in cut_directions(fault.details, fault.event.text):
             return True
     return False
 
 
-def _faults_in_force(events: Sequence[Event], moment: float, report_delay_s: float) -> list[Event]:
+def _faults_in_force(events: Sequence[Event], moment: float, report_delay_s: float) -> list[FaultInForce]:
     """Return the faults that had begun and not ended at `moment`. A start may be reported `report_delay_s` late."""
-    in_force: dict[int, Event] = {}
+    in_force: dict[int, FaultInForce] = {}
     for event in events:
-        if event.kind != "fault" or "id" not in event.data:
+        fault = HostFault.from_event(event)
+        if fault is None:
             continue
-        action = event.data["action"]
-        fault_id = event.data["id"]
-        latest_time = moment + report_delay_s if action == "begin" else moment
+        latest_time = moment + report_delay_s if fault.action == FaultAction.BEGIN else moment
         if event.time > latest_time:
             continue
-        if action == "end":
-            in_force.pop(fault_id, None)
+        if fault.action == FaultAction.END:
+            in_force.pop(fault.id, None)
         else:
-            in_force[fault_id] = event
+            in_force[fault.id] = FaultInForce(event, fault)
     return list(in_force.values())
 
 
-def _fault_separates(fault: Event, node: str, peer: str) -> bool:
+def _fault_separates(fault: FaultInForce, node: str, peer: str) -> bool:
     """Whether the fault is a partition or a cut that lies between `node`, which it must affect, and `peer`."""
-    if peer == node or peer not in fault.data["nodes"]:
+    if peer == node or peer not in fault.details.nodes:
         return False
-    if fault.data["kind"] == "partition":
-        return not any({node, peer} <= side for side in partition_sides(fault))
-    return bool(fault.data["kind"] == "cut")
+    if fault.details.kind == FaultKind.PARTITION:
+        return not any({node, peer} <= side for side in partition_sides(fault.details, fault.event.text))
+    return fault.details.kind == FaultKind.CUT
 
 
 def why_unreachable(node: str, peer: str, moment: float, events: Sequence[Event]) -> str:
     """Return why `node` was unreachable (`killed`, `cut off from n3`), or "" if no fault is known."""
     fault = fault_between(node, peer, moment, events)
-    return "" if fault is None else POWER_STATES.get(fault.data["kind"], f"cut off from {peer}")
+    return "" if fault is None else POWER_STATES.get(fault.details.kind, f"cut off from {peer}")

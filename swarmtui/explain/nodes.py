@@ -6,9 +6,10 @@ import itertools
 
 from swarmtui.explain import elections, rules
 from swarmtui.explain.entries import describe_truncations, is_truncation
+from swarmtui.explain.event_fields import starts_pre_vote
 from swarmtui.explain.explanation import Explanation, join_names
 from swarmtui.explain.facts import Facts, ReportedRaftState
-from swarmtui.objects.events import Event
+from swarmtui.objects.events import Event, EventKind
 from swarmtui.objects.states import Availability, NodeState
 from swarmtui.placement.filters import why_unavailable
 from swarmtui.placement.node_usage import is_active
@@ -21,7 +22,9 @@ def explain_node(name: str, facts: Facts) -> Explanation:
     raft_state = facts.raft_states.get(name)
     node = next((node for node in facts.nodes.values() if node.name == name), None)
     if raft_state is None:
-        host_events = [event for event in facts.events if node and event.kind == "host" and event.object == node.id]
+        host_events = [
+            event for event in facts.events if node and event.kind == EventKind.HOST and event.object == node.id
+        ]
         last_report = f" At {facts.format_time(host_events[-1].time)}: {host_events[-1].text}." if host_events else ""
         answer = [f"{name} is not responding.{last_report}"]
         cited = [rules.NODE_DOWN]
@@ -41,10 +44,12 @@ def explain_node(name: str, facts: Facts) -> Explanation:
         elif node.spec.availability is Availability.DRAIN:
             cited.append(rules.DRAIN)
     steps = [
-        event for event in facts.events if event.node == name and (event.kind == "election" or is_truncation(event))
+        event
+        for event in facts.events
+        if event.node == name and (event.kind == EventKind.ELECTION or is_truncation(event))
     ]
     # The pre-votes that a node repeats in one term share a row.
-    groups = itertools.groupby(steps, key=lambda event: event.term if _starts_pre_vote(event) else event)
+    groups = itertools.groupby(steps, key=lambda event: event.term if starts_pre_vote(event) else event)
     runs = [list(run) for _, run in groups]
     rows = [_history_row(run[-1], len(run), facts) for run in runs[-STEPS_SHOWN:]]
     return Explanation(f"node {name}", answer, cited, ("TIME", "RECENT STEPS"), rows)
@@ -58,11 +63,6 @@ def _describe_tasks(task_names: list[str], why_no_more: str) -> str:
     else:
         text = f"It has {len(task_names)} tasks."
     return f"{text} It gets no new ones: {why_no_more}." if why_no_more else text
-
-
-def _starts_pre_vote(event: Event) -> bool:
-    """Return whether the event starts a pre-vote, which an isolated node does on every timeout."""
-    return elections.new_role(event) == "pre-candidate" or event.data.get("what") == "pre-vote asked again"
 
 
 def _history_row(event: Event, repeat_count: int, facts: Facts) -> tuple[str, str]:

@@ -11,6 +11,7 @@ from swarmtui.explain.explanation import Explanation
 from swarmtui.explain.facts import Facts
 from swarmtui.objects.constraints import node_attribute
 from swarmtui.objects.counting import count_replicas, down_nodes
+from swarmtui.objects.event_data import Assignment
 from swarmtui.objects.health import is_paused
 from swarmtui.objects.jobs import describe_job, run_progress
 from swarmtui.objects.records import Service, Task
@@ -36,10 +37,9 @@ def placement_counts(facts: Facts, service_id: str) -> PlacementCounts:
     for event in facts.events:
         if event.object != service_id:
             continue
-        flat_counts = event.data.get("had")  # two numbers for each task
-        if flat_counts:
-            pairs = zip(flat_counts[::2], flat_counts[1::2], strict=True)
-            counts.update(zip(event.data["tasks"], pairs, strict=True))
+        if assignment := Assignment.from_event(event):
+            pairs = zip(assignment.had[::2], assignment.had[1::2], strict=True)
+            counts.update(zip(assignment.tasks, pairs, strict=True))
     return counts
 
 

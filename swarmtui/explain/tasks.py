@@ -13,6 +13,8 @@ from swarmtui.explain.services import HEADINGS, node_rows, placement_counts
 from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.dependencies import make_lookup, why_not_running
 from swarmtui.objects.dispatch import NEW_LEADER_PATIENCE
+from swarmtui.objects.event_data import Replacement
+from swarmtui.objects.fault_kinds import FaultKind
 from swarmtui.objects.health import is_paused
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.slots.account import Outlook, account_for_slot
@@ -64,11 +66,11 @@ def _describe_node_timeout(name: str, facts: Facts) -> str:
     timeout_s = facts.settings.node_timeout_s * facts.pace
     win = find_win(facts.events, facts.raft_states[facts.leader].term)
     fault = fault_between(name, facts.leader, facts.now, facts.events)
-    if fault is not None and fault.data["kind"] in ("kill", "stop") and facts.settings.death_is_down:
+    if fault is not None and fault.details.kind in (FaultKind.KILL, FaultKind.STOP) and facts.settings.death_is_down:
         return f"{name} is marked down once the leader finds its port closed"
     # A node that was already missing when the leader was elected gets a longer timeout. Without a known fault, assume
     # that the node has been missing for the length of that timeout.
-    missing_since = facts.now - NEW_LEADER_PATIENCE * timeout_s if fault is None else fault.time
+    missing_since = facts.now - NEW_LEADER_PATIENCE * timeout_s if fault is None else fault.event.time
     if win is not None and missing_since < win.time:
         return f"a new leader gives {name} {NEW_LEADER_PATIENCE * timeout_s:g} s to report"
     return f"{name} is marked down after {timeout_s:g} s of silence"
@@ -147,7 +149,7 @@ def _describe_status(task: Task, slot: Sequence[Task], facts: Facts) -> tuple[st
 
 def _quote_decision(task: Task, facts: Facts) -> str:
     """Quote the leader's decision on whether to replace this task."""
-    decisions = [event for event in facts.events if event.object == task.id and "cause" in event.data]
+    decisions = [event for event in facts.events if event.object == task.id and Replacement.from_event(event)]
     return f' The leader reported: "{decisions[-1].text}".' if decisions else ""
 
 

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import AsyncIterator, Callable, Mapping
+from collections.abc import AsyncIterator, Callable
 from time import time as wall_time
-from typing import Any
 
-from swarmtui.objects.events import Event
+from swarmtui.objects.event_data import EventData
+from swarmtui.objects.events import Event, EventKind
 from swarmtui.util.notifier import Notifier
 
 EVENTS_MAX = 5000
@@ -28,11 +28,13 @@ class EventRing:
         self._appended = Notifier()
 
     def emit(
-        self, kind: str, text: str, *, by: str = HOST_NAME, about: str = "", data: Mapping[str, Any] = {}
+        self, kind: EventKind, text: str, *, by: str = HOST_NAME, about: str = "", data: EventData | None = None
     ) -> Event:
         """Record an event and wake the readers. `by` is the event's source: HOST_NAME or YOU."""
         self._last_seq += 1
-        event = Event(self._wall(), by, self._last_seq, kind, text, object=about, data=dict(data))
+        event = Event(
+            self._wall(), by, self._last_seq, str(kind), text, object=about, data=data.as_dict() if data else {}
+        )
         self._events.append(event)
         if self._on_event is not None:
             self._on_event(event)
@@ -59,7 +61,7 @@ class EventRing:
             if reports_gaps and first_seq > seen_seq + 1:
                 lost_count = first_seq - seen_seq - 1
                 text = "missed 1 host event" if lost_count == 1 else f"missed {lost_count} host events"
-                yield Event(self._wall(), HOST_NAME, first_seq - 1, "gap", text)
+                yield Event(self._wall(), HOST_NAME, first_seq - 1, EventKind.GAP.value, text)
             reports_gaps = True
             for event in self.after(seen_seq):
                 seen_seq = event.seq

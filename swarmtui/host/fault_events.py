@@ -4,40 +4,36 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from swarmtui.host.faults import Fault, FaultKind, FaultTable
+from swarmtui.host.faults import Fault, FaultTable
+from swarmtui.objects.event_data import FaultAction, HostFault
+from swarmtui.objects.fault_kinds import FaultKind
 
 
-def fault_events(before: FaultTable, after: FaultTable, why: str = "") -> Iterator[tuple[str, dict[str, object]]]:
+def fault_events(before: FaultTable, after: FaultTable, why: str = "") -> Iterator[tuple[str, HostFault]]:
     """Yield the text and data of an event for each fault that began, changed or ended.
 
     `why` is added to the text of the faults that ended, as in "time is up".
     """
     for fault in before.begun_faults(after):
-        yield fault.text, _event_data("begin", fault)
+        yield fault.text, _event_data(FaultAction.BEGIN, fault)
     for fault in before.changed_faults(after):
-        yield fault.text, _event_data("change", fault)
+        yield fault.text, _event_data(FaultAction.CHANGE, fault)
     for fault in before.ended_faults(after):
         is_replaced = fault.kind is FaultKind.PACE and after.pace > 1
         text = f"{fault.text} ended, because another pace was set" if is_replaced else f"healed {fault.text}"
         if why:
             text += f": {why}"
-        yield text, _event_data("end", fault)
+        yield text, _event_data(FaultAction.END, fault)
 
 
-def _event_data(action: str, fault: Fault) -> dict[str, object]:
-    data: dict[str, object] = {
-        "action": action,
-        "id": fault.id,
-        "kind": fault.kind.value,
-        "nodes": list(fault.nodes),
-        "until": fault.until,
-    }
-    if fault.order:
-        data["order"] = fault.order
+def _event_data(action: FaultAction, fault: Fault) -> HostFault:
+    data = HostFault(
+        action=action, id=fault.id, kind=fault.kind, nodes=list(fault.nodes), until=fault.until, order=fault.order
+    )
     if fault.groups:
-        data["sides"] = [list(group) for group in fault.groups]
+        data.sides = [list(group) for group in fault.groups]
     if fault.kind is FaultKind.CUT and fault.wires:
-        data["blocks"] = [[wire.source, wire.target] for wire in fault.wires if wire.cut_out]
+        data.blocks = [(wire.source, wire.target) for wire in fault.wires if wire.cut_out]
     if rule := fault.between_services:
-        data["services"] = [list(map(str, side)) for side in rule.sides]
+        data.services = [list(map(str, side)) for side in rule.sides]
     return data

@@ -14,11 +14,11 @@ The caller supplies all times, in seconds since the epoch.
 
 from __future__ import annotations
 
-import enum
 from collections.abc import Collection, Iterable, Mapping, Sequence
 
 import attrs
 
+from swarmtui.objects.fault_kinds import FaultKind
 from swarmtui.objects.slow_motion import PACE_MAX
 from swarmtui.objects.traffic import NODE_ROLES, OUTSIDE_END, Delay, End, EndKind, TrafficRule
 from swarmtui.wire.host_calls import FaultReport
@@ -29,20 +29,6 @@ FAULTS_MAX = 1000  # the limit on active faults
 
 class InvalidFault(Exception):
     """The requested fault is invalid. The message tells the user why."""
-
-
-class FaultKind(enum.StrEnum):
-    KILL = "kill"
-    PAUSE = "pause"
-    STOP = "stop"
-    PARTITION = "partition"
-    CUT = "cut"
-    LINK = "link"
-    PACE = "pace"
-
-    @property
-    def is_power(self) -> bool:
-        return self in (FaultKind.KILL, FaultKind.PAUSE, FaultKind.STOP)
 
 
 @attrs.frozen

@@ -54,6 +54,8 @@ from swarmtui.host.shutdown import Shutdown, run_concurrently
 from swarmtui.host.supervisor import NodeSupervisor
 from swarmtui.host.task_timers import TaskTimers
 from swarmtui.objects.codec import MalformedObject, decode_json, encode_json
+from swarmtui.objects.event_data import HostStart
+from swarmtui.objects.events import EventKind
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.states import NodeRole
 from swarmtui.storage.files import replace_file
@@ -207,7 +209,7 @@ class Host:
         await self._nursery.start(supervisor.run)
 
     def _emit(self, text: str) -> None:
-        self.events.emit("host", text)
+        self.events.emit(EventKind.HOST, text)
 
     @property
     def manifest(self) -> Manifest:
@@ -298,7 +300,9 @@ class Host:
             if name is None:
                 raise RuntimeError("cannot identify the current process")
             self._try_write(partial(self._presence_files.publish, address, name, self._command_socket))
-            self.events.emit("host", f"host of {self.manifest.name} listens on {address}", data={"pid": name.pid})
+            self.events.emit(
+                EventKind.HOST, f"host of {self.manifest.name} listens on {address}", data=HostStart(pid=name.pid)
+            )
 
     async def _serve(self, *, task_status: trio.TaskStatus[str] = trio.TASK_STATUS_IGNORED) -> None:
         answers = CallHandlers(self)
@@ -316,7 +320,7 @@ class Host:
         )
 
     def _on_refused(self, refusal: RefusedInput) -> None:
-        self.events.emit("refused", str(refusal))
+        self.events.emit(EventKind.REFUSED, str(refusal))
 
     async def _run_upkeep(self) -> None:
         """Do periodic upkeep until the shutdown is complete, or the directory is renamed or deleted."""
@@ -384,7 +388,7 @@ class Host:
         except FileNotFoundError:
             return FaultTable(names)
         except (OSError, MalformedObject) as error:
-            self.events.emit("host", f"cannot read {self.layout.faults}, starting without link faults: {error}")
+            self.events.emit(EventKind.HOST, f"cannot read {self.layout.faults}, starting without link faults: {error}")
             return FaultTable(names)
         now = wall_time()
         return attrs.evolve(table, nodes=names).clamp_start_times(now).without_power_faults().expire(now)
@@ -400,4 +404,4 @@ class Host:
         try:
             write()
         except OSError as error:
-            self.events.emit("host", f"cannot write to {self.layout.directory}: {error.strerror or error}")
+            self.events.emit(EventKind.HOST, f"cannot write to {self.layout.directory}: {error.strerror or error}")

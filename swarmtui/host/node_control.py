@@ -19,10 +19,12 @@ import trio
 
 from swarmtui.host.events import HOST_NAME, YOU, EventRing
 from swarmtui.host.fault_events import fault_events
-from swarmtui.host.faults import FAULTS_MAX, Fault, FaultKind, FaultTable, InvalidFault
+from swarmtui.host.faults import FAULTS_MAX, Fault, FaultTable, InvalidFault
 from swarmtui.host.network.task_network import TaskNetwork
 from swarmtui.host.pacing import Pacing
 from swarmtui.host.supervisor import STOP_GRACE_S, NodeCallFailed, NodeSupervisor, PowerRefused
+from swarmtui.objects.events import EventKind
+from swarmtui.objects.fault_kinds import FaultKind
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.slow_motion import PACE_LIMIT_S, step_pace
 from swarmtui.objects.stopping import TRANSFER_TIMEOUTS
@@ -364,7 +366,7 @@ class NodeControl:
         self._pacing.set_target(table.pace, stop=table.stops_timers)
         self._tasks.set_faults(table.faults)
         for text, data in fault_events(before, table, why):
-            self._events.emit("fault", text, by=HOST_NAME if why else YOU, data=data)
+            self._events.emit(EventKind.FAULT, text, by=HOST_NAME if why else YOU, data=data)
         self.wake_waiters()
         return before.ended_faults(table)
 

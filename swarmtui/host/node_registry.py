@@ -15,6 +15,8 @@ from swarmtui.host.node_control import NodeControl
 from swarmtui.host.provision.node_directories import NodeChangeRefused, change_role, forget_node, make_node, move_node
 from swarmtui.host.roles import RoleCalls, RoleKeeper
 from swarmtui.host.supervisor import NodeSupervisor
+from swarmtui.objects.event_data import NodeRemoval
+from swarmtui.objects.events import EventKind
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.records import Node
 from swarmtui.util.threads import run_in_thread
@@ -100,7 +102,9 @@ class NodeRegistry:
                 supervisor = self._power.add(entry)
                 await self._start_supervisor(supervisor)
             self._feed.set_managers(self.manifest.managers)
-            self._events.emit("host", f"{entry.name} was created with address {entry.address}", by=YOU, about=entry.id)
+            self._events.emit(
+                EventKind.HOST, f"{entry.name} was created with address {entry.address}", by=YOU, about=entry.id
+            )
         await supervisor.start()
         return entry.address
 
@@ -117,7 +121,7 @@ class NodeRegistry:
             self._power.remove_node(entry)
             self._feed.set_managers(self.manifest.managers)
         text = f"{entry.name} was removed and its directory deleted"
-        self._events.emit("host", text, by=YOU, about=entry.id, data={"node": entry.name})
+        self._events.emit(EventKind.HOST, text, by=YOU, about=entry.id, data=NodeRemoval(node=entry.name))
         return text
 
     async def change_address(self, call: MoveNode) -> str:
@@ -133,5 +137,7 @@ class NodeRegistry:
                 )
             manifest, moved = await self._change_files(move_node, entry, call.address)
             self.on_entry_changed(manifest, moved)
-        self._events.emit("host", f"{moved.name} changed its address to {moved.address}", by=YOU, about=moved.id)
+        self._events.emit(
+            EventKind.HOST, f"{moved.name} changed its address to {moved.address}", by=YOU, about=moved.id
+        )
         return moved.address

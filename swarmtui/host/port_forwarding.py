@@ -29,6 +29,8 @@ from swarmtui.host.network.task_index import get_place
 from swarmtui.host.port_state import PortState
 from swarmtui.host.port_targets import PortTarget, is_usable, select_targets, select_unhealthy_targets
 from swarmtui.host.unhealthy_callers import UnhealthyCallers
+from swarmtui.objects.event_data import PortNotice
+from swarmtui.objects.events import EventKind
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.traffic import OUTSIDE_PLACE
@@ -271,7 +273,7 @@ class PortForwarder:
             return
         published.unresponsive_task_id = targets[0].task.id
         text = f"{published.service.name}: port {published.port}: {not_listening_message(targets[0])}"
-        self._events.emit("host", text, about=published.service.id, data={"port": published.port})
+        self._events.emit(EventKind.HOST, text, about=published.service.id, data=PortNotice(port=published.port))
 
 
 def _task_key(target: PortTarget) -> _TaskKey:

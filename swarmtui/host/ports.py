@@ -24,6 +24,8 @@ from swarmtui.host.port_forwarding import PortForwarder, not_listening_message
 from swarmtui.host.port_holder import is_held_by_leaving_task
 from swarmtui.host.port_state import PortState
 from swarmtui.host.port_targets import is_forwarded, killed_tasks, started_tasks
+from swarmtui.objects.event_data import PortNotice
+from swarmtui.objects.events import EventKind
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.specs import PortConfig
 from swarmtui.objects.states import PublishMode
@@ -226,7 +228,7 @@ class PublishedPorts:
         if trio.current_time() >= published.wait_reported_at + WAIT_REPORT_INTERVAL_S:
             published.wait_reported_at = trio.current_time()
             text = f"{published.service.name}: port {published.port}: {published.wait_reason}"
-            self._events.emit("host", text, about=published.service.id, data={"port": published.port})
+            self._events.emit(EventKind.HOST, text, about=published.service.id, data=PortNotice(port=published.port))
         try:
             await self._wait_for_slot(published)
         finally:
@@ -251,7 +253,7 @@ class PublishedPorts:
                 problem = f"{error.strerror or error}; retrying every second"
                 if not published.listen_error:
                     text = f"{name}: cannot listen on port {port}: {problem}"
-                    self._events.emit("host", text, about=published.service.id, data={"port": port})
+                    self._events.emit(EventKind.HOST, text, about=published.service.id, data=PortNotice(port=port))
                 published.listen_error = problem
                 published.bind_errno = error.errno or 0
                 await trio.sleep(LISTEN_RETRY_S)
@@ -259,7 +261,7 @@ class PublishedPorts:
             # A port that merely reopens after a kill is not announced again.
             if published.listen_error or not published.killed_task:
                 text = f"{name}: port {port} is published"
-                self._events.emit("host", text, about=published.service.id, data={"port": port})
+                self._events.emit(EventKind.HOST, text, about=published.service.id, data=PortNotice(port=port))
             published.is_listening = True
             published.listen_error = ""
             published.bind_errno = 0

@@ -19,6 +19,7 @@ from swarmtui.host.forking.spawning import ForkServer, forking_spawner, interpre
 from swarmtui.host.host import Host
 from swarmtui.host.log import HostLog
 from swarmtui.host.provision.node_directories import reconcile_manifest
+from swarmtui.objects.events import EventKind
 from swarmtui.util.exception_groups import primary_error
 from swarmtui.wire.certificates import NotCertified
 
@@ -61,7 +62,7 @@ async def _shut_down_on_signals(host: Host) -> None:
     """Shut down gracefully, as `down` does, on SIGTERM, SIGINT or SIGHUP."""
     with trio.open_signal_receiver(signal.SIGTERM, signal.SIGINT, signal.SIGHUP) as received:
         async for number in received:
-            host.events.emit("host", f"{signal.Signals(number).name} received")
+            host.events.emit(EventKind.HOST, f"{signal.Signals(number).name} received")
             host.shut_down()
 
 

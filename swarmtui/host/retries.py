@@ -10,6 +10,7 @@ from collections.abc import Awaitable, Callable
 import trio
 
 from swarmtui.host.events import EventRing
+from swarmtui.objects.events import EventKind
 from swarmtui.util.exception_groups import primary_error
 
 FIRST_RETRY_S = 0.25  # the first retry delay, which doubles after each failure
@@ -31,7 +32,7 @@ async def retry_with_backoff(description: str, work: Callable[[], Awaitable[obje
             return
         if trio.current_time() - began > RETRY_MAX_S:
             pause_s = FIRST_RETRY_S
-        events.emit("host", f"{description} failed, retrying in {pause_s:g} s: {describe_error(error)}")
+        events.emit(EventKind.HOST, f"{description} failed, retrying in {pause_s:g} s: {describe_error(error)}")
         await trio.sleep(pause_s)
         pause_s = min(2 * pause_s, RETRY_MAX_S)
 

@@ -17,6 +17,8 @@ import trio
 from swarmtui.host.events import EventRing
 from swarmtui.host.provision.node_directories import NodeChangeRefused
 from swarmtui.host.supervisor import NodeCallFailed
+from swarmtui.objects.event_data import NodeRoleChange
+from swarmtui.objects.events import EventKind
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.records import Node
 from swarmtui.wire.host_calls import Power
@@ -97,7 +99,7 @@ class RoleKeeper:
             manifest = await host.write_role(entry, record)
         except NodeChangeRefused as error:
             if self._failed.get(entry.id) != str(error):
-                self._events.emit("host", f"{error}; retrying", about=entry.id)
+                self._events.emit(EventKind.HOST, f"{error}; retrying", about=entry.id)
             self._failed[entry.id] = str(error)
             return
         self._failed.pop(entry.id, None)
@@ -106,7 +108,9 @@ class RoleKeeper:
         self._unnotified.add(entry.id)
         host.on_entry_changed(manifest, new_entry)
         text = f"{entry.name} has a {record.role}'s certificate"
-        self._events.emit("host", text, about=entry.id, data={"role": str(record.role), "member": record.member_id})
+        self._events.emit(
+            EventKind.HOST, text, about=entry.id, data=NodeRoleChange(role=str(record.role), member=record.member_id)
+        )
 
 
 def has_new_role(entry: NodeEntry, record: Node) -> bool:

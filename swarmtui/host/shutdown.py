@@ -27,6 +27,8 @@ from swarmtui.host.node_client import NodeClient
 from swarmtui.host.node_control import NodeControl
 from swarmtui.host.node_registry import NodeRegistry
 from swarmtui.host.supervisor import NodeCallFailed
+from swarmtui.objects.event_data import EventName, Named
+from swarmtui.objects.events import EventKind
 from swarmtui.objects.jobs import has_finished
 from swarmtui.objects.manifest import NodeEntry
 from swarmtui.objects.operations import Transaction, Update
@@ -93,7 +95,7 @@ class Shutdown:
         limit_s = self._power.stop_limit_s()
         total_s = dependents_limit_s(self._feed.newest_view) + limit_s
         self._announce_limit(total_s)
-        self._events.emit("host", f"shutting down (timeout {total_s:g} s)", data={"what": "shutdown"})
+        self._events.emit(EventKind.HOST, f"shutting down (timeout {total_s:g} s)", data=Named(what=EventName.SHUTDOWN))
         supervisors = self._power.supervisors.values()
         self._power.end_slow_motion("shut down")
         is_recorded = await self._commit_shutdown_flag()
@@ -197,4 +199,4 @@ class Shutdown:
         return [node for node in self._registry.manifest.managers if self._is_node_running(node.id)]
 
     def _emit(self, text: str) -> None:
-        self._events.emit("host", text)
+        self._events.emit(EventKind.HOST, text)

@@ -34,6 +34,8 @@ from swarmtui.host.forking.spawning import Spawn
 from swarmtui.host.log import trim_node_log
 from swarmtui.host.node_run import NodeRun, interpret_exit, start_run
 from swarmtui.host.retries import describe_error, retry_with_backoff
+from swarmtui.objects.event_data import PowerChange
+from swarmtui.objects.events import EventKind
 from swarmtui.objects.manifest import NodeEntry
 from swarmtui.storage.errors import DISK_FAILED_STATUS
 from swarmtui.util.errors import ErrorWithAdvice
@@ -276,11 +278,11 @@ class NodeSupervisor:
         name = self.node.name
         if self._restarts == len(RESTART_DELAYS_S):
             text = f"{name} stays down: its disk failed {self._restarts + 1} times; fix it, then: swarmtui start {name}"
-            self._events.emit("host", text, about=self.node.id)
+            self._events.emit(EventKind.HOST, text, about=self.node.id)
             return
         pause_s = RESTART_DELAYS_S[self._restarts]
         self._restarts += 1
-        self._events.emit("host", f"restarting {name} in {pause_s:g} s", about=self.node.id)
+        self._events.emit(EventKind.HOST, f"restarting {name} in {pause_s:g} s", about=self.node.id)
         await trio.sleep(pause_s)
         async with self._lock:
             if self._run is None and self._power is Power.EXITED and self._nursery is not None:
@@ -348,7 +350,9 @@ class NodeSupervisor:
         """Truncate the node's log if it is too long. The node appends to it, so it can keep writing."""
         trouble = trim_node_log(self._layout.log)
         if trouble and trouble != self._log_trouble:
-            self._events.emit("host", f"cannot truncate the log of {self.node.name}: {trouble}", about=self.node.id)
+            self._events.emit(
+                EventKind.HOST, f"cannot truncate the log of {self.node.name}: {trouble}", about=self.node.id
+            )
         self._log_trouble = trouble
 
     def _set_power(
@@ -370,6 +374,6 @@ class NodeSupervisor:
             if text:
                 message += f": {text}"
             pid = self._run.tree.name.pid if self._run is not None else 0
-            data = {"node": self.node.name, "power": power.value, "pid": pid, "status": status}
-            self._events.emit("host", message, about=self.node.id, data=data)
+            data = PowerChange(node=self.node.name, power=power.value, pid=pid, status=status)
+            self._events.emit(EventKind.HOST, message, about=self.node.id, data=data)
         self._changed(self)

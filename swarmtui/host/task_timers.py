@@ -19,6 +19,7 @@ from swarmtui.host.faults import InvalidFault
 from swarmtui.host.feed import ManagerView
 from swarmtui.host.node_client import CALL_TIMEOUT_S, NodeClient
 from swarmtui.host.supervisor import NodeCallFailed
+from swarmtui.objects.events import EventKind
 from swarmtui.objects.killed_tasks import killed_for_good
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.matching import with_slots_revived
@@ -110,5 +111,5 @@ class TaskTimers:
         change = Update(with_slots_revived(service, tasks, only_slot=task.name), version=service.version)
         if not await self._nodes.propose(self._manifest().managers, Transaction((change,)), CALL_TIMEOUT_S):
             return False
-        self._events.emit("host", f"starting {task.name} again: time is up", about=service.id)
+        self._events.emit(EventKind.HOST, f"starting {task.name} again: time is up", about=service.id)
         return True

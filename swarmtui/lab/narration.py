@@ -12,6 +12,7 @@ from swarmtui.raft.core import RaftCore
 from swarmtui.raft.effects import Effect, Narrate, Role, Send, Write
 from swarmtui.raft.entries import Entry, EntryKind
 from swarmtui.raft.messages import AnyMessage, Append, AppendReply, ReadReply, ReadRequest, VoteReply, VoteRequest
+from swarmtui.raft.notes import REFUSALS
 from swarmtui.raft.reasons import Why
 
 
@@ -127,7 +128,7 @@ class Receipt:
             if isinstance(message, VoteReply | AppendReply):
                 return
         narrations = (effect for effect in effects if isinstance(effect, Narrate))
-        refusal = next((narration.why for narration in narrations if narration.what.endswith("refused")), None)
+        refusal = next((narration.why for narration in narrations if narration.what in REFUSALS), None)
         match message:
             case VoteRequest():
                 yield self._describe_vote_request(message, refusal)

@@ -14,6 +14,7 @@ from typing import ClassVar
 from swarmtui.manager.dispatcher.silence_clock import SilenceClock
 from swarmtui.manager.reconciler import Decision, Moment, Narration, Reconciler
 from swarmtui.manager.shutdown import is_shutting_down
+from swarmtui.objects.events import EventKind
 from swarmtui.objects.operations import Remove
 from swarmtui.objects.records import Lease
 from swarmtui.store import Change, Store
@@ -70,5 +71,5 @@ class LeaseKeeper(Reconciler):
         if lease is None or silent_s is None:
             return None
         text = f"lease of {lease.name} expired: not renewed for {silent_s:.1f} s"
-        narrations = (Narration("lock", text, object=lease.id),)
+        narrations = (Narration(EventKind.LOCK, text, object=lease.id),)
         return Decision((key,), (Remove(Lease.TABLE, key, version=lease.version),), narrations)

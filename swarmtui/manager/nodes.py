@@ -12,6 +12,7 @@ from collections.abc import Callable
 from typing import ClassVar
 
 from swarmtui.manager.reconciler import Decision, Moment, Narration, Reconciler
+from swarmtui.objects.events import EventKind
 from swarmtui.objects.operations import OPERATIONS_MAX, Advance, Require
 from swarmtui.objects.records import Node, Task, TaskStatus
 from swarmtui.objects.states import Availability, NodeState, TaskState
@@ -68,5 +69,5 @@ class Orphaner(Reconciler):
         status = TaskStatus(TaskState.ORPHANED, timestamp=moment.wall, message="orphaned", error=error)
         operations = tuple(operation for task in lost_tasks[:ENDED_TASKS_MAX] for operation in end_task(task, status))
         noun = "task" if len(lost_tasks) == 1 else "tasks"
-        narration = Narration("node", f"{len(lost_tasks)} {noun} orphaned: {error}", object=key)
+        narration = Narration(EventKind.NODE, f"{len(lost_tasks)} {noun} orphaned: {error}", object=key)
         return Decision((key,), operations, (narration,), more=len(lost_tasks) > ENDED_TASKS_MAX)

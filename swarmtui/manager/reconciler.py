@@ -11,11 +11,13 @@ heartbeats through. A change that arrives during a pause makes its key dirty aga
 from __future__ import annotations
 
 import abc
-from collections.abc import Callable, Generator, Iterable, Iterator, Mapping
-from typing import Any, ClassVar
+from collections.abc import Callable, Generator, Iterable, Iterator
+from typing import ClassVar
 
 import attrs
 
+from swarmtui.objects.event_data import EventData
+from swarmtui.objects.events import EventKind
 from swarmtui.objects.operations import Operation, Verdict
 from swarmtui.objects.records import Cluster
 from swarmtui.store import Change, Store
@@ -46,10 +48,10 @@ class Narration:
     `store_events`.
     """
 
-    kind: str
+    kind: EventKind
     text: str
     object: str = ""
-    data: Mapping[str, Any] = attrs.field(factory=dict)
+    data: EventData | None = None
 
 
 @attrs.frozen

@@ -31,6 +31,8 @@ from swarmtui.manager.membership import (
     RemoveMember,
 )
 from swarmtui.manager.reconciler import Decision, Moment, Narration, Reconciler, get_cluster
+from swarmtui.objects.event_data import MemberChange
+from swarmtui.objects.events import EventKind
 from swarmtui.objects.operations import Update
 from swarmtui.objects.records import Cluster, Node
 from swarmtui.objects.states import NodeRole
@@ -99,7 +101,7 @@ class RoleManager(Reconciler):
         if refusal is None:
             self._refusals.pop(key, None)
             self._not_before.pop(key, None)
-            self._narrate(str(request), membership, address=membership.address, member=membership.id)
+            self._narrate(str(request), membership, MemberChange(address=membership.address, member=membership.id))
         else:
             self._on_refusal(key, request, refusal, moment)
         self.rescan(moment)  # other nodes may be waiting for their turn
@@ -120,7 +122,7 @@ class RoleManager(Reconciler):
             is_transient = refusal.rule in TRANSIENT_RULES
             retry_note = "retrying" if is_transient else "retrying until it succeeds or is cancelled"
             postponed = f"postponed: {request}: {refusal.reason}; {retry_note}"
-            self._narrate(postponed, request.membership, rule=refusal.rule, reason=refusal.reason)
+            self._narrate(postponed, request.membership, MemberChange(rule=refusal.rule, reason=refusal.reason))
             history.reason = refusal.reason
         history.lasting_count = 0 if refusal.rule in TRANSIENT_RULES else history.lasting_count + 1
         self._retry_after(key, min(RETRY_FIRST_S * 2 ** min(history.lasting_count, 10), RETRY_MAX_S), moment)
@@ -132,7 +134,7 @@ class RoleManager(Reconciler):
         handovers = self._refusals[key].handovers
         wait_s = min(HANDOVER_PAUSE_FIRST_S * 2 ** min(handovers - 2, 10), HANDOVER_PAUSE_MAX_S)
         text = f"postponed: {request}: {refusal.reason}; no manager has taken over yet, retrying in {wait_s:g} s"
-        self._narrate(text, request.membership, rule=refusal.rule, reason=refusal.reason)
+        self._narrate(text, request.membership, MemberChange(rule=refusal.rule, reason=refusal.reason))
         self._retry_after(key, wait_s, moment)
 
     def _retry_after(self, key: str, wait_s: float, moment: Moment) -> None:
@@ -204,7 +206,7 @@ class RoleManager(Reconciler):
 
     def _write_role(self, node: Node, updated: Node, text: str) -> Decision:
         narration = Narration(
-            "node", text, object=node.id, data={"member": updated.member_id, "role": str(updated.role)}
+            EventKind.NODE, text, object=node.id, data=MemberChange(member=updated.member_id, role=str(updated.role))
         )
         return Decision((node.id,), (Update(updated, version=node.version),), narrations=(narration,))
 
@@ -226,8 +228,10 @@ class RoleManager(Reconciler):
         """Log what a promotion is waiting for, unless that was just logged, and check the node again later."""
         if self._waiting_for.get(node.id) != text:
             self._waiting_for[node.id] = text
-            self.narrations.append(Narration("node", text, object=node.id, data={"member": node.member_id}))
+            self.narrations.append(
+                Narration(EventKind.NODE, text, object=node.id, data=MemberChange(member=node.member_id))
+            )
         self.requeue_at(node.id, moment.now + POLL_INTERVAL_S)
 
-    def _narrate(self, text: str, membership: Membership, **data: str) -> None:
-        self.narrations.append(Narration("node", text, object=membership.node_id, data=data))
+    def _narrate(self, text: str, membership: Membership, data: MemberChange) -> None:
+        self.narrations.append(Narration(EventKind.NODE, text, object=membership.node_id, data=data))

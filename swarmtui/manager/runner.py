@@ -17,6 +17,7 @@ from swarmtui.manager.leadership import Leadership, OutcomeUnknown, ProposalRefu
 from swarmtui.manager.manager import Manager
 from swarmtui.manager.membership import MembershipPort, MembershipRequest
 from swarmtui.manager.reconciler import Moment
+from swarmtui.objects.events import EventKind
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.operations import Require, Result, Transaction, Verdict
 from swarmtui.objects.records import Task
@@ -124,7 +125,7 @@ class _ManagerRunner:
         for request in self._manager.take_membership_requests():
             nursery.start_soon(self._change_members, request)
         for narration in self._manager.take_narrations():
-            self._leadership.narrate(narration.kind, narration.text, object=narration.object, data=dict(narration.data))
+            self._leadership.narrate(narration.kind, narration.text, object=narration.object, data=narration.data)
 
     def _perform(self, effect: Effect, nursery: trio.Nursery) -> None:
         match effect:
@@ -203,7 +204,7 @@ async def _create_initial_records(leadership: Leadership, manifest: Manifest) ->
         try:
             result = await leadership.propose(transactions[0])
             if result.verdict is not Verdict.DONE:
-                leadership.narrate("refused", f"cannot create the cluster's records: {result.text}")
+                leadership.narrate(EventKind.REFUSED, f"cannot create the cluster's records: {result.text}")
                 await trio.sleep(RETRY_S)
         except ProposalRefused:
             await trio.sleep(RETRY_S)

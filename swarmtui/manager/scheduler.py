@@ -18,6 +18,8 @@ import attrs
 from swarmtui.manager.reconciler import BATCH_SIZE, ControlLoop, Decision, Moment, Narration, get_cluster
 from swarmtui.manager.tasks import preferred_node
 from swarmtui.objects.causes import detail_of
+from swarmtui.objects.event_data import Assignment
+from swarmtui.objects.events import EventKind
 from swarmtui.objects.operations import OPERATIONS_MAX, Advance, Operation, Require, Verdict
 from swarmtui.objects.records import Cluster, Node, Task, TaskStatus
 from swarmtui.objects.states import TaskCause, TaskState
@@ -280,7 +282,7 @@ def _narrate_assignment(placed: Sequence[tuple[Task, NodeUsage]], task_counts: T
     task, usage = placed[0]
     ids = [task.id for task, _ in placed]
     # "had" is flat: two counts for each task, in the order of "tasks". `explain` reads them.
-    data = {"name": task.service_name, "tasks": ids, "had": [count for id in ids for count in task_counts[id]]}
+    data = Assignment(name=task.service_name, tasks=ids, had=[count for id in ids for count in task_counts[id]])
     if len(placed) == 1:
         of_service, in_total = task_counts[task.id]
         text = (
@@ -291,4 +293,4 @@ def _narrate_assignment(placed: Sequence[tuple[Task, NodeUsage]], task_counts: T
         counts = Counter(usage.node.name for _, usage in placed)
         spread = ", ".join(f"{count} on {name}" for name, count in sorted(counts.items()))
         text = f"{task.service_name}: {len(placed)} tasks scheduled, {spread}"
-    return (Narration("service", text, object=task.service_id, data=data),)
+    return (Narration(EventKind.SERVICE, text, object=task.service_id, data=data),)

@@ -8,8 +8,7 @@ from __future__ import annotations
 
 import logging
 import time
-from collections.abc import Awaitable, Callable, Mapping
-from typing import Any
+from collections.abc import Awaitable, Callable
 
 import trio
 
@@ -19,6 +18,8 @@ from swarmtui.node.members import current_memberships, to_raft_change
 from swarmtui.node.replication.consensus import Consensus
 from swarmtui.node.reporting.events import Events
 from swarmtui.node.wakeup import Wakeup
+from swarmtui.objects.event_data import EventData
+from swarmtui.objects.events import EventKind
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.operations import Result, Transaction
 from swarmtui.raft.changes import InvalidChange, Remove, next_configuration
@@ -78,11 +79,11 @@ class NodeLeadership:
 
     def narrate(
         self,
-        kind: str,
+        kind: EventKind,
         text: str,
         *,
         object: str = "",  # noqa: A002 - the event's field
-        data: Mapping[str, Any] | None = None,
+        data: EventData | None = None,
     ) -> None:
         self._events.emit(kind, text, term=self.term, index=self.store.index, object=object, data=data)
 
@@ -198,7 +199,7 @@ class LeadershipKeeper:
         self._scope = None
         if failure and self._elected is elected:
             # Raft still considers this node the leader, so restart the loops after a delay.
-            self._events.emit("raft", failure, term=elected.term)
+            self._events.emit(EventKind.RAFT, failure, term=elected.term)
             with trio.move_on_after(RESTART_DELAY_S):
                 while self._elected is elected:
                     await self._wakeup.wait()

@@ -23,9 +23,11 @@ from swarmtui.node.replication.peers import Peers
 from swarmtui.node.replication.wiring import Wiring
 from swarmtui.node.replication.writes import Forward, WriteRouter
 from swarmtui.node.reporting.events import Events
-from swarmtui.node.reporting.refusals import event_data, in_real_time
+from swarmtui.node.reporting.refusals import in_real_time, role_data
 from swarmtui.node.reporting.store_events import report_store_changes
 from swarmtui.node.sessions import SessionRouter
+from swarmtui.objects.event_data import EventName, Milestone, Named
+from swarmtui.objects.events import EventKind
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.membership import node_of
 from swarmtui.objects.records import Cluster
@@ -318,11 +320,8 @@ class ManagerSide:
         if effect.leader and effect.leader != self.node.id:
             text += f", leader {leader}"
         core = self.consensus.core
-        data = dict(event_data(effect))
-        if effect.votes:
-            data["votes"] = list(effect.votes)
-            data["voters"] = [core.name(id) for id in core.members.voters]
-        self.events.emit("election", f"{text}: {in_real_time(effect.why)}", term=effect.term, data=data)
+        data = role_data(effect, voters=[core.name(id) for id in core.members.voters])
+        self.events.emit(EventKind.ELECTION, f"{text}: {in_real_time(effect.why)}", term=effect.term, data=data)
         self._role_since = trio.current_time()
         self._has_followed = self._has_followed or effect.leader not in ("", self.node.id)
         self._sessions.on_leader_changed(effect.leader)
@@ -341,25 +340,25 @@ class ManagerSide:
         self.compaction.release(replaced_state)
         self.compaction.on_snapshot_installed(effect.mark)
         self.events.emit(
-            "raft",
+            EventKind.RAFT,
             f"snapshot {effect.mark.index} installed",
             term=effect.mark.term,
             index=effect.mark.index,
-            data={"what": "snapshot installed"},
+            data=Named(what=EventName.SNAPSHOT_INSTALLED),
         )
 
     def _emit_disk_event(self, text: str) -> None:
-        self.events.emit("raft", text)
+        self.events.emit(EventKind.RAFT, text)
 
     # ---- leadership ----
 
     async def _run_leader_loops(self, leadership: NodeLeadership) -> None:
         self.events.emit(
-            "raft",
+            EventKind.RAFT,
             f"{self.node.name} takes writes: the first entry of term {leadership.term} is applied",
             term=leadership.term,
             index=self.store.index,
-            data={"milestone": "leading"},
+            data=Milestone(milestone=EventName.LEADING),
         )
         gap_sender, gaps = trio.open_memory_channel[float](SUSPENSION_NOTICES_MAX)
         self._gap_sender = gap_sender

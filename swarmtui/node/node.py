@@ -38,6 +38,8 @@ from swarmtui.objects.dispatch import (
     ValueGiven,
     ValueWanted,
 )
+from swarmtui.objects.event_data import Suspension
+from swarmtui.objects.events import EventKind
 from swarmtui.objects.manifest import NodeEntry
 from swarmtui.objects.stopping import TRANSFER_TIMEOUTS
 from swarmtui.storage.directory import NodeDirectory
@@ -194,7 +196,7 @@ class RunningNode:
     def _on_gap(self, seconds: float) -> None:
         """Report a gap, a period in which this process did not run, and restart the timeouts that ran on during it."""
         gap_text = f"gap {format_age(round(seconds))}: this node was paused or its machine slept"
-        self.events.emit("gap", gap_text, data={"seconds": round(seconds, 3)})
+        self.events.emit(EventKind.GAP, gap_text, data=Suspension(seconds=round(seconds, 3)))
         self.agent.on_gap()
         if self._manager_side is not None:
             self._manager_side.on_gap()

@@ -16,6 +16,8 @@ from swarmtui.node.manager_side import ManagerSide, open_disk
 from swarmtui.node.members import initial_configuration
 from swarmtui.node.reporting.events import Events
 from swarmtui.node.wakeup import Wakeup
+from swarmtui.objects.event_data import MemberChange
+from swarmtui.objects.events import EventKind
 from swarmtui.objects.states import NodeRole
 from swarmtui.storage.directory import NodeDirectory
 from swarmtui.storage.worker import DiskWorker, OpenDiskWorker
@@ -74,7 +76,10 @@ class RoleSwitch:
                 f"{self.side.node.name} is no longer a manager: {reason}; it is now a worker and its tasks keep running"
             )
             self._events.emit(
-                "node", text, object=self.side.node.id, data={"member": self._expelled_member_id, "reason": reason}
+                EventKind.NODE,
+                text,
+                object=self.side.node.id,
+                data=MemberChange(member=self._expelled_member_id, reason=reason),
             )
             self._wakeup.set()
 
@@ -99,7 +104,7 @@ class RoleSwitch:
         configuration = initial_configuration(manifest, entry)
         recovered = await log_worker.run(open_disk, self._directory.raft, entry.member_id, configuration)
         for note in recovered.storage.notes:
-            events.emit("raft", note)
+            events.emit(EventKind.RAFT, note)
         self.side = ManagerSide(entry, manifest, recovered, log_worker, snapshot_worker, events)
         status_changed = self._on_promoted(self.side)
         try:
@@ -120,4 +125,4 @@ class RoleSwitch:
         for path in self._directory.obsolete_raft_directories():
             await run_in_thread(partial(shutil.rmtree, path, ignore_errors=True))
             text = f"{self._directory.node.name} discarded the log of its previous membership ({path.name})"
-            self._events.emit("raft", text)
+            self._events.emit(EventKind.RAFT, text)

@@ -2,25 +2,31 @@
 
 from __future__ import annotations
 
+import enum
 from collections.abc import Mapping
-from typing import Any, Protocol
+from typing import Any
 
 import attrs
 
 KEPT_S = 600.0  # a journal keeps events for at least this long, unless it is full
 
-EVENT_KINDS = (
-    "election",  # timeouts, campaigns, votes, wins, losses and step-downs, each with its cause
-    "raft",  # compaction, snapshots and leadership transfer
-    "node",  # registration, and changes of state or availability
-    "service",  # created, updated, removed, scaled
-    "task",  # every state change
-    "lock",  # expired leases, whose keys were deleted
-    "fault",  # faults that the user injected or healed
-    "refused",  # rejected connections, input and requests, with the reason
-    "gap",  # the machine was suspended, or an observer missed events
-    "host",  # the host process started a node or saw it exit
-)
+
+class EventKind(enum.StrEnum):
+    ELECTION = "election"  # timeouts, campaigns, votes, wins, losses and step-downs, each with its cause
+    RAFT = "raft"  # compaction, snapshots and leadership transfer
+    NODE = "node"  # registration, and changes of state or availability
+    SERVICE = "service"  # created, updated, removed, scaled
+    TASK = "task"  # every state change
+    LOCK = "lock"  # expired leases, whose keys were deleted
+    FAULT = "fault"  # faults that the user injected or healed
+    REFUSED = "refused"  # rejected connections, input and requests, with the reason
+    GAP = "gap"  # the machine was suspended, or an observer missed events
+    HOST = "host"  # the host process started a node or saw it exit
+    SECRET = "secret"  # created, updated, removed
+    CONFIG = "config"
+
+
+EVENT_KINDS = tuple(kind.value for kind in EventKind if kind not in (EventKind.SECRET, EventKind.CONFIG))
 """The kinds of events, by which they can be filtered."""
 
 
@@ -29,6 +35,7 @@ class Event:
     """An event, exactly as `swarmtui events --format json` prints it. `text` is the human-readable line.
 
     Each node numbers its events (`seq`) from startup. An event of kind `gap` reports any that were dropped.
+    `event_data` declares what `data` holds.
     """
 
     time: float
@@ -40,16 +47,3 @@ class Event:
     index: int = 0
     object: str = ""
     data: Mapping[str, Any] = attrs.field(factory=dict)
-
-
-class Narrate(Protocol):
-    """A callback that emits an event: its kind, its text, the ID of the object concerned, and structured data."""
-
-    def __call__(
-        self,
-        kind: str,
-        text: str,
-        *,
-        object: str = "",  # noqa: A002  # the field's name in an event
-        data: Mapping[str, Any] | None = None,
-    ) -> None: ...

@@ -12,6 +12,8 @@ from __future__ import annotations
 import re
 from functools import lru_cache
 
+from swarmtui.objects.event_data import EventName
+from swarmtui.objects.events import EventKind
 from swarmtui.objects.states import TaskCause
 
 _EXIT = re.compile(r"task: non-zero exit \((-?\d+)\)(?:: (.*))?", re.DOTALL)
@@ -19,9 +21,9 @@ _EXIT_PREFIX = re.compile(r"task: non-zero exit \((-?\d+)\)")
 _NO_NODE = re.compile(r"^no suitable node \((.*)\)$")
 _UPDATE_FAILED = re.compile(r" due to failure or early termination of task (\w{25}: )?")  # the ID is Docker's
 _EVENT_SUBTYPES = {
-    ("host", "shutting down"): "shutdown",
-    ("raft", "members"): "members",
-    ("raft", "snapshot"): "snapshot taken",
+    (EventKind.HOST, "shutting down"): EventName.SHUTDOWN,
+    (EventKind.RAFT, "members"): EventName.MEMBERS,
+    (EventKind.RAFT, "snapshot"): EventName.SNAPSHOT_TAKEN,
 }
 
 

@@ -8,7 +8,9 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 import attrs
+from msgspec import UNSET
 
+from swarmtui.objects.event_data import TaskReport
 from swarmtui.objects.events import Event
 from swarmtui.objects.records import Task, TaskStatus
 from swarmtui.objects.states import TaskCause, TaskState
@@ -22,12 +24,13 @@ class ReportedEnds:
 
     def apply_event(self, event: Event) -> bool:
         """Record the task's end, if the event is a node's report of one. Return whether it is."""
-        if event.kind != "task" or "exit_code" not in event.data:  # only a task's own node sends an exit code
+        report = TaskReport.from_event(event)
+        if report is None or report.exit_code is UNSET:  # only a task's own node sends an exit code
             return False
-        state = TaskState.__members__.get(str(event.data.get("state")).upper())
+        state = TaskState.__members__.get(report.state.upper())
         if state is None or not state.is_terminal:
             return False
-        self._ends[event.object] = _status_from(event, state)
+        self._ends[event.object] = _status_from(report, state, event.time)
         if len(self._ends) > ENDS_MAX:
             del self._ends[next(iter(self._ends))]
         return True
@@ -46,17 +49,18 @@ class ReportedEnds:
         return attrs.evolve(task, status=attrs.evolve(end, healthy_s=max(0.0, healthy_s)))
 
 
-def _status_from(event: Event, state: TaskState) -> TaskStatus:
+def _status_from(report: TaskReport, state: TaskState, time: float) -> TaskStatus:
     """Build a task's final status from its event. Older nodes and recordings give only the exit code."""
-    data = event.data
-    exit_code = data["exit_code"] if isinstance(data["exit_code"], int) else None
+    exit_code = report.exit_code if isinstance(report.exit_code, int) else None
     has_exited = state is TaskState.FAILED and bool(exit_code)
+    older_error = f"exit {exit_code}" if has_exited else ""
+    older_cause = TaskCause.EXITED.value if has_exited else ""
     return TaskStatus(
         state,
-        timestamp=event.time,
+        timestamp=time,
         exit_code=exit_code,
-        error=str(data.get("error", f"exit {exit_code}" if has_exited else "")),
-        cause=str(data.get("end_cause", TaskCause.EXITED if has_exited else "")),
-        detail=str(data.get("detail", "")),
-        ended_by_user=bool(data.get("by_user")),
+        error=older_error if report.error is None else report.error,
+        cause=older_cause if report.end_cause is None else report.end_cause,
+        detail=report.detail or "",
+        ended_by_user=bool(report.by_user),
     )

@@ -10,6 +10,7 @@ from contextlib import suppress
 
 from swarmtui.client import BlockingCluster, ClientError
 from swarmtui.commands.framework.docker_text import counted
+from swarmtui.objects.events import EventKind
 from swarmtui.pytest_plugin.reset import HOST_TIMEOUT_S
 from swarmtui.util.screen_text import plain_line
 from swarmtui.wire.host_calls import FaultReport, Power, PowerAction
@@ -51,7 +52,7 @@ def report_sections(cluster: BlockingCluster, began: float, earlier_fault_count:
 
 
 def _fault_lines(cluster: BlockingCluster, began: float, earlier_fault_count: int) -> Iterator[str]:
-    events = [event for event in cluster.events(since=began, follow=False) if event.kind == "fault"]
+    events = [event for event in cluster.events(since=began, follow=False) if event.kind == EventKind.FAULT]
     yield from (f"{event.time - began:7.3f} s  {event.text}" for event in events)
     faults = cluster.host.faults()[earlier_fault_count:]
     for fault in faults:

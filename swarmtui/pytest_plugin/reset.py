@@ -15,6 +15,7 @@ from swarmtui.client.errors import TryAgain
 from swarmtui.client.silent_tasks import LISTEN_TIMEOUT_S
 from swarmtui.client.waiting import POLL_INTERVAL_S
 from swarmtui.health.verdict import ServiceVerdict, judge_service, newest_tasks
+from swarmtui.objects.events import EventKind
 from swarmtui.objects.health import enabled_health_check, is_paused, is_unhealthy
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.slots.crash_loops import list_exits
@@ -192,7 +193,7 @@ class Resetter:
             for task in newest_tasks(self._latest_state.tasks)
             if task.service_id not in scheduled
         )
-        return has_restarts or any(event.kind == "fault" for event in self._cluster.events(follow=False))
+        return has_restarts or any(event.kind == EventKind.FAULT for event in self._cluster.events(follow=False))
 
     def try_reset(self) -> bool:
         """Like `reset`, but return False instead of raising."""

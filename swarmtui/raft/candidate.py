@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from swarmtui.raft.effects import ReadRefused, Role
 from swarmtui.raft.messages import AnyMessage, ReadRequest, VoteReply, VoteRequest
+from swarmtui.raft.notes import Note
 from swarmtui.raft.quorum import Tally
 from swarmtui.raft.reasons import Why
 from swarmtui.raft.state import RaftState
@@ -110,7 +111,7 @@ class Candidate:
         else:
             by = self.core.name(message.source)
             why = message.why or Why("no-reason", by=by)
-            self.core.narrate("pre-vote refused" if self.pre else "vote refused", why, by=by)
+            self.core.narrate(Note.PRE_VOTE_REFUSED if self.pre else Note.VOTE_REFUSED, why, by=by)
             if not self.votes.get(message.source):
                 self._count_vote(message.source, False)
 

@@ -39,6 +39,7 @@ from swarmtui.raft.inputs import (
 from swarmtui.raft.invariants import check
 from swarmtui.raft.leader import Leader
 from swarmtui.raft.log import Restored
+from swarmtui.raft.notes import Note
 from swarmtui.raft.options import RaftOptions
 from swarmtui.raft.progress import Progress
 from swarmtui.raft.reasons import Why
@@ -118,7 +119,7 @@ class RaftCore(RaftState):
         self.early_pre_vote = None
         self.log.reset_write_timers(self.now)
         self.role.on_gap()
-        self.narrate("gap")
+        self.narrate(Note.GAP)
 
     def _on_proposed(self, event: Proposed) -> None:
         if isinstance(self.role, Leader):
@@ -210,7 +211,7 @@ class RaftCore(RaftState):
         """Start a pre-vote, if this node may campaign. A leadership transfer skips the pre-vote."""
         why = own_membership.why_no_campaign(self, asked_by_leader=transfer)
         if why is not None:
-            self.narrate("no pre-vote asked", why)
+            self.narrate(Note.NO_PRE_VOTE_ASKED, why)
             if not isinstance(self.role, Leader):
                 self.role.timer = self.new_timer()
             return
@@ -230,7 +231,7 @@ class RaftCore(RaftState):
         self.role = candidate
         before.end()
         if before.kind is candidate.kind:
-            self.narrate("pre-vote asked again", candidate.cause)
+            self.narrate(Note.PRE_VOTE_ASKED_AGAIN, candidate.cause)
         else:
             self.emit_role_changed(candidate.cause)
         candidate.begin()

@@ -8,8 +8,6 @@ immediately, and send messages without waiting for Writes.
 from __future__ import annotations
 
 import enum
-from collections.abc import Mapping
-from typing import Any
 
 import attrs
 from msgspec import Struct
@@ -17,6 +15,7 @@ from msgspec import Struct
 from swarmtui.raft.configuration import Configuration
 from swarmtui.raft.entries import Entry
 from swarmtui.raft.messages import AnyMessage, SnapshotMark
+from swarmtui.raft.notes import Note, NoteOperands, Topic
 from swarmtui.raft.reasons import Why
 
 
@@ -184,7 +183,7 @@ class Compact:
     forgotten: list[Entry] = attrs.field(factory=list, repr=False, eq=False)
 
 
-_WHAT_TEXTS = {"gap": "restarted its timers after a pause, so that it blames no peer for the silence"}
+_WHAT_TEXTS = {Note.GAP: "restarted its timers after a pause, so that it blames no peer for the silence"}
 """Texts for the names of `Narrate` that say too little by themselves."""
 
 _OPERAND_TEXTS = {
@@ -209,15 +208,14 @@ _OPERAND_TEXTS = {
 class Narrate(Struct):
     """An event for observers.
 
-    `topic` is `election` or `raft`, `what` is a stable name, `operands` holds the details, and `why` the reason, if
-    any. The text is built lazily by `str()`.
+    `operands` holds the details, and `why` the reason, if any. The text is built lazily by `str()`.
     """
 
-    topic: str
-    what: str
+    topic: Topic
+    what: Note
     term: int
     index: int
-    operands: Mapping[str, Any]
+    operands: NoteOperands
     why: Why | None = None
     entries: tuple[Entry, ...] = ()  # the first few truncated entries
 

@@ -18,6 +18,7 @@ from swarmtui.raft.messages import (
     TimeoutNow,
     VoteRequest,
 )
+from swarmtui.raft.notes import Note
 from swarmtui.raft.reasons import Why
 from swarmtui.raft.state import RaftState
 from swarmtui.raft.timers import ElectionTimer
@@ -217,7 +218,7 @@ class Follower:
             why = Why("conflict", index=index, asked=asked, here=local_term, go_on_at=at)
         else:
             why = Why("conflict/missing", index=index, asked=asked, here=0, go_on_at=at)
-        core.narrate("append refused", why, to=core.name(message.source))
+        core.narrate(Note.APPEND_REFUSED, why, to=core.name(message.source))
         core.send(
             AppendReply(
                 cluster=core.cluster,

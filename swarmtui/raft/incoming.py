@@ -13,6 +13,7 @@ from swarmtui.raft.effects import InstallSnapshot, WriteChunk
 from swarmtui.raft.follower import Follower
 from swarmtui.raft.inputs import ChunkOutcome, ChunkWritten, SnapshotInstalled
 from swarmtui.raft.messages import SnapshotChunk, SnapshotMark, SnapshotReply
+from swarmtui.raft.notes import Note
 from swarmtui.raft.reasons import Why
 from swarmtui.raft.state import Arriving, RaftState
 
@@ -55,7 +56,7 @@ def on_written(core: RaftState, event: ChunkWritten) -> None:
             _install(core, event.mark)
         return
     if event.outcome is ChunkOutcome.DAMAGED:
-        core.narrate("snapshot refused", Why("damaged-snapshot"), index=event.mark.index)
+        core.narrate(Note.SNAPSHOT_REFUSED, Why("damaged-snapshot"), index=event.mark.index)
         arriving.next_offset = 0
     _reply(core, event.mark, arriving.next_offset, installed=False)
 
@@ -66,7 +67,7 @@ def _install(core: RaftState, mark: SnapshotMark) -> None:
     core.write_now()  # earlier changes must reach the disk first
     kept = tuple(log.between(mark.index + 1, log.last)) if log.term_at(mark.index) == mark.term else ()
     core.incoming.installing = mark
-    core.narrate("snapshot received", index=mark.index, size_bytes=mark.size_bytes, kept=len(kept))
+    core.narrate(Note.SNAPSHOT_RECEIVED, index=mark.index, size_bytes=mark.size_bytes, kept=len(kept))
     core.emit(InstallSnapshot(mark, kept))
 
 

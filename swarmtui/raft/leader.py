@@ -13,6 +13,7 @@ from swarmtui.raft.entries import ENTRY_BYTES_MAX, Entry, EntryKind
 from swarmtui.raft.inputs import Proposed
 from swarmtui.raft.membership import LeaderMembership
 from swarmtui.raft.messages import AnyMessage, AppendReply, ReadReply, ReadRequest, SnapshotReply
+from swarmtui.raft.notes import Note
 from swarmtui.raft.reads import Read, ReadRounds
 from swarmtui.raft.reasons import Why
 from swarmtui.raft.replication import Replication
@@ -261,10 +262,10 @@ class Leader:
         options = core.options
         is_unheard = core.now >= heard_at + options.silence_s
         if is_unheard and not self.is_unheard:
-            core.narrate("hears no majority", self._lost_quorum_reason(options.silence_s))
+            core.narrate(Note.HEARS_NO_MAJORITY, self._lost_quorum_reason(options.silence_s))
             self._unheard_since = heard_at
         elif self.is_unheard and not is_unheard:
-            core.narrate("hears a majority again")
+            core.narrate(Note.HEARS_A_MAJORITY_AGAIN)
             self._unheard_before_s = self.unheard_s(core.now)
         self.is_unheard = is_unheard
         self.contact_check_at = heard_at + (options.election_timeout_s if is_unheard else options.silence_s)

@@ -8,6 +8,7 @@ from swarmtui.raft import own_membership
 from swarmtui.raft.effects import Narrate
 from swarmtui.raft.entries import Entry
 from swarmtui.raft.messages import SnapshotMark
+from swarmtui.raft.notes import Note, Topic
 from swarmtui.raft.reasons import Why
 from swarmtui.raft.state import RaftState
 
@@ -23,7 +24,7 @@ def append(core: RaftState, entries: Sequence[Entry]) -> None:
 def truncate(core: RaftState, after: int) -> None:
     last = core.log.last
     lost = tuple(core.log.between(after + 1, min(last, after + TRUNCATED_REPORTED_MAX)))
-    core.emit(Narrate("raft", "truncated", core.ballot.term, last, {"after": after, "last": last}, entries=lost))
+    core.emit(Narrate(Topic.RAFT, Note.TRUNCATED, core.ballot.term, last, {"after": after, "last": last}, entries=lost))
     core.log.truncate(after)
     if core.members.truncate(after):
         own_membership.on_changed(core)

@@ -19,6 +19,7 @@ from swarmtui.raft.effects import Accepted, Refused
 from swarmtui.raft.entries import Entry, EntryKind
 from swarmtui.raft.errors import require
 from swarmtui.raft.inputs import MembersAsked
+from swarmtui.raft.notes import Note
 from swarmtui.raft.quorum import majority
 from swarmtui.raft.reads import ReadRounds
 from swarmtui.raft.reasons import Why
@@ -204,12 +205,12 @@ class LeaderMembership:
                 self._report_delayed_promotion(ready, why)
             return
         self._said = None
-        self.core.narrate("promoted", who=" ".join(map(self.core.name, ready)))
+        self.core.narrate(Note.PROMOTED, who=" ".join(map(self.core.name, ready)))
         self._append(wanted)
 
     def _report_delayed_promotion(self, ready: list[str], why: Why) -> None:
         if why != self._said:
-            self.core.narrate("promotion waits", why, of=" ".join(map(self.core.name, ready)))
+            self.core.narrate(Note.PROMOTION_WAITS, why, of=" ".join(map(self.core.name, ready)))
         self._said = why
 
     @staticmethod
@@ -243,7 +244,7 @@ class LeaderMembership:
 
     def _pause_catch_up(self, peer: str, catch_up: CatchUp, why: Why) -> None:
         core = self.core
-        core.narrate("catching up given up", why, who=core.name(peer))
+        core.narrate(Note.CATCHING_UP_GIVEN_UP, why, who=core.name(peer))
         catch_up.pause_until = core.now + core.options.catch_up_pause_s
 
     def tick(self) -> None:

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from swarmtui.raft.effects import Expelled, MembersChanged, Role
 from swarmtui.raft.messages import AnyMessage, RemovedNotice
+from swarmtui.raft.notes import Note
 from swarmtui.raft.reasons import Why
 from swarmtui.raft.state import NEVER, RaftState
 
@@ -43,7 +44,7 @@ def on_changed(core: RaftState, why: Why | None = None, *, is_news: bool = True)
     members = core.members
     core.role.on_members_changed()
     if is_news:
-        core.narrate("members", why, configuration=str(members.current), since=members.index)
+        core.narrate(Note.MEMBERS, why, configuration=str(members.current), since=members.index)
     core.emit(MembersChanged(members.index, members.current, members.index <= core.log.commit))
     enforce_removals(core)
     _announce_role(core)

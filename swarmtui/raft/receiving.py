@@ -14,6 +14,7 @@ from swarmtui.raft.errors import require
 from swarmtui.raft.follower import Follower
 from swarmtui.raft.incoming import on_chunk
 from swarmtui.raft.messages import AnyMessage, Append, AppendReply, RemovedNotice, SnapshotChunk, VoteReply, VoteRequest
+from swarmtui.raft.notes import Note
 from swarmtui.raft.own_membership import on_removed_notice, on_removed_sender
 from swarmtui.raft.reasons import Why
 from swarmtui.raft.state import RaftState
@@ -85,7 +86,7 @@ def _answer_stale_leader(core: RaftState, message: AnyMessage) -> None:
     """
     if isinstance(message, _LEADER_MESSAGES):
         why = Why("old-term/leader", asked=message.term, mine=core.ballot.term)
-        core.narrate("append refused", why, to=core.name(message.source))
+        core.narrate(Note.APPEND_REFUSED, why, to=core.name(message.source))
         core.send(
             AppendReply(
                 cluster=core.cluster,

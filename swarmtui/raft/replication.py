@@ -10,6 +10,7 @@ from swarmtui.raft.entries import Entry
 from swarmtui.raft.errors import InvariantViolation
 from swarmtui.raft.inputs import ChunkRead
 from swarmtui.raft.messages import Append, AppendReply, SnapshotChunk, SnapshotReply
+from swarmtui.raft.notes import Note
 from swarmtui.raft.progress import Progress, ProgressState
 from swarmtui.raft.reasons import Why
 from swarmtui.raft.state import RaftState
@@ -180,7 +181,7 @@ class Replication:
         peer = message.source
         kept = core.log.last_possible_match(min(message.conflict_index, message.previous_index), message.conflict_term)
         why = Why("entries-gone", acknowledged=progress.match, kept=kept)
-        core.narrate("acknowledged entries are gone", why, of=core.name(peer))
+        core.narrate(Note.ACKNOWLEDGED_ENTRIES_ARE_GONE, why, of=core.name(peer))
         self._session += 1
         self.progress[peer] = Progress(
             self._session, kept + 1, connected=progress.connected, heard_at=progress.heard_at, round=progress.round
@@ -218,7 +219,7 @@ class Replication:
             return False
         if core.snapshot is None:
             raise InvariantViolation("what was compacted is in a snapshot", next=progress.next, base=core.log.base)
-        core.narrate("snapshot begun", to=core.name(peer), index=core.snapshot.index, needs=progress.next)
+        core.narrate(Note.SNAPSHOT_BEGUN, to=core.name(peer), index=core.snapshot.index, needs=progress.next)
         progress.begin_snapshot(core.snapshot, core.now)
         self._read_chunk(peer, progress)
         return False

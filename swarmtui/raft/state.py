@@ -5,7 +5,7 @@ from __future__ import annotations
 import sys
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Mapping
-from typing import Protocol
+from typing import Protocol, Unpack
 
 import attrs
 
@@ -17,6 +17,7 @@ from swarmtui.raft.entries import Entry
 from swarmtui.raft.log import Log, Restored
 from swarmtui.raft.members import Members
 from swarmtui.raft.messages import AnyMessage, Message, ReadReply, SnapshotMark
+from swarmtui.raft.notes import Note, NoteOperands
 from swarmtui.raft.options import RaftOptions
 from swarmtui.raft.reads import AwaitingApply
 from swarmtui.raft.reasons import Why
@@ -193,13 +194,12 @@ class RaftState(ABC):
     def emit_role_changed(self, why: Why, first_index: int = 0, votes: tuple[str, ...] = ()) -> None:
         self.emit(RoleChanged(self.role.kind, self.ballot.term, self.role.leader, why, first_index, votes))
 
-    def narrate(self, what: str, why: Why | None = None, **operands: object) -> None:
-        topic = "election" if "vote" in what else "raft"
-        self.emit(Narrate(topic, what, self.ballot.term, self.log.last, operands, why))
+    def narrate(self, what: Note, why: Why | None = None, **operands: Unpack[NoteOperands]) -> None:
+        self.emit(Narrate(what.topic, what, self.ballot.term, self.log.last, operands, why))
 
     def drop(self, message: Message, why: Why) -> None:
         """Report that a message is being ignored."""
-        self.narrate("dropped", why, kind=type(message).__name__, source=message.source)
+        self.narrate(Note.DROPPED, why, kind=type(message).__name__, source=message.source)
 
     def refuse_read(self, source: str, ticket: int, why: Why) -> None:
         """Refuse a follower's ReadRequest."""

@@ -6,6 +6,7 @@ from collections.abc import Container
 
 from swarmtui.raft.effects import Accepted, Refused
 from swarmtui.raft.messages import TimeoutNow
+from swarmtui.raft.notes import Note
 from swarmtui.raft.reasons import Why
 from swarmtui.raft.replication import Replication
 from swarmtui.raft.state import RaftState
@@ -44,7 +45,7 @@ class Transfer:
         self.target = target
         self.asked = False
         self.gives_up_at = core.now + core.options.transfer_timeout_s
-        core.narrate("transfer begun", target=core.name(target))
+        core.narrate(Note.TRANSFER_BEGUN, target=core.name(target))
         self.advance()
 
     def choose_target(self, target: str = "", among: Container[str] | None = None) -> str:
@@ -76,5 +77,5 @@ class Transfer:
         if self.target and self.core.now >= self.gives_up_at:
             name = self.core.name(self.target)
             patience_ms = round(self.core.options.transfer_timeout_s * 1000)
-            self.core.narrate("transfer given up", Why("transfer/late", heir=name, patience_ms=patience_ms))
+            self.core.narrate(Note.TRANSFER_GIVEN_UP, Why("transfer/late", heir=name, patience_ms=patience_ms))
             self.target = ""

@@ -10,6 +10,7 @@ from __future__ import annotations
 from swarmtui.raft.candidate import Candidate
 from swarmtui.raft.follower import Follower
 from swarmtui.raft.messages import VoteReply, VoteRequest
+from swarmtui.raft.notes import Note
 from swarmtui.raft.reasons import Why
 from swarmtui.raft.state import RaftState
 
@@ -45,7 +46,7 @@ def answer_pre_vote(core: RaftState, request: VoteRequest) -> None:
     elif not core.log.is_up_to_date(request.last_term, request.last_index):
         _refuse(core, request, _log_behind_reason(core, request))
     else:
-        core.narrate("pre-vote granted", to=core.name(request.source), asked=request.term)
+        core.narrate(Note.PRE_VOTE_GRANTED, to=core.name(request.source), asked=request.term)
         core.early_pre_vote = None  # let the other node win; if it does not, the election timer still runs
         if isinstance(core.role, Candidate):
             core.role.break_tie(request.source)
@@ -84,7 +85,7 @@ def vote_for(core: RaftState, grant: VoteReply) -> None:
     candidate = grant.target
     if ballot.vote != candidate:
         ballot.change(ballot.term, candidate, core.log.next_sequence)
-        core.narrate("vote granted", to=core.name(candidate))
+        core.narrate(Note.VOTE_GRANTED, to=core.name(candidate))
     core.early_pre_vote = None
     ballot.voted_at = core.now
     if isinstance(core.role, Follower):
@@ -113,7 +114,7 @@ def _grant(core: RaftState, request: VoteRequest) -> VoteReply:
 
 
 def _refuse(core: RaftState, request: VoteRequest, why: Why) -> None:
-    core.narrate("pre-vote refused" if request.pre else "vote refused", why, to=core.name(request.source))
+    core.narrate(Note.PRE_VOTE_REFUSED if request.pre else Note.VOTE_REFUSED, why, to=core.name(request.source))
     core.send(
         VoteReply(
             cluster=core.cluster,

@@ -14,9 +14,10 @@ import attrs
 from swarmtui.console.history.reorder_buffer import TimedObservation
 from swarmtui.console.model.observations import EventSeen, HostSeen, MarkSeen, NodeLost, Observation, RecordsSeen
 from swarmtui.host.fault_events import fault_events
-from swarmtui.host.faults import FaultKind, FaultTable
-from swarmtui.node.reporting.refusals import event_data
+from swarmtui.host.faults import FaultTable
+from swarmtui.node.reporting.refusals import note_data, role_data
 from swarmtui.objects.events import Event
+from swarmtui.objects.fault_kinds import FaultKind
 from swarmtui.objects.records import Node
 from swarmtui.objects.specs import NodeSpec
 from swarmtui.objects.states import Availability, NodeRole
@@ -127,12 +128,12 @@ class SimulatedRun(testbed.Testbed):
 
     def note(self, node: str, what: str, detail: object) -> None:
         match detail:
-            case RoleChanged(role=role, term=term, votes=votes):
-                self._emit(node, "election", f"{node} {role}", {**event_data(detail), "votes": list(votes)}, term)
+            case RoleChanged(role=role, term=term):
+                self._emit(node, "election", f"{node} {role}", role_data(detail, []).as_dict(), term)
                 if role is Role.LEADER:
                     self.leaders[term] = node, self.wall
             case Narrate(topic="election"):
-                self._emit(node, "election", str(detail), dict(event_data(detail)), detail.term)
+                self._emit(node, "election", str(detail), note_data(detail).as_dict(), detail.term)
             case Received(VoteRequest(source=source, pre=pre)):
                 self.received[source, node, "PreVote" if pre else "RequestVote"] += 1
             case Received(VoteReply(source=source, pre=pre, granted=granted)):
@@ -214,8 +215,8 @@ class SimulatedRun(testbed.Testbed):
     def _set_table(self, table: FaultTable) -> None:
         before, self._table = self._table, table
         for text, data in fault_events(before, table):
-            self.fault_spans.setdefault(data["id"], []).append(self.wall)
-            self._emit("host", "fault", text, data)
+            self.fault_spans.setdefault(data.id, []).append(self.wall)
+            self._emit("host", "fault", text, data.as_dict())
         wires = (wire for fault in table.faults for wire in fault.wires)
         self.network.cuts = {(wire.source, wire.target) for wire in wires if wire.cut_out}
 

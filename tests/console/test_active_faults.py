@@ -13,7 +13,8 @@ from swarmtui.console.model.observations import HostSeen
 from swarmtui.console.panes.badge import health_badge
 from swarmtui.console.panes.status_line import StatusLine
 from swarmtui.console.view import View
-from swarmtui.host.faults import FaultKind, FaultTable
+from swarmtui.host.faults import FaultTable
+from swarmtui.objects.fault_kinds import FaultKind
 from swarmtui.objects.specs import RestartPolicy
 from swarmtui.objects.states import RestartCondition, TaskState
 from tests.console.driver import lines_after

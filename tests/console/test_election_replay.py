@@ -215,7 +215,8 @@ def test_an_election_without_a_winner_is_not_replaced_by_an_older_one(ui):
 
 def test_the_faults_of_one_command_share_a_step():
     kill, *election = failover("n3", "n4")
-    kills = [attrs.evolve(one, data={"order": "one"}) for one in (kill, fault(120.05, "kill n2"))]
+    data = {"id": 1, "action": "begin", "kind": "kill", "nodes": [], "order": "one"}
+    kills = [attrs.evolve(one, data=data) for one in (kill, fault(120.05, "kill n2"))]
     assert election_steps([*kills, *election])[0].text == "kill n1, kill n2"
 
 

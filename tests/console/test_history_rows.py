@@ -14,8 +14,9 @@ from swarmtui.console.panes.node_cards import build_card
 from swarmtui.console.panes.what_happened import WhatHappenedPane
 from swarmtui.console.view import View
 from swarmtui.host.fault_events import fault_events
-from swarmtui.host.faults import FaultKind, FaultTable
+from swarmtui.host.faults import FaultTable
 from swarmtui.objects.events import Event
+from swarmtui.objects.fault_kinds import FaultKind
 from swarmtui.objects.records import Service, UpdateStatus
 from swarmtui.objects.states import UpdateState
 from swarmtui.wire.host_calls import Power
@@ -30,7 +31,7 @@ def headings(snapshot) -> list[str]:
 
 def change_faults(observed, before: FaultTable, after: FaultTable) -> None:
     for text, data in fault_events(before, after):
-        observed.cluster.emit(EventSeen(Event(observed.now, "you", 1, "fault", text, data=data)))
+        observed.cluster.emit(EventSeen(Event(observed.now, "you", 1, "fault", text, data=data.as_dict())))
     observed.cluster.faults = list(after.reports())
     observed.cluster.emit_host_report()
     observed.cluster.step(1)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import itertools
 
 from swarmtui.explain.facts import Facts, ReportedRaftState
-from swarmtui.node.reporting.refusals import event_data
+from swarmtui.node.reporting.refusals import note_data, role_data
 from swarmtui.objects.events import Event
 from swarmtui.objects.records import Cluster, Node, Service, Task
 from swarmtui.raft.effects import Narrate, Role, RoleChanged
@@ -34,11 +34,11 @@ SEQ = itertools.count(1)
 
 def narrated(node: str, what: str, why: Why | None = None, term: int = 7, **operands: object) -> Event:
     effect, seq = Narrate("election" if "vote" in what else "raft", what, term, 0, operands, why), next(SEQ)
-    return Event(seq / 100, node, seq, effect.topic, str(effect), term, data=event_data(effect))
+    return Event(seq / 100, node, seq, effect.topic, str(effect), term, data=note_data(effect).as_dict())
 
 
 def became(node: str, role: Role, why: Why = TIMER, term: int = 7, **more: object) -> Event:
-    seq, data = next(SEQ), {**event_data(RoleChanged(role, term, "", why)), **more}
+    seq, data = next(SEQ), {**role_data(RoleChanged(role, term, "", why), []).as_dict(), **more}
     return Event(seq / 100, node, seq, "election", f"{node} {role}: {why}", term, data=data)
 
 

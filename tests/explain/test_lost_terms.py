@@ -11,8 +11,9 @@ from swarmtui.explain.elections import describe_leaderless_terms, explain_term
 from swarmtui.explain.events import explain_event
 from swarmtui.explain.facts import ReportedRaftState
 from swarmtui.explain.tasks import _describe_node_timeout
-from swarmtui.host.faults import FaultKind, FaultTable
+from swarmtui.host.faults import FaultTable
 from swarmtui.objects.events import Event
+from swarmtui.objects.fault_kinds import FaultKind
 from swarmtui.raft.effects import Role
 from swarmtui.raft.reasons import Why
 from tests.explain.facts import TIMER, VOTERS, became, election, facts, narrated

@@ -87,7 +87,8 @@ def test_a_restarted_leader_is_not_said_to_have_stepped_down():
 
 
 def test_the_committed_entry_is_explained_even_if_a_minority_holds_another():
-    lost = narrated("n2", "truncated", after=40, last=43, entries=[[41, 6, "put a = 1"]])
+    lost = narrated("n2", "truncated", after=40, last=43)
+    lost = attrs.evolve(lost, data={**lost.data, "entries": [[41, 6, "put a = 1"]]})
     known = facts(
         [lost],
         n1=ReportedRaftState("leader", 6, last=43, commit=40),

@@ -22,8 +22,9 @@ from swarmtui.datadir.host_info import HostInfo, is_locked, lock_inode, running_
 from swarmtui.datadir.host_lock import LOCK_NAME
 from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.process_identity import ProcessName, start_ticks
-from swarmtui.host.faults import FaultKind, FaultTable
+from swarmtui.host.faults import FaultTable
 from swarmtui.host.leftovers import read_processes, write_processes
+from swarmtui.objects.fault_kinds import FaultKind
 from tests.host.helpers import Machine, alive
 from tests.support.waiting import until
 

@@ -13,6 +13,7 @@ from swarmtui.datadir.process_identity import ProcessName
 from swarmtui.host import log as log_module
 from swarmtui.host.events import EVENTS_MAX, EventRing
 from swarmtui.host.log import HostLog
+from swarmtui.objects.event_data import PortNotice
 from swarmtui.objects.events import Event
 
 
@@ -29,11 +30,11 @@ async def take(ring: EventRing, after_seq: int, count: int) -> list[Event]:
 async def test_a_reader_starts_after_the_given_sequence_number() -> None:
     ring = EventRing(wall=lambda: 7.0)
     for number in range(5):
-        ring.emit("host", f"event {number}", data={"number": number})
+        ring.emit("host", f"event {number}", data=PortNotice(port=number))
     assert [event.seq for event in await take(ring, -1, 5)] == [1, 2, 3, 4, 5]
     assert [event.seq for event in await take(ring, 3, 2)] == [4, 5]
     assert [event.seq for event in await take(ring, 77, 1)] == [1]  # a number from an earlier host
-    assert (await take(ring, 4, 1))[0] == Event(7.0, "host", 5, "host", "event 4", data={"number": 4})
+    assert (await take(ring, 4, 1))[0] == Event(7.0, "host", 5, "host", "event 4", data={"port": 4})
 
 
 async def test_reading_from_zero_yields_only_new_events(nursery: trio.Nursery) -> None:

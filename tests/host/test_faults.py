@@ -7,8 +7,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from swarmtui.host.faults import Fault, FaultKind, FaultTable, InvalidFault
+from swarmtui.host.faults import Fault, FaultTable, InvalidFault
 from swarmtui.objects.codec import decode_json, encode_json
+from swarmtui.objects.fault_kinds import FaultKind
 from swarmtui.wire.node_calls import LinkFault
 
 NODES = ("n1", "n2", "n3", "n4", "n5")

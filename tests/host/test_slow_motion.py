@@ -10,9 +10,11 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from swarmtui.commands.verbs.timers import parse_pace
-from swarmtui.host.faults import FaultKind, FaultTable, InvalidFault
+from swarmtui.host.faults import FaultTable, InvalidFault
 from swarmtui.host.pacing import Pacing
 from swarmtui.node.reporting import refusals
+from swarmtui.objects.event_data import Reason
+from swarmtui.objects.fault_kinds import FaultKind
 from swarmtui.objects.slow_motion import PACE_MAX, PACE_STEPS, TRANSIT_MAX_S, Stretch, step_pace
 from swarmtui.raft.reasons import Why
 from swarmtui.stretched_clock import NodeClock, StretchedClock
@@ -113,5 +115,5 @@ async def test_a_duration_in_a_reason_accounts_for_each_pace_that_applied(autoju
     for pace, seconds in ((10, 2), (1, 1), (100, 2)):
         clock.set(pace)
         await trio.sleep(seconds)
-    data = refusals.reason_data(Why("living-leader", voter="n1", leader="n2", age_ms=age_ms))
+    data = refusals.with_reason(Reason(), Why("living-leader", voter="n1", leader="n2", age_ms=age_ms)).as_dict()
     assert age_ms / 1000 * data["pace"] == pytest.approx(real_s, abs=0.01)

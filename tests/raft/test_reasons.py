@@ -6,12 +6,10 @@ import ast
 import inspect
 import re
 import string
-from pathlib import Path
 from typing import get_type_hints
 
 import pytest
 
-import swarmtui.raft
 from swarmtui.raft import effects
 from swarmtui.raft.candidate import Candidate
 from swarmtui.raft.core import RaftCore
@@ -19,8 +17,8 @@ from swarmtui.raft.effects import Expelled, Narrate, ReadRefused, Refused, RoleC
 from swarmtui.raft.inputs import CampaignAsked, Proposed, ReadAsked, Received, TransferAsked
 from swarmtui.raft.messages import ReadReply, VoteReply
 from swarmtui.raft.reasons import REASONS, Why
+from tests.raft.why_calls import PACKAGE, why_calls
 
-PACKAGE = Path(swarmtui.raft.__file__).parent
 LINE_MAX = 200
 PLAIN = {"genesis", "only-voter", "malformed/nothing", "malformed/configuration", "transfer/nobody", "no-leader"} | {
     "snapshot",
@@ -30,21 +28,6 @@ PLAIN = {"genesis", "only-voter", "malformed/nothing", "malformed/configuration"
     "members/nothing",
     "members/joint",
 }  # the reasons without operands
-
-
-def why_calls() -> list[tuple[str, str, set[str]]]:
-    """Return the location, name and operand names of each `Why(...)` call in the package."""
-    found = []
-    for path in sorted(PACKAGE.glob("*.py")):
-        for call in ast.walk(ast.parse(path.read_text())):
-            if isinstance(call, ast.Call) and getattr(call.func, "id", "") == "Why":
-                name = call.args[0]
-                if path.name == "reasons.py" and isinstance(name, ast.Name):
-                    continue  # a reason received from a peer
-                assert isinstance(name, ast.Constant), f"{path.name}:{call.lineno} makes up a name"
-                operands = {keyword.arg for keyword in call.keywords if keyword.arg}
-                found.append((f"{path.name}:{call.lineno}", name.value, operands))
-    return found
 
 
 def fields(name: str) -> set[str]:

@@ -19,7 +19,8 @@ from swarmtui.console.model.observations import (
     Observation,
     OpeningSeen,
 )
-from swarmtui.objects.events import Event
+from swarmtui.objects.event_data import FaultAction, HostFault, is_derived
+from swarmtui.objects.events import Event, EventKind
 from swarmtui.wire.host_calls import HostReport
 
 LATE_MAX_S = 1.0  # an observation that arrives later than this is ordered by its arrival time
@@ -44,10 +45,10 @@ class ReorderBuffer:
         match observation:
             case MarkSeen(_, mark):
                 happened = mark.time
-            case EventSeen(event) if not event.data.get("derived"):  # Docker events keep their arrival order
+            case EventSeen(event) if not is_derived(event):  # Docker events keep their arrival order
                 happened = event.time
-                if event.kind == "fault" and "id" in event.data:
-                    self._fault_events[event.data["id"]] = event
+                if fault := HostFault.from_event(event):
+                    self._fault_events[fault.id] = event
             case HostSeen(report) if report is not None:
                 happened = self._time_of_report(report, now)
             case OpeningSeen():
@@ -72,11 +73,12 @@ class ReorderBuffer:
         times = []
         for fault_id in before.keys() ^ self._faults.keys():
             event = self._fault_events.get(fault_id)
+            fault = HostFault.from_event(event) if event else None
+            action = fault.action if fault else None
             if fault_id in self._faults:
-                has_begin_event = event is not None and event.data["action"] == "begin"
-                times.append(event.time if event and has_begin_event else self._faults[fault_id])
+                times.append(event.time if event and action == FaultAction.BEGIN else self._faults[fault_id])
             else:
-                times.append(event.time if event and event.data["action"] == "end" else now)
+                times.append(event.time if event and action == FaultAction.END else now)
         self._fault_events = {id: event for id, event in self._fault_events.items() if now - event.time <= LATE_MAX_S}
         return max(times, default=now)
 
@@ -93,6 +95,6 @@ def _stream_of(observation: Observation) -> Hashable:
         case MarkSeen(node) | NodeLinked(node) | NodeLost(node):
             return MarkSeen, node
         case EventSeen(event):
-            is_from_host = event.kind == "host" or (event.kind == "fault" and "id" in event.data)
+            is_from_host = event.kind == EventKind.HOST or HostFault.from_event(event) is not None
             return EventSeen, "" if is_from_host else event.node
     return type(observation).__name__

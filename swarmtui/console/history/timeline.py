@@ -19,7 +19,8 @@ from swarmtui.console.model.fold import Model
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.observations import EventSeen, Observation, OpeningSeen, OutputSeen
 from swarmtui.console.model.row_filter import row_filter
-from swarmtui.objects.events import Event
+from swarmtui.objects.event_data import RaftRole, new_role
+from swarmtui.objects.events import Event, EventKind
 from swarmtui.objects.manifest import Manifest
 
 TIMELINE_BYTES_MAX = 12_000_000  # a full timeline costs two to three times this much process memory
@@ -120,10 +121,11 @@ class Timeline:
         return moment > self._first_arrival_at + COMPLETE_AFTER_S or _has_all_reports(self._model, moment)
 
     def _index_event(self, chunk: Chunk, moment: float, event: Event) -> None:
-        landmark_kinds = ("fault",) if self._model.capabilities.injects_faults else ("node", "gap")
+        injects_faults = self._model.capabilities.injects_faults
+        landmark_kinds = (EventKind.FAULT,) if injects_faults else (EventKind.NODE, EventKind.GAP)
         is_landmark = event.kind in landmark_kinds
-        if event.kind == "election" and "role" in event.data:
-            is_leader = event.data["role"] == "leader"
+        if role := new_role(event):
+            is_leader = role == RaftRole.LEADER
             is_landmark = is_leader or event.node in self._leading_nodes
             if is_leader:
                 self._leading_nodes.add(event.node)

@@ -48,6 +48,7 @@ from swarmtui.explain.event_fields import event_subtype
 from swarmtui.interpreter.answer import Answer
 from swarmtui.interpreter.captured_run import console_command_names, run_captured
 from swarmtui.interpreter.completion_names import TIMEOUT_S, fetch_names
+from swarmtui.objects.event_data import EventName
 from swarmtui.objects.events import Event
 from swarmtui.objects.manifest import NodeEntry
 from swarmtui.util.exception_groups import primary_error
@@ -239,7 +240,7 @@ class ClusterLink:
                     elif isinstance(item, Event):
                         seq = item.seq
                         self._emit(EventSeen(item))
-                        if event_subtype(item) == "members":
+                        if event_subtype(item) == EventName.MEMBERS:
                             await self._fetch_report(cluster, node)  # refetch, as only reports list the voters
                 self._emit(NodeLost(node, "connection closed"))
             except Failure as error:

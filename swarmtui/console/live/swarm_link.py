@@ -19,7 +19,8 @@ from swarmtui.docker_swarm.client import DockerSwarm
 from swarmtui.docker_swarm.poller import PollResult, PollState, SwarmPoller
 from swarmtui.interpreter.answer import Answer
 from swarmtui.interpreter.captured_run import docker_console_command_names, run_captured_on_docker
-from swarmtui.objects.events import Event
+from swarmtui.objects.event_data import EventData
+from swarmtui.objects.events import Event, EventKind
 from swarmtui.util.exception_groups import primary_error
 from swarmtui.wire.node_calls import RecordsChanged
 
@@ -103,4 +104,6 @@ def _observations(before: PollResult, update: PollResult, context: str) -> Itera
     is_first = before.snapshot is None and update.snapshot is not None
     if is_first or update.state is not before.state:
         text = update.reason or ("connected to the swarm" if is_first else "the swarm responds again")
-        yield EventSeen(Event(time.time(), context, 0, "gap", text, data={"derived": True}))
+        yield EventSeen(
+            Event(time.time(), context, 0, EventKind.GAP.value, text, data=EventData(derived=True).as_dict())
+        )

@@ -6,7 +6,7 @@ import attrs
 
 from swarmtui.console.model.cluster_assessment import ClusterAssessment
 from swarmtui.console.model.task_places import first_few
-from swarmtui.explain.entries import is_truncation
+from swarmtui.objects.event_data import EventName, RaftNote, Truncation
 from swarmtui.objects.events import Event
 from swarmtui.objects.older_wording import without_condition
 
@@ -69,14 +69,14 @@ class CatchUps:
 
     def apply_event(self, event: Event) -> None:
         # Both ends report a snapshot, and either report can be the first to arrive.
-        if event.data.get("what") in ("snapshot begun", "snapshot installed"):
-            if catch_up := self._unfinished(event.data.get("to", event.node)):
-                catch_up.snapshot = event.data.get("index", event.index)
-        elif is_truncation(event):
+        note = RaftNote.from_event(event)
+        if note and note.what in (EventName.SNAPSHOT_BEGUN, EventName.SNAPSHOT_INSTALLED):
+            if catch_up := self._unfinished(note.to or event.node):
+                catch_up.snapshot = note.index or event.index
+        elif truncation := Truncation.from_event(event):
             catch_up = self._unfinished(event.node)
             if catch_up is not None:
-                entries = event.data.get("entries", ())
-                catch_up.overwritten += tuple(without_condition(text) for _, _, text in entries)
+                catch_up.overwritten += tuple(without_condition(text) for _, _, text in truncation.entries)
 
     def update(self, assessment: ClusterAssessment) -> None:
         """Note which managers are away, and how far those that have returned have come."""

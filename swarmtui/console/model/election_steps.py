@@ -11,11 +11,22 @@ from itertools import groupby
 
 import attrs
 
-from swarmtui.explain.campaigns import pre_vote_asker, starts_pre_vote, without_earlier_attempts
-from swarmtui.explain.elections import describe_reason, new_role
+from swarmtui.explain.campaigns import pre_vote_asker, without_earlier_attempts
+from swarmtui.explain.elections import describe_reason
+from swarmtui.explain.event_fields import (
+    GRANTS,
+    PRE_VOTE_ANSWERS,
+    election_step,
+    reason_operands,
+    recipient,
+    requested_term,
+    starts_pre_vote,
+    winning_votes,
+)
 from swarmtui.explain.explanation import join_names, natural_order
-from swarmtui.explain.faults import REPORT_DELAY_S, why_unreachable
-from swarmtui.objects.events import Event
+from swarmtui.explain.faults import REPORT_DELAY_S, is_fault_or_repair, why_unreachable
+from swarmtui.objects.event_data import EventName, HostFault, RaftRole, ReasonCode, event_name, new_role, reason_code
+from swarmtui.objects.events import Event, EventKind
 
 STEPS_MAX = 12  # split votes can repeat any number of times
 LATER_FAULTS_MAX = 3
@@ -61,8 +72,8 @@ def undecided_term(events: Iterable[Event]) -> int:
     candidacies = []
     for event in events:
         role = new_role(event)
-        if role in ("candidate", "leader"):
-            candidacies.append((event.term, role == "leader"))
+        if role in (RaftRole.CANDIDATE, RaftRole.LEADER):
+            candidacies.append((event.term, role == RaftRole.LEADER))
     term, is_won = max(candidacies, default=(0, True))
     return 0 if is_won else term
 
@@ -70,7 +81,7 @@ def undecided_term(events: Iterable[Event]) -> int:
 def election_steps(events: Iterable[Event]) -> list[ElectionStep]:
     """Return the steps of the last election that had a winner, oldest first, or none if there was no such election."""
     ordered = sorted(events, key=lambda event: event.time)
-    wins = [event for event in ordered if new_role(event) == "leader"]
+    wins = [event for event in ordered if new_role(event) == RaftRole.LEADER]
     if not wins:
         return []
     win = wins[-1]
@@ -79,13 +90,13 @@ def election_steps(events: Iterable[Event]) -> list[ElectionStep]:
     previous_term = previous_win.term if previous_win else 0
     since_previous_win = [event for event in ordered if previous_time < event.time <= win.time]
     campaign = _campaign(since_previous_win, win, previous_term)
-    commits = (event for event in ordered if event.data.get("milestone") == "leading" and event.term == win.term)
+    commits = (event for event in ordered if event_name(event) == EventName.LEADING and event.term == win.term)
     first = campaign[0]
-    faults = [event for event in since_previous_win if event.kind == "fault" and event.time > first.time - AGE_MAX_S]
-    faults = [event for event in faults if event.data.get("kind") != "pace"]  # slow motion causes no election
+    faults = [event for event in since_previous_win if is_fault_or_repair(event)]
+    faults = [event for event in faults if event.time > first.time - AGE_MAX_S]
     cause = _cause(faults, first)
-    order = cause.data.get("order") if cause is not None else None  # shared by the faults of one command
-    causes = [fault for fault in faults if fault is cause or (order and fault.data.get("order") == order)]
+    order = _order(cause) if cause is not None else ""
+    causes = [fault for fault in faults if fault is cause or (order and _order(fault) == order)]
     later_faults = [
         ElectionStep(fault.time, (), fault.text) for fault in faults if fault.time > first.time and fault not in causes
     ]
@@ -115,12 +126,12 @@ def election_steps(events: Iterable[Event]) -> list[ElectionStep]:
 
 
 def notices_closed_port(event: Event) -> bool:
-    return new_role(event) == "follower" and event.data.get("rule") == "dial-refused"
+    return new_role(event) == RaftRole.FOLLOWER and reason_code(event) == ReasonCode.DIAL_REFUSED
 
 
 def began_with_closed_port(events: Iterable[Event]) -> bool:
     """Whether a node started a pre-vote because the leader's port was closed, without waiting for its timer."""
-    return any(starts_pre_vote(event) and event.data.get("rule") == "dial-refused" for event in events)
+    return any(starts_pre_vote(event) and reason_code(event) == ReasonCode.DIAL_REFUSED for event in events)
 
 
 def _redundant_askers(campaign: Sequence[Event]) -> set[str]:
@@ -129,15 +140,15 @@ def _redundant_askers(campaign: Sequence[Event]) -> set[str]:
     A node is not redundant if it became a candidate, or if it was refused because its log is behind.
     """
     askers = [event.node for event in campaign if starts_pre_vote(event)]
-    candidates = {event.node for event in campaign if new_role(event) in ("candidate", "leader")}
-    outdated = {event.data.get("to") for event in campaign if event.data.get("rule") == "log-behind"}
+    candidates = {event.node for event in campaign if new_role(event) in (RaftRole.CANDIDATE, RaftRole.LEADER)}
+    outdated = {recipient(event) for event in campaign if reason_code(event) == ReasonCode.LOG_BEHIND}
     return set(askers).difference(askers[:1], candidates, outdated)
 
 
 def _with_timers(steps: list[ElectionStep], campaign: Sequence[Event], cause: Event) -> list[ElectionStep]:
     """Add a step for the wait, if the election began because a timer ran out."""
     pre_vote = next(filter(starts_pre_vote, campaign), None)
-    if pre_vote is None or pre_vote.data.get("rule") != "timer" or "forced" in pre_vote.data.get("operands", {}):
+    if pre_vote is None or reason_code(pre_vote) != ReasonCode.TIMER or reason_operands(pre_vote).forced:
         return steps
     if pre_vote.time - TIMER_END_S <= cause.time:
         return steps
@@ -149,9 +160,15 @@ def _with_timers(steps: list[ElectionStep], campaign: Sequence[Event], cause: Ev
 def _cause(faults: Sequence[Event], first: Event) -> Event | None:
     """Return the fault that is closest before the election's `first` event."""
     # A node can find the port closed before the kill is reported.
-    latest = first.time + (KILL_REPORT_DELAY_S if first.data.get("rule") == "dial-refused" else 0.0)
+    latest = first.time + (KILL_REPORT_DELAY_S if reason_code(first) == ReasonCode.DIAL_REFUSED else 0.0)
     possible = [fault for fault in reversed(faults) if fault.time <= latest]
     return min(possible, key=lambda fault: abs(fault.time - first.time), default=None)
+
+
+def _order(event: Event) -> str:
+    """Return the value that the faults of one command share, or ""."""
+    fault = HostFault.from_event(event)
+    return fault.order if fault else ""
 
 
 def _still_leads(leader: str, moment: float, events_since_win: Sequence[Event]) -> bool:
@@ -166,17 +183,19 @@ def _campaign(events: Sequence[Event], win: Event, last_term: int) -> list[Event
     oldest = max(pre_vote_times, default=win.time) - AGE_MAX_S
     campaign: list[Event] = []
     pre_votes: set[tuple[object, ...]] = set()
-    of_elections = [event for event in events if event.kind == "election" and not _is_late_answer(event, last_term)]
-    candidates = {event.node for event in of_elections if new_role(event) in ("candidate", "leader")}
+    of_elections = [
+        event for event in events if event.kind == EventKind.ELECTION and not _is_late_answer(event, last_term)
+    ]
+    candidates = {event.node for event in of_elections if new_role(event) in (RaftRole.CANDIDATE, RaftRole.LEADER)}
     is_early = began_with_closed_port(of_elections)
     has_candidate = False
     for event in without_earlier_attempts(of_elections, win.term):
         # A closed port matters only if it starts the election, and not once the cards show votes.
         is_irrelevant_notice = notices_closed_port(event) and (has_candidate or not is_early)
-        is_unused_grant = event.data.get("what") == "pre-vote granted" and event.data.get("to") not in candidates
+        is_unused_grant = event_name(event) == EventName.PRE_VOTE_GRANTED and recipient(event) not in candidates
         if event.time < oldest or is_irrelevant_notice or is_unused_grant or not _describe_action(event):
             continue
-        has_candidate |= new_role(event) == "candidate"
+        has_candidate |= new_role(event) == RaftRole.CANDIDATE
         if asker := pre_vote_asker(event):
             message = event.node, event.term, asker, _act(event)
             if message in pre_votes:
@@ -190,15 +209,15 @@ def _is_late_answer(event: Event, last_term: int) -> bool:
     """Whether the event answers a request of the previous election, which was won without this answer."""
     if not _is_answer(event):
         return False
-    asked_term = event.data.get("asked") or event.data.get("operands", {}).get("asked")
+    asked_term = requested_term(event)
     if not asked_term:
-        is_pre_vote = str(event.data.get("what")).startswith("pre-")
+        is_pre_vote = event_name(event) in PRE_VOTE_ANSWERS
         asked_term = event.term + 1 if is_pre_vote else event.term
-    return bool(asked_term <= last_term)
+    return asked_term <= last_term
 
 
 def _is_answer(event: Event) -> bool:
-    return event.kind == "election" and "to" in event.data
+    return event.kind == EventKind.ELECTION and bool(recipient(event))
 
 
 def _merge_into_steps(events: Sequence[Event], answers: Sequence[Event]) -> list[ElectionStep]:
@@ -207,10 +226,10 @@ def _merge_into_steps(events: Sequence[Event], answers: Sequence[Event]) -> list
     Between two such actions, the nodes that notice the leader's absence come before those that answer a request.
     """
     steps: list[ElectionStep] = []
-    for is_reaction, group in groupby(events, lambda event: _is_answer(event) or new_role(event) == "follower"):
+    for is_reaction, group in groupby(events, lambda event: _is_answer(event) or new_role(event) == RaftRole.FOLLOWER):
         run = list(group)
         if is_reaction:  # keep each node's last answer: it may refuse, notice the leader's absence, and then agree
-            last_reactions = {(event.node, event.data.get("to")): event for event in run}
+            last_reactions = {(event.node, recipient(event)): event for event in run}
             run = sorted(last_reactions.values(), key=_is_answer)
         by_action: dict[str, list[Event]] = {}
         for event in run:
@@ -228,19 +247,19 @@ def _merge_into_steps(events: Sequence[Event], answers: Sequence[Event]) -> list
 
 def _act(event: Event) -> Act:
     if _is_answer(event):
-        return Act.GRANT if event.data["what"] in ("vote granted", "pre-vote granted") else Act.REFUSE
-    if starts_pre_vote(event) or new_role(event) == "candidate":
+        return Act.GRANT if event_name(event) in GRANTS else Act.REFUSE
+    if starts_pre_vote(event) or new_role(event) == RaftRole.CANDIDATE:
         return Act.ASK
-    return Act.OTHER if new_role(event) == "follower" else Act.LEAD
+    return Act.OTHER if new_role(event) == RaftRole.FOLLOWER else Act.LEAD
 
 
 def _targets(event: Event, answers: Sequence[Event]) -> set[str]:
     """Return the nodes that the event's node has answered, or those that answered its request."""
     if _is_answer(event):
-        return {event.data["to"]}
+        return {recipient(event)}
     if _act(event) is not Act.ASK:
         return set()
-    received = (answer for answer in answers if answer.data["to"] == event.node)
+    received = (answer for answer in answers if recipient(answer) == event.node)
     if starts_pre_vote(event):
         return {answer.node for answer in received if pre_vote_asker(answer) and answer.term <= event.term}
     return {answer.node for answer in received if not pre_vote_asker(answer) and answer.term == event.term}
@@ -251,40 +270,39 @@ def _describe_late_votes(event: Event, answers: Sequence[Event]) -> str:
 
     The winner's card counts these votes too, so it would otherwise seem to contradict the step.
     """
-    if new_role(event) != "leader" or not event.data.get("votes"):
+    if new_role(event) != RaftRole.LEADER or not winning_votes(event):
         return ""
-    cast = (answer for answer in answers if answer.data.get("what") == "vote granted" and answer.time <= event.time)
-    voters = {vote.node for vote in cast if (vote.term, vote.data["to"]) == (event.term, event.node)}
-    late_voters = voters.difference(event.data["votes"])
+    cast = (answer for answer in answers if event_name(answer) == EventName.VOTE_GRANTED and answer.time <= event.time)
+    voters = {vote.node for vote in cast if (vote.term, recipient(vote)) == (event.term, event.node)}
+    late_voters = voters.difference(winning_votes(event))
     return f", before it heard from {join_names(late_voters)}" if late_voters else ""
 
 
 def _describe_action(event: Event) -> str:
     """Say what the node did, in words that also suit several nodes. Return "" for an event that is left out."""
-    data = event.data
-    to = event.data.get("to")
+    to = recipient(event)
     if starts_pre_vote(event):
         return f"asked who would vote for it: {describe_reason(event)}"
-    match new_role(event) or data.get("what") or data.get("milestone"):
-        case "follower" if data.get("rule") == "dial-refused":
+    match election_step(event):
+        case RaftRole.FOLLOWER if reason_code(event) == ReasonCode.DIAL_REFUSED:
             return "noticed that the leader's port is closed"
-        case "follower" if data.get("rule") == "contact-lost":
+        case RaftRole.FOLLOWER if reason_code(event) == ReasonCode.CONTACT_LOST:
             return "stepped down: no majority answers"
-        case "pre-vote granted":
+        case EventName.PRE_VOTE_GRANTED:
             return f"would vote for {to}"
-        case "candidate" if data.get("rule") == "transfer-asked":
+        case RaftRole.CANDIDATE if reason_code(event) == ReasonCode.TRANSFER_ASKED:
             return f"started term {event.term} and asked for votes: {describe_reason(event)}"
-        case "candidate":
+        case RaftRole.CANDIDATE:
             return f"started term {event.term}, voted for itself and asked for votes"
-        case "vote granted":
+        case EventName.VOTE_GRANTED:
             return f"voted for {to}"
-        case "vote refused" | "pre-vote refused" if to:
+        case EventName.VOTE_REFUSED | EventName.PRE_VOTE_REFUSED if to:
             return f"refused {to}: {describe_reason(event, to)}"
-        case "leader":
-            votes = natural_order(data.get("votes", ()))
+        case RaftRole.LEADER:
+            votes = natural_order(winning_votes(event))
             if votes:
                 return f"won term {event.term} with the votes of {join_names(votes)}"
             return f"won term {event.term}"
-        case "leading":
+        case EventName.LEADING:
             return f"committed the first entry of term {event.term}: writes work"
     return ""

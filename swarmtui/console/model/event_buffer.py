@@ -10,7 +10,8 @@ from typing import TypeVar
 
 from swarmtui.console.model.row_filter import row_filter
 from swarmtui.explain.event_fields import brief_text
-from swarmtui.objects.events import Event
+from swarmtui.objects.event_data import EventName, RaftNote, event_name, is_derived, recorded_state, reported_state
+from swarmtui.objects.events import Event, EventKind
 from swarmtui.util.screen_text import one_line
 
 EVENTS_MAX = 5000
@@ -45,7 +46,7 @@ class EventBuffer:
 
 def event_text(event: Event) -> str:
     """Return an event's text without the leading node and kind, which have their own columns."""
-    if event.data.get("derived"):  # a Docker swarm event: do not shorten its error text
+    if is_derived(event):  # a Docker swarm event: do not shorten its error text
         return one_line(event.text.removeprefix(f"{event.kind} "))
     return one_line(brief_text(event).removeprefix(f"{event.node} ").removeprefix(f"{event.kind} "))
 
@@ -68,9 +69,9 @@ def merge_repeats(events: Reversible[Event], limit: int) -> tuple[list[Event], d
     counts: Counter[int] = Counter()
     fault_count = 0  # events are never merged across a fault
     for event in islice(reversed(events), MERGED_EVENTS_MAX):
-        if event.kind == "fault":
+        if event.kind == EventKind.FAULT:
             fault_count += 1
-        if event.data.get("what") == "pre-vote granted":
+        if event_name(event) == EventName.PRE_VOTE_GRANTED:
             continue
         subject = fault_count, *_merge_key(event)
         if subject not in by_subject and len(by_subject) == limit:
@@ -78,22 +79,22 @@ def merge_repeats(events: Reversible[Event], limit: int) -> tuple[list[Event], d
         newest = by_subject.setdefault(subject, event)
         if not _is_task_step(event):
             counts[id(newest)] += 1
-        elif "state" in event.data and newest.data.get("recorded") == event.data["state"]:
+        elif (state := reported_state(event)) and recorded_state(newest) == state:
             by_subject[subject] = event  # show the agent's own event, not the leader's record of the same state
     return sorted(by_subject.values(), key=attrgetter("time"), reverse=True)[::-1], counts
 
 
 def _is_task_step(event: Event) -> bool:
     """Whether the event reports a task's new state, as seen by its agent or as recorded by the leader."""
-    return event.kind == "task" and ("state" in event.data or "recorded" in event.data)
+    return event.kind == EventKind.TASK and bool(reported_state(event) or recorded_state(event))
 
 
 def _merge_key(event: Event) -> tuple[object, ...]:
     """Return a value that is equal for the events that count as repeats of each other."""
     if _is_task_step(event):
         return (event.object,)
-    if event.kind == "election" and "what" in event.data:  # ignore the text, which contains varying durations
-        fields = [event.data.get(key) for key in ("what", "to", "by", "rule")]
-        operands = [str(value) for key, value in event.data.get("operands", {}).items() if not key.endswith("_ms")]
-        return event.node, event.term, *fields, *operands
+    if event.kind == EventKind.ELECTION and (note := RaftNote.from_event(event)):
+        # Ignore the text, which contains varying durations.
+        operands = [str(value) for key, value in (note.operands or {}).items() if not key.endswith("_ms")]
+        return event.node, event.term, note.what, note.to, note.by, note.rule, *operands
     return event.node, event.text

@@ -33,9 +33,9 @@ from swarmtui.console.model.swarm_assessment import SWARM_PROFILE, SwarmAssessme
 from swarmtui.console.model.task_moves import MoveTracker
 from swarmtui.console.model.traffic_marks import traffic_marks
 from swarmtui.console.model.write_rate import WriteRate
-from swarmtui.explain.entries import is_truncation
-from swarmtui.explain.event_fields import event_subtype
-from swarmtui.objects.events import Event
+from swarmtui.explain.event_fields import event_subtype, recipient, voters_at_win, winning_votes
+from swarmtui.objects.event_data import EventName, Truncation, event_name, new_role
+from swarmtui.objects.events import Event, EventKind
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.records import Cluster, Node, Service, Task
 from swarmtui.objects.reported_ends import ReportedEnds
@@ -243,11 +243,13 @@ class Model:
         self.reasons.add_event(event)
         if self.reported_ends.apply_event(event):
             self._is_table_current = False
-        if is_truncation(event):
-            self.log.record_truncation(event.node, event.data.get("entries", ()))
-        if event.kind == "host" and event_subtype(event) == "shutdown" and self.host is not None:
+        if truncation := Truncation.from_event(event):
+            self.log.record_truncation(event.node, truncation.entries)
+        if event.kind == EventKind.HOST and event_subtype(event) == EventName.SHUTDOWN and self.host is not None:
             self.down_host_pid = self.host.pid
-        condition = CONDITION_OF_RAFT_ROLE.get(str(event.data.get("role"))) if event.kind == "election" else None
+        role = new_role(event)
+        name = event_name(event)
+        condition = CONDITION_OF_RAFT_ROLE.get(role) if role else None
         if condition is not None:
             node = self._node(event.node)
             if node is not None:
@@ -255,11 +257,11 @@ class Model:
         if condition is NodeCondition.LEADER:
             span = self.leaderships.record_leader(event.node, event.term, event.time)
             span.won_at = event.time
-            span.votes = tuple(event.data.get("votes", ()))
-            span.voters = tuple(event.data.get("voters", ()))
-        elif event.kind == "election" and event.data.get("what") == "vote granted" and "to" in event.data:
-            self.leaderships.record_vote(event.node, event.data["to"], event.term, event.time)
-        elif event.kind == "raft" and event.data.get("milestone") == "leading":
+            span.votes = tuple(winning_votes(event))
+            span.voters = tuple(voters_at_win(event))
+        elif name == EventName.VOTE_GRANTED and recipient(event):
+            self.leaderships.record_vote(event.node, recipient(event), event.term, event.time)
+        elif name == EventName.LEADING:
             self.leaderships.record_write(event.term, event.time)
         self.incident_tracker.apply_event(event, lambda: self.state(now))
         if condition is NodeCondition.LEADER:

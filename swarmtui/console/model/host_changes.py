@@ -12,7 +12,9 @@ import attrs
 
 from swarmtui.explain.event_fields import partition_sides
 from swarmtui.explain.faults import POWER_STATES
+from swarmtui.objects.event_data import FaultAction, HostFault, PowerChange
 from swarmtui.objects.events import Event
+from swarmtui.objects.fault_kinds import FaultKind
 from swarmtui.wire.host_calls import FaultReport, HostReport, Power
 
 POWER_BY_NAME = {power.value: power for power in Power}
@@ -81,20 +83,20 @@ class HostChanges:
 
     def from_event(self, event: Event) -> list[HostChange]:
         """Return the changes that the event reports and that were not reported before."""
-        is_fault = event.kind == "fault" and "id" in event.data
-        power = None
-        if event.kind == "host":
-            power = POWER_BY_NAME.get(event.data.get("power", ""))
-        if not (is_fault or power) or self._is_repeated(event):
+        fault = HostFault.from_event(event)
+        process = PowerChange.from_event(event)
+        power = POWER_BY_NAME.get(process.power) if process else None
+        if not (fault or power) or self._is_repeated(event):
             return []
         self._last_event = event.seq, event.time
-        if power is not None:
-            node = event.data["node"]
+        if process and power:
+            node = process.node
             if event.time < self._reported_power_since.get(node, 0.0):
                 return []  # a report has already shown this change, or a later one
             self._reported_power_since.pop(node, None)
             return list(self._change_power(node, power, event.time))
-        change = _fault_of_event(event)
+        assert fault is not None
+        change = _fault_of_event(event, fault)
         if (type(change), change.id) in self._changes_awaiting_event:
             self._changes_awaiting_event.remove((type(change), change.id))
             return []
@@ -148,17 +150,17 @@ class HostChanges:
 
     def _wakes_only_to_stop(self, node: str, before: Power) -> bool:
         """Whether a paused node was resumed only so that it can be stopped."""
-        stops = (fault for fault in self.in_force.values() if fault.kind == "stop")
+        stops = (fault for fault in self.in_force.values() if fault.kind == FaultKind.STOP)
         return before is Power.PAUSED and any(node in fault.nodes for fault in stops)
 
 
-def _fault_of_event(event: Event) -> FaultChange:
-    data = event.data
-    nodes = tuple(data["nodes"])
-    sides = partition_sides(event) if nodes and data["kind"] == "partition" else []
-    change_class = {"begin": FaultBegan, "end": FaultEnded}.get(data["action"], FaultChanged)
+def _fault_of_event(event: Event, fault: HostFault) -> FaultChange:
+    nodes = tuple(fault.nodes)
+    sides = partition_sides(fault, event.text) if nodes and fault.kind == FaultKind.PARTITION else []
+    classes: dict[str, type[FaultChange]] = {FaultAction.BEGIN: FaultBegan, FaultAction.END: FaultEnded}
+    change_class = classes.get(fault.action, FaultChanged)
     named_sides = tuple(frozenset(side.intersection(nodes)) for side in sides)
-    return change_class(event.time, data["id"], data["kind"], event.text, nodes, named_sides, data.get("order", ""))
+    return change_class(event.time, fault.id, fault.kind, event.text, nodes, named_sides, fault.order)
 
 
 def _fault_of_report(fault: FaultReport) -> FaultChange:

@@ -38,13 +38,25 @@ from swarmtui.console.model.task_moves import TaskMove
 from swarmtui.explain.faults import POWER_STATES
 from swarmtui.health.partitions import main_side_first
 from swarmtui.health.quorum import QuorumHealth
-from swarmtui.objects.events import Event
+from swarmtui.objects.event_data import (
+    EventName,
+    HostFault,
+    NewSnapshot,
+    RaftRole,
+    ReasonCode,
+    TaskSignal,
+    event_name,
+    new_role,
+    reason_code,
+)
+from swarmtui.objects.events import Event, EventKind
+from swarmtui.objects.fault_kinds import FaultKind
 from swarmtui.wire.host_calls import HostReport
 
 OUTAGES_MAX = 12
 SETTLES_AFTER_S = 30.0  # an incident is closed once writes have worked for this long
 HEARD_LATE_S = 1.0  # nodes may react to a fault or its healing this long before the host reports it
-STARTUP_RULES = (None, "genesis", "only-voter")  # an election for one of these reasons gets no row
+STARTUP_RULES = ("", ReasonCode.GENESIS, ReasonCode.ONLY_VOTER)  # an election for one of these reasons gets no row
 
 Measured = Incident | Recovery | Drain
 
@@ -130,14 +142,15 @@ class IncidentTracker:
     def apply_event(self, event: Event, state: Callable[[], ClusterState]) -> None:
         """Begin a row if the event deserves one. Few do, so `state` is computed only then."""
         self.catch_ups.apply_event(event)
-        if event.data.get("what") == "snapshot taken":
+        if event_name(event) == EventName.SNAPSHOT_TAKEN:
             self._report_snapshot(event, state().assessment)
-        elif event.kind == "election" and event.data.get("role") == "leader":
-            if event.data.get("rule") not in STARTUP_RULES:
+        elif new_role(event) == RaftRole.LEADER:
+            if reason_code(event) not in STARTUP_RULES:
                 self._unreported_wins = [*self._unreported_wins[-LEADERSHIPS_MAX:], event]
-        elif event.kind == "fault" and event.object and "id" not in event.data:  # a signal to one task
+        elif event.kind == EventKind.FAULT and event.object and not HostFault.from_event(event):  # a signal to one task
             if self._is_after_opening(event.time):
-                self.write_note(event.time, _task_fault_text(event), "warn", task=event.data.get("task", ""))
+                signal = TaskSignal.from_event(event) or TaskSignal()
+                self.write_note(event.time, _task_fault_text(signal) or event.text, "warn", task=signal.task)
         elif changes := self._host_changes.from_event(event):
             self._apply_changes(changes, state())
 
@@ -166,7 +179,7 @@ class IncidentTracker:
                 self.open_incident(Incident(time, "exited unexpectedly", (node,)), state)
             case NodeReturned(time, node, was_paused):
                 self._open_recovery(Recovery(time, returned={node: "resumed" if was_paused else "started"}), state)
-            case FaultChange(kind="pace"):
+            case FaultChange(kind=FaultKind.PACE):
                 pass  # slow motion breaks nothing, and the header shows it
             case FaultBegan() if change.nodes:
                 self.open_incident(_incident_of(change, state.assessment), state)
@@ -335,7 +348,8 @@ class IncidentTracker:
     def _report_snapshot(self, event: Event, assessment: ClusterAssessment) -> None:
         """Write a row for a Raft snapshot, unless the cluster has only one voter."""
         if len(assessment.voters) > 1 and self._is_after_opening(event.time):
-            steps = [f"it keeps its log from entry {event.data['first']} on"] if "first" in event.data else []
+            snapshot = NewSnapshot.from_event(event)
+            steps = [f"it keeps its log from entry {snapshot.first} on"] if snapshot else []
             text = f"{event.node} took a snapshot up to entry {event.index}"
             self.write_note(event.time, text, "good", *steps, nodes=(event.node,))
 
@@ -378,7 +392,7 @@ class IncidentTracker:
         age_s = assessment.now - win.time
         if win.term in self._reported_terms or age_s > SHOWN_FOR_S:
             return True
-        if win.data["rule"] == "dial-refused" and age_s < HEARD_LATE_S:
+        if reason_code(win) == ReasonCode.DIAL_REFUSED and age_s < HEARD_LATE_S:
             return False  # the host is about to report the old leader's death
         if not self._is_after_opening(win.time):
             leadership = assessment.leadership
@@ -425,7 +439,7 @@ class IncidentTracker:
 
 def _incident_of(fault: FaultChange, assessment: ClusterAssessment) -> Incident:
     opened = Incident(fault.time, POWER_STATES.get(fault.kind, ""), fault.nodes, (fault.id,), command_id=fault.order)
-    if fault.kind == "partition":
+    if fault.kind == FaultKind.PARTITION:
         _, *others = main_side_first(fault.sides or assessment.partition_sides, assessment.voters)
         cut_off = frozenset[str]().union(*others)
         opened.verb = incident.CUT_OFF
@@ -437,7 +451,7 @@ def _incident_of(fault: FaultChange, assessment: ClusterAssessment) -> Incident:
     return opened
 
 
-def _task_fault_text(event: Event) -> str:
-    """Describe a signal to a task as a node's fault is described: `web.1 paused`."""
-    verb = {**POWER_STATES, "resume": "resumed"}.get(event.data.get("signal", ""))
-    return f"{event.data['task']} {verb}" if verb else event.text
+def _task_fault_text(signal: TaskSignal) -> str:
+    """Describe a signal to a task as a node's fault is described: `web.1 paused`. Return "" for an unknown one."""
+    verb = {**POWER_STATES, "resume": "resumed"}.get(signal.signal)
+    return f"{signal.task} {verb}" if verb else ""

@@ -8,6 +8,7 @@ from collections.abc import Mapping
 import attrs
 
 from swarmtui.health.quorum import PRE_VOTE
+from swarmtui.objects.event_data import RaftRole
 
 
 class NodeCondition(enum.Enum):
@@ -67,11 +68,11 @@ _RESPONDING = frozenset(
 )
 
 CONDITION_OF_RAFT_ROLE: Mapping[str, NodeCondition] = {
-    "leader": NodeCondition.LEADER,
-    "follower": NodeCondition.FOLLOWER,
-    "pre-candidate": NodeCondition.PRE_CANDIDATE,
-    "candidate": NodeCondition.CANDIDATE,
-    "learner": NodeCondition.LEARNER,
+    RaftRole.LEADER: NodeCondition.LEADER,
+    RaftRole.FOLLOWER: NodeCondition.FOLLOWER,
+    RaftRole.PRE_CANDIDATE: NodeCondition.PRE_CANDIDATE,
+    RaftRole.CANDIDATE: NodeCondition.CANDIDATE,
+    RaftRole.LEARNER: NodeCondition.LEARNER,
     "": NodeCondition.WORKER,
 }
 

@@ -14,9 +14,11 @@ from swarmtui.console.model.incident_tracker import HEARD_LATE_S, SETTLES_AFTER_
 from swarmtui.console.model.recovery import Recovery
 from swarmtui.explain.elections import describe_leaderless_terms, describe_win, find_win
 from swarmtui.explain.entries import describe_truncations, is_truncation
+from swarmtui.explain.event_fields import PRE_VOTE_ANSWERS
 from swarmtui.explain.facts import Facts, ReportedRaftState
 from swarmtui.explain.tasks import why_not_replaced
-from swarmtui.objects.events import Event
+from swarmtui.objects.event_data import event_name
+from swarmtui.objects.events import Event, EventKind
 from swarmtui.objects.membership import node_of
 from swarmtui.objects.records import Record
 
@@ -46,8 +48,8 @@ class Reasons:
         self._events: deque[Event] = deque(maxlen=EVENTS_KEPT)
 
     def add_event(self, event: Event) -> None:
-        is_answer_to_pre_vote = event.data.get("what") in ("pre-vote granted", "pre-vote refused")
-        if (event.kind in ("election", "fault") and not is_answer_to_pre_vote) or is_truncation(event):
+        is_answer_to_pre_vote = event_name(event) in PRE_VOTE_ANSWERS
+        if (event.kind in (EventKind.ELECTION, EventKind.FAULT) and not is_answer_to_pre_vote) or is_truncation(event):
             self._events.append(event)
 
     def with_reasons(self, banner: Banner, measured: Measured | None, facts: Facts) -> Banner:

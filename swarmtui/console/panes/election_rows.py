@@ -16,14 +16,27 @@ import attrs
 from swarmtui.console.model.election_steps import began_with_closed_port, notices_closed_port
 from swarmtui.console.panes.sequence_diagram import DiagramRow
 from swarmtui.explain.campaigns import without_earlier_attempts
-from swarmtui.explain.elections import describe_reason, new_role
+from swarmtui.explain.elections import describe_reason
+from swarmtui.explain.event_fields import (
+    GRANTS,
+    PRE_VOTE_ANSWERS,
+    PRE_VOTE_STARTS,
+    candidate_of,
+    election_step,
+    reason_operands,
+    recipient,
+    requested_term,
+    voter_of,
+    voters_at_win,
+    winning_votes,
+)
 from swarmtui.explain.explanation import join_names, natural_order
 from swarmtui.explain.faults import is_dropped
-from swarmtui.objects.events import Event
+from swarmtui.objects.event_data import EventName, RaftNote, RaftRole, ReasonCode, new_role, reason_code
+from swarmtui.objects.events import Event, EventKind
 
-PRE_VOTE_STARTS = ("pre-candidate", "pre-vote asked again")
-ANSWERS = ("vote granted", "vote refused", "pre-vote granted", "pre-vote refused")
-LEADER_LOSSES = ("dial-refused", "contact-lost")
+ANSWERS = (EventName.VOTE_GRANTED, EventName.VOTE_REFUSED, *PRE_VOTE_ANSWERS)
+LEADER_LOSSES = (ReasonCode.DIAL_REFUSED, ReasonCode.CONTACT_LOST)
 
 
 def elections_in(events: Iterable[Event]) -> dict[int, list[Event]]:
@@ -31,42 +44,49 @@ def elections_in(events: Iterable[Event]) -> dict[int, list[Event]]:
 
     An answer that a fault dropped gets the field `dropped`.
     """
-    by_time = sorted((event for event in events if event.kind in ("election", "fault")), key=lambda event: event.time)
-    faults = [event for event in by_time if event.kind == "fault"]
+    relevant = (event for event in events if event.kind in (EventKind.ELECTION, EventKind.FAULT))
+    by_time = sorted(relevant, key=lambda event: event.time)
+    faults = [event for event in by_time if event.kind == EventKind.FAULT]
     terms: defaultdict[int, list[Event]] = defaultdict(list)
     pre_vote_terms: dict[str, int] = {}  # the term of each node's latest pre-vote
     for event in by_time:
-        if event.kind != "election":
+        if event.kind != EventKind.ELECTION:
             continue
-        step = _election_step(event)
-        data = event.data
-        asked_term = data.get("asked") or data.get("operands", {}).get("asked")
+        step = election_step(event)
+        asked_term = requested_term(event)
         if step in PRE_VOTE_STARTS:
             term = pre_vote_terms[event.node] = event.term + 1
         elif step in ANSWERS and asked_term:
             term = asked_term
-        elif step.startswith("pre-vote"):
-            term = pre_vote_terms.get(data.get("to", event.node), event.term + 1)
-        elif step == "vote refused":  # a voter in contact with its leader does not adopt the candidate's term
-            term = max(event.term, pre_vote_terms.get(data.get("to", ""), 0))
-        elif step == "follower" and data.get("rule") in LEADER_LOSSES:  # it has lost the leader of the term before
-            term = event.term + 1
+        elif step in PRE_VOTE_ANSWERS:
+            term = pre_vote_terms.get(candidate_of(event), event.term + 1)
+        elif step == EventName.VOTE_REFUSED:  # a voter in contact with its leader does not adopt the candidate's term
+            term = max(event.term, pre_vote_terms.get(recipient(event), 0))
+        elif step == RaftRole.FOLLOWER and reason_code(event) in LEADER_LOSSES:
+            term = event.term + 1  # it has lost the leader of the term before
         else:
             term = event.term
-        is_lost = step in ANSWERS and "to" in data and is_dropped(event.node, data["to"], event.time, faults)
-        terms[term].append(attrs.evolve(event, data={**data, "dropped": True}) if is_lost else event)
-    contested = (*PRE_VOTE_STARTS, *ANSWERS, "candidate", "leader")
+        terms[term].append(_marked_if_dropped(event, faults) if step in ANSWERS else event)
+    contested = (*PRE_VOTE_STARTS, *ANSWERS, RaftRole.CANDIDATE, RaftRole.LEADER)
     elections = {}
     for term in sorted(terms):
-        if any(_election_step(event) in contested for event in terms[term]):
+        if any(election_step(event) in contested for event in terms[term]):
             elections[term] = without_earlier_attempts(terms[term], term, terms.get(term - 1, ()))
     return elections
+
+
+def _marked_if_dropped(answer: Event, faults: Sequence[Event]) -> Event:
+    note = RaftNote.from_event(answer)
+    if note and note.to and is_dropped(answer.node, note.to, answer.time, faults):
+        note.dropped = True
+        return attrs.evolve(answer, data=note.as_dict())
+    return answer
 
 
 def participants(events: Sequence[Event]) -> list[str]:
     """Return the nodes that took part in an election, and the voters that its winner names."""
     names = [name for _, row in election_rows(events) for name in (row.source, row.target) if name]
-    return natural_order([*names, *(name for event in events for name in event.data.get("voters", ()))])
+    return natural_order([*names, *(name for event in events for name in voters_at_win(event))])
 
 
 def election_rows(events: Sequence[Event]) -> Iterator[tuple[float, DiagramRow]]:
@@ -76,13 +96,13 @@ def election_rows(events: Sequence[Event]) -> Iterator[tuple[float, DiagramRow]]
     events = _leader_first(events)
     arrived, repeated = _match_answers(events)
     # Draw the request before the voter's change of term, because the request caused that change.
-    answers = {(event.node, event.seq, event.data.get("to")) for event in events if _election_step(event) in ANSWERS}
+    answers = {(event.node, event.seq, recipient(event)) for event in events if election_step(event) in ANSWERS}
     in_new_term: set[tuple[str, int]] = set()
     for position, event in enumerate(events):
-        sender = event.data.get("operands", {}).get("of", "")
+        sender = reason_operands(event).of
         if position in repeated:
             continue
-        if event.data.get("rule") == "newer-term" and (event.node, event.seq + 1, sender) in answers:
+        if reason_code(event) == ReasonCode.NEWER_TERM and (event.node, event.seq + 1, sender) in answers:
             in_new_term.add((event.node, event.seq + 1))
         else:
             rows = _event_to_rows(event, has_arrived=position in arrived)
@@ -116,69 +136,64 @@ def _match_answers(events: Sequence[Event]) -> tuple[set[int], set[int]]:
     the voter's event counts as arrived and the candidate's is the duplicate. A vote has also arrived if the winner
     lists its voter.
     """
-    wins = (event for event in events if new_role(event) == "leader")
-    counted = {(voter, win.node) for win in wins for voter in win.data.get("votes", ())}
+    wins = (event for event in events if new_role(event) == RaftRole.LEADER)
+    counted = {(voter, win.node) for win in wins for voter in winning_votes(win)}
     unconfirmed: defaultdict[tuple[str, str, str], list[int]] = defaultdict(list)
     arrived: set[int] = set()
     repeated: set[int] = set()
     for position, event in enumerate(events):
-        step = _election_step(event)
-        data = event.data
+        step = election_step(event)
         if step not in ANSWERS:
             continue
-        if "by" in data:
-            if sent := unconfirmed[data["by"], event.node, step]:
+        if voter_of(event) != event.node:
+            if sent := unconfirmed[voter_of(event), event.node, step]:
                 repeated.add(position)
             arrived.add(sent.pop() if sent else position)
-        elif step == "vote granted" and (event.node, data.get("to")) in counted:
+        elif step == EventName.VOTE_GRANTED and (event.node, recipient(event)) in counted:
             arrived.add(position)
         else:
-            unconfirmed[event.node, data.get("to", ""), step].append(position)
+            unconfirmed[event.node, recipient(event), step].append(position)
     return arrived, repeated
 
 
 def _leader_first(events: Sequence[Event]) -> list[Event]:
     """Put the leader's win before its followers' reports, which can have earlier timestamps."""
-    first_heard_at = min((event.time for event in events if event.data.get("rule") == "leader-heard"), default=math.inf)
+    heard_times = (event.time for event in events if reason_code(event) == ReasonCode.LEADER_HEARD)
+    first_heard_at = min(heard_times, default=math.inf)
     retimed = []
     for event in events:
-        is_win = _election_step(event) == "leader"
+        is_win = election_step(event) == RaftRole.LEADER
         retimed.append(attrs.evolve(event, time=min(event.time, first_heard_at)) if is_win else event)
-    return sorted(retimed, key=lambda event: (event.time, event.data.get("rule") == "leader-heard"))
-
-
-def _election_step(event: Event) -> str:
-    """Return the node's new role, or else what it did, such as `vote granted`."""
-    return new_role(event) or str(event.data.get("what", ""))
+    return sorted(retimed, key=lambda event: (event.time, reason_code(event) == ReasonCode.LEADER_HEARD))
 
 
 def _event_to_rows(event: Event, *, has_arrived: bool) -> list[DiagramRow]:
     node = event.node
-    step = _election_step(event)
-    data = event.data
+    step = election_step(event)
     if step in ANSWERS:
-        voter = data.get("by", node)
-        candidate = data.get("to", node)
-        request = DiagramRow(candidate, voter, "PreVote" if step.startswith("pre-") else "RequestVote")
+        voter = voter_of(event)
+        candidate = candidate_of(event)
+        request = DiagramRow(candidate, voter, "PreVote" if step in PRE_VOTE_ANSWERS else "RequestVote")
         answer = DiagramRow(voter, candidate, step, ink="good")
-        if not step.endswith("granted"):
+        if step not in GRANTS:
             answer = DiagramRow(voter, candidate, f"{step}:", describe_reason(event, candidate), "bad")
-        is_lost = not has_arrived and bool(data.get("dropped"))
+        note = RaftNote.from_event(event)
+        is_lost = not has_arrived and note is not None and note.dropped
         answer = attrs.evolve(answer, lost=is_lost, in_flight=not (has_arrived or is_lost))
-        if not step.startswith("pre-"):
+        if step not in PRE_VOTE_ANSWERS:
             return [request, answer]
-        refusal = (voter, data.get("rule")) if answer.detail else None
+        refusal = (voter, reason_code(event)) if answer.detail else None
         group = candidate, refusal, answer.lost, answer.in_flight
         return [attrs.evolve(request, group=(candidate, "request")), attrs.evolve(answer, group=group)]
     if step in PRE_VOTE_STARTS:
         text = f"{node} starts a pre-vote:"
         return [DiagramRow(node, "", text, describe_reason(event), "candidate", glyph="△", group=node)]
-    if step == "candidate":
+    if step == RaftRole.CANDIDATE:
         return [DiagramRow(node, "", f"{node} becomes a candidate", "and votes for itself", "candidate", glyph="▲")]
-    if step == "leader":
-        votes = f"with the votes of {join_names(data['votes'])}" if data.get("votes") else ""
+    if step == RaftRole.LEADER:
+        votes = f"with the votes of {join_names(winning_votes(event))}" if winning_votes(event) else ""
         return [DiagramRow(node, "", f"{node} becomes leader", votes, "leader", glyph="◆")]
-    leader = data.get("operands", {}).get("leader") if data.get("rule") == "leader-heard" else None
+    leader = reason_operands(event).leader if reason_code(event) == ReasonCode.LEADER_HEARD else None
     if leader:
         return [DiagramRow(leader, node, f"{node} hears from leader {leader}", ink="follower")]
     if new_role(event):

@@ -8,21 +8,21 @@ from swarmtui.console.drawing.ink import Line, Pen
 from swarmtui.console.model.event_buffer import EVENTS_MAX, event_columns, event_text, filter_events, merge_repeats
 from swarmtui.console.panes.stream_pane import StreamPane
 from swarmtui.console.view import View
-from swarmtui.objects.events import Event
+from swarmtui.objects.events import Event, EventKind
 from swarmtui.util.durations import clock_text
 
 NODE_WIDTH = 5
 KIND_WIDTH = len("election")
-KIND_INKS = {
-    "election": "key",
-    "raft": "quiet",
-    "node": "strong",
-    "service": "strong",
-    "task": "",
-    "fault": "bad",
-    "refused": "bad",
-    "gap": "unsure",  # events were missed, the machine was suspended, or a swarm's connection changed
-    "host": "quiet",
+KIND_INKS: dict[str, str] = {
+    EventKind.ELECTION: "key",
+    EventKind.RAFT: "quiet",
+    EventKind.NODE: "strong",
+    EventKind.SERVICE: "strong",
+    EventKind.TASK: "",
+    EventKind.FAULT: "bad",
+    EventKind.REFUSED: "bad",
+    EventKind.GAP: "unsure",  # events were missed, the machine was suspended, or a swarm's connection changed
+    EventKind.HOST: "quiet",
 }
 
 

@@ -8,13 +8,14 @@ from swarmtui.console.drawing.ink import Line, Pen, Span, one_line, to_ascii
 from swarmtui.console.model.event_buffer import event_text
 from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.console.view import TimeView, View
+from swarmtui.objects.events import EventKind
 from swarmtui.util.durations import clock_text
 
 LANDMARKS: dict[str, Span] = {
-    "node": ("◆", "leader"),
-    "gap": ("✗", "bad"),
-    "election": ("◆", "leader"),
-    "fault": ("✗", "bad"),
+    EventKind.NODE: ("◆", "leader"),
+    EventKind.GAP: ("✗", "bad"),
+    EventKind.ELECTION: ("◆", "leader"),
+    EventKind.FAULT: ("✗", "bad"),
     "marker": ("▪", "strong"),
 }
 """The symbol for each kind of event. If several share a cell, the one listed last is shown.

@@ -32,6 +32,8 @@ from swarmtui.host.events import EventRing
 from swarmtui.host.network.callers import RECENT_MAX
 from swarmtui.host.network.containers import LIST_TIMEOUT_S
 from swarmtui.host.network.task_index import ANCESTORS_MAX
+from swarmtui.objects.event_data import PortNotice
+from swarmtui.objects.events import EventKind
 from swarmtui.platforms.connections import HIDDEN, Ends, find_socket_owners
 from swarmtui.platforms.containers import container_of_process
 from swarmtui.platforms.processes import read_process
@@ -165,7 +167,7 @@ class PortGuard:
             return
         self._reported_at[key] = now
         text = f"port {port} refused a task of the temporary cluster {cluster.name}; a test must use its own port"
-        self._events.emit("host", text, data={"port": port})
+        self._events.emit(EventKind.HOST, text, data=PortNotice(port=port))
 
 
 async def _has_ended_without_data(client: trio.SocketStream) -> bool:

@@ -24,6 +24,8 @@ from swarmtui.host.network.coverage import Coverage
 from swarmtui.host.network.proxy import FaultProxy
 from swarmtui.host.network.tally import FaultEffect
 from swarmtui.host.network.task_index import TaskIndex, get_place
+from swarmtui.objects.event_data import FaultWarning
+from swarmtui.objects.events import EventKind
 from swarmtui.objects.stacks import stack_of
 from swarmtui.objects.traffic import OUTSIDE_PLACE, TrafficRule
 from swarmtui.platforms.connections import Ends
@@ -89,7 +91,7 @@ class TaskNetwork:
             cluster_id,
             lambda: self._list_containers(self._build_task_index(), with_others=True),
             lambda task: get_place(task, view()),
-            lambda text: events.emit("host", text),
+            lambda text: events.emit(EventKind.HOST, text),
         )
         self._faults: dict[int, _AppliedFault] = {}  # by ID, oldest first
         self._is_released = False
@@ -267,10 +269,10 @@ class TaskNetwork:
                 has_unidentified=fault.has_unidentified or self.proxy.count_effects(id)[FaultEffect.UNIDENTIFIED] > 0,
             )
             if self._faults[id].has_unidentified and not fault.has_unidentified:
-                self._events.emit("host", UNIDENTIFIED, data={"fault": id})
+                self._events.emit(EventKind.HOST, UNIDENTIFIED, data=FaultWarning(fault=id))
             for warning in self._faults[id].warnings:
                 if warning not in fault.warnings:
-                    self._events.emit("host", f"warning: {warning}", data={"fault": id})
+                    self._events.emit(EventKind.HOST, f"warning: {warning}", data=FaultWarning(fault=id))
 
     def _lasting_connections(self, connections: Mapping[Ends, DirectConnection]) -> list[DirectConnection]:
         """Return those of the open connections from outside that are too old to be probes."""

@@ -31,6 +31,8 @@ from swarmtui.objects.dispatch import (
     SessionEnded,
     StatusReport,
 )
+from swarmtui.objects.event_data import SessionRefusal
+from swarmtui.objects.events import EventKind
 from swarmtui.objects.records import Node, Record, Task
 from swarmtui.objects.slots.lifecycle import is_runnable
 from swarmtui.objects.states import TaskState
@@ -218,7 +220,7 @@ class Dispatcher:
             self._send(key, SessionEnded(message.session, refusal))
             node_name = node.name if node is not None else key.node_id
             text = f"registration of {node_name} refused: {refusal}"
-            self.narrations.append(Narration("refused", text, key.node_id, {"via": key.via}))
+            self.narrations.append(Narration(EventKind.REFUSED, text, key.node_id, SessionRefusal(via=key.via)))
             return
         earlier = self._sessions.get(key.node_id)
         if earlier is not None and earlier.key != key:

@@ -16,6 +16,8 @@ from swarmtui.manager.nodes import ENDED_TASKS_MAX, end_task
 from swarmtui.manager.reconciler import Decision, Moment, Narration, Reconciler, get_cluster
 from swarmtui.manager.tasks import task_name
 from swarmtui.objects.constraints import meets_placement
+from swarmtui.objects.event_data import Eviction
+from swarmtui.objects.events import EventKind
 from swarmtui.objects.operations import Advance, Require
 from swarmtui.objects.records import Cluster, Node, Service, Task, TaskStatus
 from swarmtui.objects.slots.lifecycle import creation_order
@@ -64,7 +66,9 @@ class Enforcer(Reconciler):
             )
             operations += end_task(task, status)
             text = f"{task_name(task, node)} evicted from {node.name}: {error}"
-            narrations.append(Narration("task", text, object=task.id, data={"name": task.name, "node": node.id}))
+            narrations.append(
+                Narration(EventKind.TASK, text, object=task.id, data=Eviction(name=task.name, node=node.id))
+            )
         return Decision((key,), tuple(operations), tuple(narrations), more=len(evictions) > ENDED_TASKS_MAX)
 
     def _tasks_to_evict(self, node: Node) -> list[tuple[Task, str]]:

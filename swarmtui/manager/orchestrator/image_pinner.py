@@ -7,6 +7,8 @@ from typing import ClassVar
 import attrs
 
 from swarmtui.manager.reconciler import Decision, Moment, Narration, Reconciler
+from swarmtui.objects.event_data import RecordChange
+from swarmtui.objects.events import EventKind
 from swarmtui.objects.operations import Update
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.slots.lifecycle import creation_order
@@ -37,7 +39,11 @@ class ImagePinner(Reconciler):
         pinned = attrs.evolve(with_pending_status(service), image_id=newest.status.image_id)
         image_name = service.spec.task_template.container_spec.image
         text = f"service {service.name}: its image {service.image_id} is gone, so it runs the current {image_name}"
-        narrations = (Narration("service", text, service.id, {"name": service.name}),) if service.image_id else ()
+        narrations = (
+            (Narration(EventKind.SERVICE, text, service.id, RecordChange(name=service.name)),)
+            if service.image_id
+            else ()
+        )
         return Decision((key,), (Update(pinned, version=service.version),), narrations)
 
 

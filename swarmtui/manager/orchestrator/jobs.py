@@ -24,6 +24,8 @@ from swarmtui.manager.orchestrator.slots import Slot, Slots, SlotStep
 from swarmtui.manager.orchestrator.update_and_rollback import UpdatePlan
 from swarmtui.manager.reconciler import Decision, IncrementalDecision, Moment, Narration, get_cluster
 from swarmtui.manager.tasks import is_stopped, set_desired
+from swarmtui.objects.event_data import RecordChange
+from swarmtui.objects.events import EventKind
 from swarmtui.objects.jobs import is_run_requested, job_spec_digest, job_status_of, run_progress
 from swarmtui.objects.node_states import is_down
 from swarmtui.objects.operations import OPERATIONS_MAX, Create
@@ -116,7 +118,9 @@ class JobOrchestrator(Orchestrator):
         """Return the decision to store a job's status, if it changed. With `is_update`, also restart dependents."""
         if status == job_status_of(service):
             return None
-        narration = Narration("service", f"job {service.name}: {text}", service.id, {"name": service.name})
+        narration = Narration(
+            EventKind.SERVICE, f"job {service.name}: {text}", service.id, RecordChange(name=service.name)
+        )
         plan = UpdatePlan(service=attrs.evolve(service, job_status=status), begins=is_update)
         steps = [SlotStep(narrations=(narration,))] if text else []
         return self.to_decision(service, steps, plan)

@@ -17,6 +17,8 @@ from swarmtui.manager.orchestrator.slots import NO_STEP, Slot, Slots, SlotStep
 from swarmtui.manager.orchestrator.update_and_rollback import UpdatePlan
 from swarmtui.manager.reconciler import Narration
 from swarmtui.manager.tasks import set_all_desired, set_desired, why_ended
+from swarmtui.objects.event_data import Replacement
+from swarmtui.objects.events import EventKind
 from swarmtui.objects.fixed_ports import why_tasks_cannot_overlap
 from swarmtui.objects.health import awaits_trial, is_unhealthy
 from swarmtui.objects.node_states import is_down, is_drained
@@ -94,9 +96,9 @@ def _begin_move(
     text = f"{old.name} is being replaced: {subject} is {cause}"
     if start_first:
         text += "; the new task starts first"
-    data = {"name": old.name, "service": old.service_id, "node": old.node_id, "cause": cause}
+    data = Replacement(name=old.name, service=old.service_id, node=old.node_id, cause=cause)
     shutdowns = () if start_first else set_desired(old, TaskState.SHUTDOWN)
-    return SlotStep((*shutdowns, Create(new)), (Narration("task", text, object=old.id, data=data),))
+    return SlotStep((*shutdowns, Create(new)), (Narration(EventKind.TASK, text, object=old.id, data=data),))
 
 
 @attrs.frozen
@@ -111,8 +113,10 @@ class Rebalance:
         if not self.end_reason:
             return plan
         service = attrs.evolve(plan.service or slots.service, moves=())
-        data = {"name": service.name, "cause": REBALANCED}
-        narration = Narration("service", f"rebalance of {service.name} {self.end_reason}", object=service.id, data=data)
+        data = Replacement(name=service.name, cause=REBALANCED)
+        narration = Narration(
+            EventKind.SERVICE, f"rebalance of {service.name} {self.end_reason}", object=service.id, data=data
+        )
         return attrs.evolve(plan, service=service, steps=(*plan.steps, SlotStep(narrations=(narration,))))
 
 

@@ -15,6 +15,8 @@ from swarmtui.manager.orchestrator.restart_delay import backoff_s, delay_s
 from swarmtui.manager.reconciler import BATCH_SIZE, Moment, Narration
 from swarmtui.manager.tasks import is_stopped, new_task, set_all_desired, set_desired, task_name, why_ended
 from swarmtui.objects.dependencies import names_to_complete
+from swarmtui.objects.event_data import Replacement
+from swarmtui.objects.events import EventKind
 from swarmtui.objects.fixed_ports import has_one_task
 from swarmtui.objects.health import HEALTHY_AFTER_S, enabled_health_check, is_unhealthy
 from swarmtui.objects.matching import matches_spec
@@ -406,5 +408,5 @@ class Slots:
         return task.node_id or "its node"
 
     def _build_narration(self, text: str, task: Task, cause: ReplacementCause) -> Narration:
-        data = {"name": task.name, "service": task.service_id, "node": task.node_id, "cause": cause.value}
-        return Narration("task", text, object=task.id, data=data)
+        data = Replacement(name=task.name, service=task.service_id, node=task.node_id, cause=cause.value)
+        return Narration(EventKind.TASK, text, object=task.id, data=data)

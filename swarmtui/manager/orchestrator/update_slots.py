@@ -18,6 +18,8 @@ from collections.abc import Sequence
 from swarmtui.manager.orchestrator.slots import Slot, Slots, SlotStep
 from swarmtui.manager.reconciler import Narration
 from swarmtui.manager.tasks import set_all_desired, task_name, was_assigned
+from swarmtui.objects.event_data import TaskUpdate
+from swarmtui.objects.events import EventKind
 from swarmtui.objects.health import fails_health_check, is_unhealthy
 from swarmtui.objects.operations import Create, Operation
 from swarmtui.objects.records import Task
@@ -132,8 +134,8 @@ def replace_outdated(slots: Slots, slot: Slot, config: UpdateConfig) -> SlotStep
     order = "the new task starts first" if start_first else "the old task stops first"
     action = "restarting" if slots.service.restarted else "updating to the new spec"
     text = f"{task_name(old_tasks[0], node)}: {action}, {order}"
-    data = {"name": task.name, "service": slots.service.id, "replaces": old_tasks[0].id}
-    return SlotStep(operations, (Narration("task", text, object=task.id, data=data),))
+    data = TaskUpdate(name=task.name, service=slots.service.id, replaces=old_tasks[0].id)
+    return SlotStep(operations, (Narration(EventKind.TASK, text, object=task.id, data=data),))
 
 
 def _current_tasks(slot: Slot) -> tuple[Task, ...]:

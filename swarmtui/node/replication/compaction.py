@@ -20,6 +20,8 @@ from swarmtui.node.replication.consensus import Consensus
 from swarmtui.node.replication.snapshot_schedule import LogGrowth, snapshot_interval_s
 from swarmtui.node.reporting.events import Events
 from swarmtui.node.wakeup import Wakeup
+from swarmtui.objects.event_data import EventName, NewSnapshot
+from swarmtui.objects.events import EventKind
 from swarmtui.objects.manifest import RaftSettings
 from swarmtui.raft.entries import Entry
 from swarmtui.raft.inputs import SnapshotTaken
@@ -136,7 +138,7 @@ class Compaction:
             mark = await self._worker.run(self._snapshots.save, index, term, configuration, throttled(frozen.chunks()))
         except DiskRefuses as refusal:
             self._snapshot_index = index  # retry when the next snapshot is due
-            self._events.emit("raft", f"{refusal}; the log keeps growing until then", term=term, index=index)
+            self._events.emit(EventKind.RAFT, f"{refusal}; the log keeps growing until then", term=term, index=index)
             return
         finally:
             self.release(frozen)
@@ -144,11 +146,11 @@ class Compaction:
         self._snapshot_bytes = mark.size_bytes
         self._consensus.feed(SnapshotTaken(mark, is_disk_full=bool(self._consensus.proposals.new_data_refusal)))
         self._events.emit(
-            "raft",
+            EventKind.RAFT,
             f"snapshot at {mark.index}, {mark.size_bytes} bytes",
             term=mark.term,
             index=mark.index,
-            data={"what": "snapshot taken", "bytes": mark.size_bytes, "first": core.log.base + 1},
+            data=NewSnapshot(what=EventName.SNAPSHOT_TAKEN, bytes=mark.size_bytes, first=core.log.base + 1),
         )
 
 

@@ -30,6 +30,7 @@ from swarmtui.node.replication.wiring import Wiring
 from swarmtui.node.reporting.events import Events
 from swarmtui.node.reporting.raft_events import RaftEvents
 from swarmtui.node.wakeup import Promise, Wakeup
+from swarmtui.objects.event_data import EventName
 from swarmtui.objects.membership import node_of
 from swarmtui.objects.operations import Result
 from swarmtui.objects.records import Service
@@ -185,11 +186,11 @@ class Consensus:
                         self.proposals.on_accepted(effect)
                 case Refused():
                     if not self._requests.on_response(effect):
-                        self._raft_events.refused("write", effect.why)
+                        self._raft_events.refused(EventName.WRITE_REFUSED, effect.why)
                         self.proposals.on_refused(effect)
                 case ReadReady() | ReadRefused():
                     if isinstance(effect, ReadRefused):
-                        self._raft_events.refused("read", effect.why)
+                        self._raft_events.refused(EventName.READ_REFUSED, effect.why)
                     self.reads.on_response(effect)
                 case RoleChanged():
                     effect.leader = node_of(effect.leader)
@@ -294,7 +295,7 @@ class Consensus:
                 callback("")
                 return
             why = self._raft_events.with_target_node_name(refused.why)
-            self._raft_events.refused("transfer", why)
+            self._raft_events.refused(EventName.TRANSFER_REFUSED, why)
             callback(str(why))
 
         member_ids = self.member_ids(target)

@@ -7,13 +7,13 @@ from __future__ import annotations
 
 import time
 from collections import deque
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection
 from itertools import islice
-from typing import Any
 
 import attrs
 
-from swarmtui.objects.events import Event
+from swarmtui.objects.event_data import EventData
+from swarmtui.objects.events import Event, EventKind
 
 RING_EVENTS = 2_000
 READER_EVENTS_MAX = 1_000
@@ -25,16 +25,17 @@ class _LazyEvent:
 
     time: float
     seq: int
-    kind: str
+    kind: EventKind
     text: object
     term: int
     index: int
     object: str
-    data: Mapping[str, Any]
+    data: EventData | None
 
     def event(self, node: str) -> Event:
+        data = self.data.as_dict() if self.data else {}
         return Event(
-            self.time, node, self.seq, self.kind, str(self.text), self.term, self.index, self.object, dict(self.data)
+            self.time, node, self.seq, str(self.kind), str(self.text), self.term, self.index, self.object, data
         )
 
 
@@ -54,20 +55,20 @@ class Events:
 
     def emit(
         self,
-        kind: str,
+        kind: EventKind,
         text: object,
         *,
         term: int = 0,
         index: int = 0,
         object: str = "",  # noqa: A002 - the field's public name
-        data: Mapping[str, Any] | None = None,
+        data: EventData | None = None,
     ) -> None:
         """Record an event. Never blocks or fails, because the Raft driver calls it.
 
-        `str(text)` is called only when the event is read, so `text` must not be changed afterwards.
+        `text` and `data` are converted only when the event is read, so they must not be changed afterwards.
         """
         self._seq += 1
-        self._ring.append(_LazyEvent(time.time(), self._seq, kind, text, term, index, object, data or {}))
+        self._ring.append(_LazyEvent(time.time(), self._seq, kind, text, term, index, object, data))
         for callback in self._listeners:
             callback()
 
@@ -78,7 +79,7 @@ class Events:
         skip = max(0, seq + 1 - self._ring[0].seq)
         return [self._ring[position].event(self._node) for position in range(skip, min(len(self._ring), skip + limit))]
 
-    def first_seq_of_kinds(self, kinds: Collection[str], after: int) -> int:
+    def first_seq_of_kinds(self, kinds: Collection[EventKind], after: int) -> int:
         """Return the sequence number of the first event of these kinds that follows `after`, or 0."""
         newer = islice(reversed(self._ring), self._seq - after)
         return min((event.seq for event in newer if event.kind in kinds), default=0)

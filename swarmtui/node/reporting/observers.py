@@ -16,7 +16,8 @@ import trio
 from swarmtui.node.reporting.events import READER_EVENTS_MAX, Events
 from swarmtui.node.reporting.record_steps import all_records, each_change, latest_changes, wanted_changes
 from swarmtui.node.wakeup import Wakeup
-from swarmtui.objects.events import Event
+from swarmtui.objects.event_data import MissedEvents
+from swarmtui.objects.events import Event, EventKind
 from swarmtui.objects.records import Task
 from swarmtui.raft.status import Status
 from swarmtui.store import Change, Resync, Store
@@ -24,7 +25,7 @@ from swarmtui.wire.node_calls import Mark, Observe, RecordsChanged, WatchRecords
 
 MARK_INTERVAL_S = 0.05  # the minimum time between marks (Raft state summaries)
 IDLE_MARK_INTERVAL_S = 1.0  # between marks while nothing changes
-MARKED_KINDS = ("election", "raft")  # the kinds of event for which a Raft state summary is saved
+MARKED_KINDS = (EventKind.ELECTION, EventKind.RAFT)  # the kinds of event for which a Raft state summary is saved
 EVENT_MARKS_MAX = 100
 RECORDS_INTERVAL_S = 0.02  # the minimum time for which record changes are batched
 TASK_INTERVAL_S = 0.001  # each task change in a batch delays the next batch by this much
@@ -180,7 +181,8 @@ class Observers:
         missed = events[0].seq - seq - 1
         if missed > 0:
             text = f"events arrived too fast: {missed} missed"
-            gap = Event(time.time(), events[0].node, events[0].seq - 1, "gap", text, data={"missed": missed})
+            data = MissedEvents(missed=missed).as_dict()
+            gap = Event(time.time(), events[0].node, events[0].seq - 1, EventKind.GAP.value, text, data=data)
             events.insert(0, gap)
         return events
 

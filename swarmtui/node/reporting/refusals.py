@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from typing import Any
+from typing import TypeVar
 
 import attrs
 import trio
 
 from swarmtui.node.reporting.events import Events
+from swarmtui.objects.event_data import InputRefusal, RaftNote, RaftRefusal, Reason, RoleChange, Win
+from swarmtui.objects.events import EventKind
 from swarmtui.raft.effects import Narrate, RoleChanged
 from swarmtui.raft.reasons import Why
 from swarmtui.stretched_clock import NODE_CLOCK
@@ -16,6 +17,8 @@ from swarmtui.wire.admission import RefusedInput
 
 EVENTS_PER_SECOND_MAX = 10
 SAME_REASON_S = 10.0  # between events for the same reason, since a refused peer keeps retrying
+
+ReasonT = TypeVar("ReasonT", bound=Reason)
 
 
 class Refusals:
@@ -31,7 +34,9 @@ class Refusals:
         second = int(trio.current_time())
         if second != self._second:
             if self._suppressed:
-                self._events.emit("refused", f"{self._suppressed} more refused", data={"rule": "flood"})
+                self._events.emit(
+                    EventKind.REFUSED, f"{self._suppressed} more refused", data=InputRefusal(rule="flood")
+                )
             self._second = second
             self._reported_count = 0
             self._suppressed = 0
@@ -39,17 +44,18 @@ class Refusals:
             self._suppressed += 1
             return
         self._reported_count += 1
-        self._events.emit("refused", str(refusal), data={"rule": refusal.rule, "address": refusal.address})
+        self._events.emit(
+            EventKind.REFUSED, str(refusal), data=InputRefusal(rule=refusal.rule, address=refusal.address)
+        )
 
 
-def reason_data(why: Why | None) -> dict[str, Any]:
-    """Convert a Raft reason to event data: its code, its operands and the slow-motion factor (`pace`)."""
-    if why is None:
-        return {}
-    pace = _slow_motion_factor(why)
-    data: dict[str, Any] = {"rule": why.rule, "operands": dict(why.operands)}
-    if pace != 1:
-        data["pace"] = pace
+def with_reason(data: ReasonT, why: Why | None) -> ReasonT:
+    """Add a Raft reason to an event's data: its code, its operands and the slow-motion factor."""
+    if why is not None:
+        pace = _slow_motion_factor(why)
+        data.rule = why.rule
+        data.operands = dict(why.operands)
+        data.pace = None if pace == 1 else pace
     return data
 
 
@@ -97,12 +103,16 @@ class ConsensusRefusals:
             return
         self._reported_at[key] = now
         suppressed = self._suppressed.pop(key, 0)
-        data = {"what": subject, "untold": suppressed, **reason_data(why)}
-        self._events.emit("refused", _RefusalText(subject, in_real_time(why), suppressed), term=term, data=data)
+        data = with_reason(RaftRefusal(what=subject, untold=suppressed), why)
+        self._events.emit(EventKind.REFUSED, _RefusalText(subject, in_real_time(why), suppressed), term=term, data=data)
 
 
-def event_data(effect: Narrate | RoleChanged) -> Mapping[str, Any]:
-    """Return the `data` of the event that reports this effect."""
-    if isinstance(effect, Narrate):
-        return {"what": effect.what, **effect.operands, **reason_data(effect.why)}
-    return {"role": str(effect.role), "leader": effect.leader, "cause": effect.cause, **reason_data(effect.why)}
+def note_data(effect: Narrate) -> RaftNote:
+    return with_reason(RaftNote(what=effect.what, **effect.operands), effect.why)
+
+
+def role_data(effect: RoleChanged, voters: list[str]) -> RoleChange:
+    if effect.votes:
+        win = Win(role=effect.role, leader=effect.leader, cause=effect.cause, votes=list(effect.votes), voters=voters)
+        return with_reason(win, effect.why)
+    return with_reason(RoleChange(role=effect.role, leader=effect.leader, cause=effect.cause), effect.why)

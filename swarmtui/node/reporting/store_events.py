@@ -13,6 +13,8 @@ from collections.abc import Callable
 from swarmtui.node.reporting.events import Events
 from swarmtui.node.wakeup import Wakeup
 from swarmtui.objects.causes import with_brief_exit
+from swarmtui.objects.event_data import RecordChange
+from swarmtui.objects.events import EventKind
 from swarmtui.objects.records import Config, Node, Record, Secret, Service, Task
 from swarmtui.objects.specs import replicas_of, with_forced_update
 from swarmtui.objects.states import TaskState
@@ -34,7 +36,7 @@ async def report_store_changes(store: Store, events: Events, term: int) -> None:
         while True:
             changes = watch.take()
             if isinstance(changes, Resync):
-                events.emit("gap", "changes arrived too fast to be reported", term=term, index=store.index)
+                events.emit(EventKind.GAP, "changes arrived too fast to be reported", term=term, index=store.index)
             elif not changes:
                 await wakeup.wait()
             else:
@@ -52,12 +54,12 @@ def _report_change(store: Store, events: Events, term: int, change: Change) -> N
     text = describe(store, change.before, change.after) if describe else ""
     if text:
         name = getattr(record, "name", record.id)
-        data = {"name": name, **_availability_change(change.before, change.after)}
+        data = RecordChange(name=name, availability=_new_availability(change.before, change.after))
         if isinstance(record, Task):
-            data["recorded"] = record.status.state.name.lower()
+            data.recorded = record.status.state.name.lower()
         if (brief := _brief_text(text, record)) != text:
-            data["brief"] = brief
-        events.emit(record.TABLE, text, term=term, index=change.index, object=record.id, data=data)
+            data.brief = brief
+        events.emit(EventKind(record.TABLE), text, term=term, index=change.index, object=record.id, data=data)
 
 
 def _brief_text(text: str, record: Record) -> str:
@@ -67,11 +69,11 @@ def _brief_text(text: str, record: Record) -> str:
     return with_brief_message(text, record.update_status) if isinstance(record, Service) else text
 
 
-def _availability_change(before: Record | None, after: Record | None) -> dict[str, str]:
-    """Return the event data that records a node's new availability, or {} for any other change."""
+def _new_availability(before: Record | None, after: Record | None) -> str:
+    """Return a node's new availability, or "" for any other change."""
     if isinstance(before, Node) and isinstance(after, Node) and before.spec.availability is not after.spec.availability:
-        return {"availability": after.spec.availability.value}
-    return {}
+        return after.spec.availability.value
+    return ""
 
 
 def _describe_node(_store: Store, before: Record | None, after: Record | None) -> str:

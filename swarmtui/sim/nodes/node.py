@@ -34,6 +34,7 @@ from swarmtui.raft.entries import Entry
 from swarmtui.raft.errors import InvariantViolation
 from swarmtui.raft.inputs import Applied, Gap, Input, SnapshotInstalled, SnapshotTaken, Tick
 from swarmtui.raft.messages import AnyMessage, SnapshotMark
+from swarmtui.raft.notes import Note
 from swarmtui.sim.hardware.clock import SimulatedClock
 from swarmtui.sim.hardware.disk import CrashKind, DropLog, SaveSnapshot, SimulatedDisk, checksum
 from swarmtui.sim.hardware.files import StoredDisk
@@ -283,7 +284,7 @@ class SimulatedNode:
         elif isinstance(effect, Expelled):
             sim.observer.check_expulsion(self)
             sim.after(sim.rng.expovariate(100.0), self._retire, self.incarnation)
-        elif isinstance(effect, Narrate) and effect.what == "truncated":
+        elif isinstance(effect, Narrate) and effect.what is Note.TRUNCATED:
             sim.observer.record_truncation(self, effect.term)
         elif isinstance(effect, Refused):
             sim.counts[f"refused {effect.rule}"] += 1
