@@ -240,9 +240,11 @@ class Model:
         node.role_history.record(now, self.assessment(now).conditions[node.name], node.term)
 
     def _on_event(self, event: Event, now: float) -> None:
+        if event.kind == EventKind.TASK:  # most events are of this kind, and nothing below concerns them
+            if self.reported_ends.apply_event(event):
+                self._is_table_current = False
+            return
         self.reasons.add_event(event)
-        if self.reported_ends.apply_event(event):
-            self._is_table_current = False
         if truncation := Truncation.from_event(event):
             self.log.record_truncation(event.node, truncation.entries)
         if event.kind == EventKind.HOST and event_subtype(event) == EventName.SHUTDOWN and self.host is not None:
