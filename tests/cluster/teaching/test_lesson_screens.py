@@ -32,7 +32,7 @@ CLAIMS = {
         "read blue and wrote green": ["KILLED", "get colour: blue", "n2: green +n3: green"],
     },
     "takeover": {
-        "a new one takes its slot": ["web.2 +n. +● running", "web.2 +n. +✗ failed"],
+        "a new task took the slot": ["web.2 +n. +● running", "web.2 +n. +✗ failed"],
         "The answer is 1": ["UPDATING 1/3", "new +n. +● running", "(?s)(old +n. +● running.*){{2}}"],
         "has died with its node": ["NO LEADER", "old +n3 +✗ lost"],
         r"(n\d) was elected": ["{0} leads", "(?s)(n[12] +● running.*){{3}}"],
@@ -43,6 +43,7 @@ CLAIMS = {
         ANSWER: [r"{0} t\d+ +put balance = 100"],
         "Both are in the log": ["no change: put balance = 120", "(n[1-3]: 110 +){{3}}", "120: refused"],
         "both payments count": ["(n[1-3]: 130 +){{3}}"],
+        "their entries in one order": ["put balance = 130", "service web replicas 1", "task web.1 running"],
     },
     "mutual-exclusion": {
         "beta waits": ["alpha.* got the lock", "beta.* waiting for the lock", "(n[1-3]: alpha +){{3}}"],
@@ -116,13 +117,13 @@ CLAIMS = {
         "which end with the rollback": ["web update completed", "web rolling back", "web rollback completed"],
     },
     "catch-up": {
-        "matchIndex lagged": ["count = 10", logs_end_with("]", 3)],
+        "behind for a moment": ["count = 10", logs_end_with("]", 3)],
         r"ends at (\d+). The others are at (\d+)": ["✗ n3 .*] +· .*killed", "index .* {0} ", "newest: {1} ", NO_ALARMS],
         r"a snapshot at (\d+)": ["n1 .*snapshot at {0}"],
         ANSWER: ["n3 .*snapshot {0} installed"],
     },
     "one-write": {
-        "the row colour": ["(n[1-5]: blue +){{5}}", "put colour=blue: acknowledged"],
+        "one row shows": ["(n[1-5]: blue +){{5}}", "put colour=blue: acknowledged"],
         r"added entry (\d+)": ["{0} put colour = green", r"n1 .*] \(", r"n2: blue\?", "at n1: pending", NO_ALARMS],
         "Replicate:": [r"n2 .*] \(", "n1: blue +n2: blue ", "green at n1: pending", "n1 leads", NO_ALARMS],
         ANSWER: [r"index .* {0} +\d+ +│", NO_ALARMS],
