@@ -16,6 +16,7 @@ from collections.abc import AsyncGenerator, Sequence
 from contextlib import aclosing, suppress
 
 import attrs
+import trio
 
 from swarmtui.client.errors import NoLeader, NoQuorum, NotReached
 from swarmtui.client.following import Backoff, follow_records
@@ -40,6 +41,8 @@ class KeyChange:
 
 def watch_keys(state: ReplicatedState, prefix: str, after: int) -> Stream[KeyChange]:
     """Return the changes of keys with this prefix. See `Keys.watch`."""
+    if not trio.lowlevel.in_trio_run():  # a worker thread of a trio program
+        return trio.from_thread.run_sync(watch_keys, state, prefix, after, trio_token=state.connections.token)
     if after:
         return Stream(state.connections, _changes_after(state, prefix, after))
     reader = ChangeReader(prefix, 0)

@@ -24,7 +24,7 @@ class Stream(AsyncGenerator[T, None]):
 
     def __init__(self, connections: NodeConnections, batches: AsyncGenerator[Sequence[T]]) -> None:
         self._fetcher = _Fetcher(connections, batches)
-        self._token = trio.lowlevel.current_trio_token()
+        self._token = connections.token
 
     def start(self) -> None:
         """Fetch the first batch now, and not at the first read."""

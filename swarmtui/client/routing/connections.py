@@ -42,6 +42,7 @@ class NodeConnections:
     def __init__(self, directory: Path, manifest: Manifest, credentials: Credentials, nursery: trio.Nursery) -> None:
         self.directory = directory
         self.nursery = nursery
+        self.token = trio.lowlevel.current_trio_token()  # for calls from other threads
         self.is_closed = False  # set when the client begins to close
         self._role = credentials.identity.role
         self._roster = Roster(directory, manifest, credentials, nursery)

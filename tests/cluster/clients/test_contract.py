@@ -251,6 +251,13 @@ async def test_a_watch_has_the_writes_after_its_call_and_outlasts_an_interrupted
         await anext(changes)
 
 
+@in_styles(Trio, Asyncio)
+async def test_a_worker_thread_can_create_a_watch(style, kv, other):
+    changes = await style.run_blocking(kv.watch, "key")
+    version = await kv.put("key", "second")
+    assert (await anext(changes)).version == version
+
+
 @in_every_style
 async def test_closing_a_watch_ends_a_read_elsewhere(style, kv, other):
     changes = kv.watch("key")
