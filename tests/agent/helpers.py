@@ -96,7 +96,7 @@ class NodeProcess:
         assert self.process.stdout is not None
         self.process.stdout.close()
         try:
-            wait_for("the launcher to end", lambda: is_gone(self.launcher))
+            wait_for(lambda: is_gone(self.launcher), "the launcher to end")
         finally:
             with suppress(psutil.NoSuchProcess):
                 self._launcher.kill()

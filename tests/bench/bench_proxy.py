@@ -124,7 +124,7 @@ def compare(routes: dict[str, tuple[int, psutil.Process]], rounds: int) -> None:
 def measure_faults(ours: Running) -> None:
     ours.real.run("service", "scale", "sender=1")
     for fault in ("link sender redis delay=60s", "cut sender redis"):
-        wait_for("the sender's data", lambda: ours.host.cpu_percent(0.2) > 5)
+        wait_for(lambda: ours.host.cpu_percent(0.2) > 5, "the sender's data")
         before = most = ours.host.memory_info().rss
         ours.real.run(*fault.split())
         for _ in range(int(HOLD_S * 10)):

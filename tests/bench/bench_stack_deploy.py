@@ -59,7 +59,7 @@ def measure(project: Project) -> dict[str, list[float]]:
     for version in range(1, RUNS + 1):
         write(project, version)
         for case, effect in (("changed", "every task is replaced"), ("unchanged", "no task is replaced")):
-            wait_until("the services", lambda: is_settled(swarm), timeout_s=START_LIMIT_S)
+            wait_until(lambda: is_settled(swarm), "the services", timeout_s=START_LIMIT_S)
             figures[f"{case}: swarmtui stack deploy --dry-run"].append(seconds(partial(dry_run, effect)))
             figures[f"{case}: docker stack deploy -d"].append(seconds(deploy))
     return figures

@@ -112,7 +112,7 @@ def load_by_name(cluster: RealCluster) -> Iterator[list[bool]]:
         reader = threading.Thread(target=read)
         reader.start()
         try:
-            wait_for("the first answer", lambda: answers)
+            wait_for(lambda: answers, "the first answer")
             yield answers
         finally:
             (cluster.directory / "done").touch()
@@ -153,7 +153,7 @@ def update_and_drain(cluster: RealCluster) -> None:
         tasks = cluster.ask(lambda client: client.records("task")).records
         return sum(not task.status.state.is_terminal for task in tasks if task.service_name == "web")
 
-    wait_for("the end of the old tasks", lambda: alive() == 1)
+    wait_for(lambda: alive() == 1, "the end of the old tasks")
 
 
 def main() -> None:

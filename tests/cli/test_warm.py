@@ -36,7 +36,7 @@ IMPORT_PATH = os.pathsep.join([str(ROOT), *sys.path])
 LIMIT_S = 20
 
 
-wait = partial(wait_for, "the processes", timeout_s=LIMIT_S, interval_max_s=0.01)
+wait = partial(wait_for, what="the processes", timeout_s=LIMIT_S, interval_max_s=0.01)
 
 
 def state_of(pid: int) -> str:

@@ -139,7 +139,7 @@ class RealCluster:
         return next(node for node in self.status()["nodes"] if node["name"] == name)
 
     def leader(self) -> str:
-        return wait_for("a leader", lambda: self.status()["leader"])
+        return wait_for(lambda: self.status()["leader"], "a leader")
 
     def followers(self) -> list[str]:
         return [node["name"] for node in self.status()["nodes"] if node["state"] == "follower"]
@@ -150,7 +150,7 @@ class RealCluster:
         async def leaders(cluster: swarmtui.Cluster) -> list[str]:
             return [(await cluster.ask(name, GetStatus())).leader_id for name in names]
 
-        wait_for(f"no leader known to {names}", lambda: not any(self.ask(leaders)))
+        wait_for(lambda: not any(self.ask(leaders)), f"no leader known to {names}")
 
     def raft_states(self) -> list[dict[str, Any]]:
         return self.run("raft", "state", "--format", "json").json
@@ -181,7 +181,7 @@ class RealCluster:
             right = len(running) == count and (on is None or {task.node for task in running.values()} <= on)
             return running if right else {}
 
-        return wait_for(f"{count} running tasks of {service}" + (f" on {sorted(on)}" if on else ""), look)
+        return wait_for(look, f"{count} running tasks of {service}" + (f" on {sorted(on)}" if on else ""))
 
     def write_many(self, pairs: Sequence[tuple[str, str]]) -> None:
         """Put all these keys through one client."""
@@ -239,7 +239,7 @@ class RealCluster:
                     process.send_signal(signal.SIGKILL)
             return remaining
 
-        wait_for("nothing left running", lambda: not kill_remaining())
+        wait_for(lambda: not kill_remaining(), "nothing left running")
 
 
 FILE = """
@@ -302,7 +302,7 @@ def healed(five: RealCluster) -> Iterator[RealCluster]:
     """The shared cluster, healed after the test."""
     yield five
     five.run("heal")
-    wait_for("a whole cluster", lambda: is_whole(five))
+    wait_for(lambda: is_whole(five), "a whole cluster")
 
 
 def is_whole(real: RealCluster) -> bool:

@@ -58,7 +58,7 @@ class RealTerminal:
         """Type the keys, then wait until the screen contains every text in `until`."""
         os.write(self._descriptor, keys.encode())
         try:
-            wait_for(f"{until} on the screen", lambda: all(map(self.read().__contains__, until)), patience_s)
+            wait_for(lambda: all(map(self.read().__contains__, until)), f"{until} on the screen", patience_s)
         except BaseException as error:
             error.add_note(self.read())
             raise

@@ -205,7 +205,7 @@ def test_ctrl_z_gives_the_terminal_back_until_the_console_is_continued(live: Rea
     terminal.until(b"HEALTHY")
     os.write(terminal.main, b"\x1a")
     terminal.until(LEFT)
-    wait_for("the console to stop", lambda: psutil.Process(terminal.process.pid).status() == psutil.STATUS_STOPPED)
+    wait_for(lambda: psutil.Process(terminal.process.pid).status() == psutil.STATUS_STOPPED, "the console to stop")
     terminal.output = b""
     terminal.process.send_signal(signal.SIGCONT)
     terminal.until(b"HEALTHY")

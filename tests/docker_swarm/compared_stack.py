@@ -67,7 +67,7 @@ class Stack:
 
     def remove(self):
         self.swarm.nodes[0].run("stack", "rm", "app")
-        wait_until("the networks to be removed", lambda: not self.objects("network"))
+        wait_until(lambda: not self.objects("network"), "the networks to be removed")
 
 
 def _network_spec(network):

@@ -66,7 +66,7 @@ def private_registry(swarm):
         subprocess.Popen([*inside, "docker-registry", "serve", config], stdout=out, stderr=out) as server,
     ):
         try:
-            wait_until("the registry", lambda: "listening on" in log.read_text())
+            wait_until(lambda: "listening on" in log.read_text(), "the registry")
             yield
         finally:
             server.kill()

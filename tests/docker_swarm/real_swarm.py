@@ -88,7 +88,7 @@ class SwarmNode:
                 command, stdin=subprocess.PIPE, stdout=log, stderr=log, env=environment, process_group=0
             )
         try:
-            wait_until(self.name, lambda: self.socket.exists() and not self.run("version").returncode)
+            wait_until(lambda: self.socket.exists() and not self.run("version").returncode, self.name)
         except AssertionError:
             raise AssertionError(f"{self.name} did not start:\n{self.log.read_text()[-3000:]}") from None
 

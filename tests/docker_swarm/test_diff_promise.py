@@ -162,7 +162,7 @@ def test_the_diff_predicts_the_deploy_of_a_stack_that_docker_deployed(stack, mod
             push(swarm, 1)
             stack.write(dict.fromkeys(edits, same))
             swarm.docker("stack", "deploy", "--with-registry-auth", "-c", str(stack.file), "app")
-            wait_until("the tasks", lambda: all(stack.running().values()))
+            wait_until(lambda: all(stack.running().values()), "the tasks")
             push(swarm, 2)
             stack.write({name: same | edit for name, edit in edits.items()})
             replaced = {name for name, output in stack.deploy(f"--resolve-image={mode}").items() if output == "all"}
@@ -210,7 +210,7 @@ def test_the_diff_predicts_a_deploy_in_the_middle_of_an_update_of_ports(stack):
     old, ports = stack.running()["app_web"], [{"target": 80, "mode": "host"}]
     write("1h", ports=ports)
     stack.shell("--write stack deploy --detach --resolve-image=never app")
-    wait_until("the first new task", lambda: stack.running()["app_web"] - old)
+    wait_until(lambda: stack.running()["app_web"] - old, "the first new task")
     write("0s", ports=ports)
     assert stack.deploy("--resolve-image=never") == {"web": "some"}
 

@@ -63,7 +63,7 @@ async def test_the_fake_engine_responds_like_docker(one_node_swarm):
             fake.add_service(mode, env=["A=b"], mode=mode)
             one_node_swarm.create_service(mode, "--mode", mode, "--env", "A=b")
         states = ("service", "ps", "--format", "{{.CurrentState}}", *MODES)
-        wait_until("the tasks", lambda: one_node_swarm.docker(*states).count("Running") == len(MODES))
+        wait_until(lambda: one_node_swarm.docker(*states).count("Running") == len(MODES), "the tasks")
         fake_shape, *fake_results = await responses("fake")
         real_shape, *real_results = await responses(one_node_swarm.context)
     assert fake_shape - real_shape == set()

@@ -30,7 +30,7 @@ async def test_polling_and_logs_survive_a_dead_worker_a_killed_leader_and_a_lost
         leader, _, third, worker = real.nodes
         with pytest.raises(NotAManager, match="n4 is a worker node"):
             await DockerSwarm("n4").open()
-        wait_until("all nodes", lambda: real.docker("node", "ls").count("Ready") == 4)
+        wait_until(lambda: real.docker("node", "ls").count("Ready") == 4, "all nodes")
         id = real.create_service("web", "--replicas", "4", command="while :; do echo $((i=i+1)); sleep 1; done")
         async with observing("n2", PollTiming()) as seen:
             lines = seen.follow(id)

@@ -82,7 +82,7 @@ def sshd(fake_swarm, tmp_path, monkeypatch):
     script = f"mount -t tmpfs tmpfs /run && mkdir -m 755 /run/sshd && exec {server} -De -f {tmp_path}/sshd_config"
     with psutil.Popen(["unshare", "--mount", "sh", "-c", script]) as process:
         try:
-            wait_until("sshd", (tmp_path / "pid").exists)
+            wait_until((tmp_path / "pid").exists, "sshd")
             yield process
         finally:
             process.terminate()
@@ -102,7 +102,7 @@ async def test_a_broken_ssh_connection_is_reopened(fake_swarm, sshd, tmp_path):
         await seen.event("service web created")
         clients = [ssh for docker in docker_children() for ssh in docker.children()]
     assert clients
-    wait_until("ssh to exit", lambda: have_ended(clients))
+    wait_until(lambda: have_ended(clients), "ssh to exit")
 
 
 async def test_only_the_first_connection_may_prompt(sshd, tmp_path, monkeypatch):
@@ -127,7 +127,7 @@ def test_no_child_outlives_a_killed_client(sshd):
         finally:
             process.kill()
     assert len(children) >= 4
-    wait_until("docker and ssh to exit", lambda: have_ended(children))
+    wait_until(lambda: have_ended(children), "docker and ssh to exit")
 
 
 async def test_a_tls_context_verifies_the_server_and_reconnects(fake_swarm, tmp_path):

@@ -97,7 +97,7 @@ def test_the_specs_are_dockers_after_a_takeover_and_after_a_first_deploy(stack, 
     stack.use(name)
     dockers = stack.deploy_with_docker()
     if is_running := "service app_running" in dockers:
-        wait_until("the task", lambda: stack.swarm.running_tasks("app_running"))
+        wait_until(lambda: stack.swarm.running_tasks("app_running"), "the task")
         tasks = stack.swarm.running_tasks("app_running")
     output = stack.deploy()
     assert_same(dockers, stack.stored())

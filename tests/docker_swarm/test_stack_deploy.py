@@ -117,7 +117,7 @@ def test_a_deploy_passes_on_the_registry_login_and_never_erases_a_stored_one(pro
     def pulls(image_id):
         """Whether a node that lacks the image can start a task."""
         swarm.docker("service", "scale", "--detach", "app_web=0")
-        wait_until("the image to be unused", lambda: not swarm.docker("ps", "-aq", f"--filter=ancestor={image_id}"))
+        wait_until(lambda: not swarm.docker("ps", "-aq", f"--filter=ancestor={image_id}"), "the image to be unused")
         swarm.docker("image", "rm", "--force", image_id)
         return project.run(*project.options, "service", "scale", "app_web=1", expect=None).returncode == 0
 

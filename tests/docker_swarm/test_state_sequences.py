@@ -63,7 +63,7 @@ class Sequence:
             seen.append(None if is_moving or is_updating else states)
             return seen[-1] is not None and seen[-3:] == [states] * 3
 
-        wait_until(f"Docker after {self.steps}", is_settled)
+        wait_until(is_settled, f"Docker after {self.steps}")
 
     def scale(self, replicas):
         self.swarm.docker("service", "scale", "--detach", f"web={replicas}")
@@ -75,7 +75,7 @@ class Sequence:
             self.swarm.docker("kill", task["Status"]["ContainerStatus"]["ContainerID"])
         ids = {task["ID"] for task in victims}
         wait_until(
-            "the crash", lambda: not ids & {one["ID"] for one in self.tasks() if one["DesiredState"] == "running"}
+            lambda: not ids & {one["ID"] for one in self.tasks() if one["DesiredState"] == "running"}, "the crash"
         )
 
     def update(self, number):
@@ -164,7 +164,7 @@ def test_jobs_are_counted_as_docker_counts_them(one_node_swarm, monkeypatch):
         return swarm.docker("service", "ls", "--format={{.Replicas}}").splitlines()
 
     wait_until(
-        "the jobs",
         lambda: [line.partition(" ")[2] for line in dockers()] == [f"({n}/{n} completed)" for n in (2, 1, 2)],
+        "the jobs",
     )
     assert [row["Replicas"] for row in Shell(swarm.context, monkeypatch)("service ls --format json").json] == dockers()

@@ -21,7 +21,7 @@ def waiting_command(directory: Path) -> list[str]:
 
 def pid_of(machine: Machine, name: str) -> int:
     file = machine.layout.node(name).directory / "pid"
-    return int(wait_for("the node's pid", lambda: file.exists() and file.read_text()))
+    return int(wait_for(lambda: file.exists() and file.read_text(), "the node's pid"))
 
 
 def take(nodes: EarlyNodes, machine: Machine, name: str) -> Interpreter | None:
@@ -59,7 +59,7 @@ def test_a_damaged_directory_is_left_alone(machine: Machine, nodes: EarlyNodes) 
 def test_an_interpreter_that_has_exited_is_not_used(machine: Machine, nodes: EarlyNodes) -> None:
     pid = pid_of(machine, "n1")
     psutil.Process(pid).kill()
-    wait_for("its exit", lambda: not alive(pid))
+    wait_for(lambda: not alive(pid), "its exit")
     assert take(nodes, machine, "n1") is None
 
 

@@ -39,7 +39,7 @@ def test_a_slow_reader_of_a_non_blocking_pipe_gets_everything(unbuffered: str) -
     os.set_blocking(write, False)
     environment = {**UNBUFFERED, "PYTHONUNBUFFERED": unbuffered}
     with subprocess.Popen([sys.executable, "-c", program], env=environment, stdout=write) as run, open(read) as pipe:
-        wait_for("a full pipe", lambda: not select.select([], [write], [], 0)[1])
+        wait_for(lambda: not select.select([], [write], [], 0)[1], "a full pipe")
         os.close(write)
         assert len(pipe.read()) == SIZE + 1
     assert run.returncode == 0

@@ -81,7 +81,7 @@ def test_the_fixture_warns_of_the_development_port_and_starts_no_second_database
 def test_tasks_resume_after_the_engine_restarts(shop: RealCluster, engine: OwnEngine) -> None:
     tasks = shop.running("db")
     engine.stop()
-    wait_for("the outage to be reported", lambda: "unreachable" in str(shop.tasks("db")))
+    wait_for(lambda: "unreachable" in str(shop.tasks("db")), "the outage to be reported")
     engine.start()
-    wait_for("both containers", lambda: len(engine.names("status=running")) == 2)
+    wait_for(lambda: len(engine.names("status=running")) == 2, "both containers")
     assert shop.running("db") == tasks

@@ -32,7 +32,7 @@ def live(cluster: RealCluster, trouble: Callable[[RealCluster], Any] = lambda cl
         trouble(cluster)
         assert cluster.run("kv", "get", "color").stdout.strip() == "green"
         cluster.run("kill", "leader")
-        wait_for("a write after the leader's death", lambda: _written(cluster, "blue"))
+        wait_for(lambda: _written(cluster, "blue"), "a write after the leader's death")
         running(cluster, 4)
         cluster.run("heal")
         cluster.run("service", "scale", "web=5")
@@ -56,7 +56,7 @@ def running(cluster: RealCluster, count: int) -> None:
         states = [task["CurrentState"].split()[0] for task in tasks if task["DesiredState"] == "Running"]
         return states == ["Running"] * count
 
-    wait_for(f"{count} running tasks", is_running)
+    wait_for(is_running, f"{count} running tasks")
 
 
 def _written(cluster: RealCluster, value: str) -> bool:

@@ -131,7 +131,7 @@ def shutting_down(directory: Path) -> None:
                 process.send_signal(signal.SIGTERM)
             except psutil.Error:
                 continue
-        wait_for("the end of everything", lambda: not real.everything())
+        wait_for(lambda: not real.everything(), "the end of everything")
         real.run("up", "-d")
         day.running(real, 4)
 
@@ -160,7 +160,7 @@ def full_disk(directory: Path) -> None:
         real.run("kv", "put", "color", "red", expect=None)
         day.running(real, 4)
         ballast.unlink()
-        wait_for("a write on a disk with room", lambda: day._written(real, "green"))
+        wait_for(lambda: day._written(real, "green"), "a write on a disk with room")
 
     day.live(cluster, fill)
 

@@ -49,7 +49,7 @@ def three_sleepers() -> list[psutil.Process]:
 
 def wait_for_host_exit(processes: list[psutil.Process]) -> None:
     assert processes
-    wait_for(f"the exit of {processes}", lambda: not any(map(is_alive, processes)))
+    wait_for(lambda: not any(map(is_alive, processes)), f"the exit of {processes}")
 
 
 def page() -> bytes:
@@ -62,12 +62,12 @@ def test_day(clusters: list[RealCluster]) -> None:
     demo, neighbor = clusters
     neighbor.up(NEIGHBOR)
     assert neighbor.run("exec", "helpers", "printenv", "SYSTEM").stdout == "darwin\n"
-    sleepers = wait_for("the neighbor's processes", three_sleepers)
+    sleepers = wait_for(three_sleepers, "the neighbor's processes")
 
     (demo.directory / "cluster.toml").write_text((ROOT / "cluster.toml").read_text())
     demo.run("up", "-d", "--wait-timeout", "3m", timeout_s=240)  # seven fresh interpreters are slow on a busy machine
     with on_terminal(demo, "up", 160, 45) as terminal:
-        wait_for("the console", lambda: "5 of 5 managers up" in terminal.read(), 120)
+        wait_for(lambda: "5 of 5 managers up" in terminal.read(), "the console", 120)
         terminal.type("", "5/5")
         assert page().startswith(b"web.")
 
@@ -76,12 +76,12 @@ def test_day(clusters: list[RealCluster]) -> None:
         doomed = [psutil.Process(task.pid) for task in agents if task.node == leader]
         terminal.type(f":kill {leader}\r", "killed")
         wait_for_host_exit(doomed)
-        wait_for("another leader", lambda: demo.leader() != leader)
+        wait_for(lambda: demo.leader() != leader, "another leader")
         demo.wait_running("web", 5, on={task.node for task in agents} - {leader})
         assert page().startswith(b"web.")
         demo.run("heal")
         terminal.type("", "5 of 5 managers up")
-    wait_for("a whole cluster", lambda: is_whole(demo))
+    wait_for(lambda: is_whole(demo), "a whole cluster")
 
     assert cluster_at_port(8080) == demo.data
     assert "ticker.1@" in demo.run("logs", "ticker").stdout
@@ -95,7 +95,7 @@ def test_day(clusters: list[RealCluster]) -> None:
 
     psutil.Process(neighbor.running("helpers")["helpers.1"].pid).kill()
     wait_for_host_exit(sleepers)
-    sleepers = wait_for("the restarted task", three_sleepers)
+    sleepers = wait_for(three_sleepers, "the restarted task")
     assert "still holds" not in neighbor.run("ps", "-a", "--no-trunc").stdout
     neighbor.run("kill", "n1")
     wait_for_host_exit(sleepers)

@@ -66,7 +66,7 @@ class StoredCluster:
     @contextmanager
     def running(self, directory: Path) -> Iterator[RealCluster]:
         """Start the cluster with the current version. A lock allows one per machine, because its ports are fixed."""
-        with wait_for(f"the end of other tests of {self.archive}", lambda: try_lock(self.lock_port), LOCK_WAIT_S):
+        with wait_for(lambda: try_lock(self.lock_port), f"the end of other tests of {self.archive}", LOCK_WAIT_S):
             real = RealCluster(self.unpack(directory).parent)
             try:
                 real.run("up", "-d", expect=None)  # it may report members that changed since the file was written

@@ -41,7 +41,7 @@ def test_the_cluster_runs_its_services_and_survives_a_failover(shop: RealCluster
     before = max(key["version"] for key in expected(shop, "keys.jsonl"))
     assert int(shop.run("kv", "put", "color", "red").stdout) > before
     shop.run("kill", shop.leader())
-    wait_for("a leader", lambda: shop.run("kv", "put", "color", "yellow", expect=None).returncode == 0)
+    wait_for(lambda: shop.run("kv", "put", "color", "yellow", expect=None).returncode == 0, "a leader")
     shop.run("heal")
 
 
@@ -64,4 +64,4 @@ def test_no_released_field_of_json_is_missing(shop: RealCluster) -> None:
         print("missing:", sorted(missing))
         return not missing
 
-    wait_for("every field", are_all_seen)
+    wait_for(are_all_seen, "every field")

@@ -33,7 +33,7 @@ def store(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFacto
 
 def wait_for_text(store: RealCluster, name: str, text: str) -> None:
     path = store.directory / name
-    wait_for(f"{text!r} in {name}", lambda: path.exists() and path.read_bytes() == text.encode())
+    wait_for(lambda: path.exists() and path.read_bytes() == text.encode(), f"{text!r} in {name}")
 
 
 def test_every_key_has_its_value_and_version(store: RealCluster) -> None:
@@ -68,5 +68,5 @@ def test_jobs_repeat_no_finished_slot(store: RealCluster) -> None:
     store.wait_running("mail", 1)
     (store.directory / "go").touch()
     store.run("kill", "mail.3")
-    wait_for("the job's end", lambda: "3/3 completed" in store.run("service", "ls").stdout)
+    wait_for(lambda: "3/3 completed" in store.run("service", "ls").stdout, "the job's end")
     assert (store.directory / "ran").read_text().split() == ["migrate", "mail.1", "mail.2", "mail.3"]

@@ -24,7 +24,7 @@ def test_keys_and_services_are_unchanged(depot: RealCluster) -> None:
 
 
 def test_a_volume_keeps_its_files(depot: RealCluster) -> None:
-    wait_for("the third start of db", lambda: (depot.directory / "seen-db").read_text().split() == ["start"] * 3)
+    wait_for(lambda: (depot.directory / "seen-db").read_text().split() == ["start"] * 3, "the third start of db")
 
 
 def test_the_output_of_earlier_tasks_is_read(depot: RealCluster) -> None:

@@ -56,7 +56,7 @@ def test_keys_and_services_are_unchanged(real: RealCluster) -> None:
 
 def test_a_volume_keeps_its_files(real: RealCluster, release: Release) -> None:
     starts = ["start"] * (release.db_starts + 1)
-    wait_for("the next start of db", lambda: (real.directory / "seen-db").read_text().split() == starts)
+    wait_for(lambda: (real.directory / "seen-db").read_text().split() == starts, "the next start of db")
 
 
 def test_the_output_in_the_state_directory_is_read(real: RealCluster) -> None:
@@ -71,13 +71,13 @@ def test_a_paused_update_can_be_rolled_back(real: RealCluster) -> None:
 def test_a_service_that_was_left_out_stays_stopped_and_keeps_its_volume(real: RealCluster) -> None:
     assert "(stopped)" in next(line for line in real.run("service", "ls").stdout.splitlines() if "tools" in line)
     real.run("up", "-d", "tools")
-    wait_for("its second start", lambda: (real.directory / "seen-tools").read_text().split() == ["start"] * 2)
+    wait_for(lambda: (real.directory / "seen-tools").read_text().split() == ["start"] * 2, "its second start")
 
 
 def test_a_crash_loop_is_reported_until_its_cause_is_gone(real: RealCluster) -> None:
     if not (real.directory / "broken").exists():
         pytest.skip("this release's cluster has no crash loop")
-    wait_for("the report", lambda: "crashing is crashing" in real.run("status", expect=None).stdout)
+    wait_for(lambda: "crashing is crashing" in real.run("status", expect=None).stdout, "the report")
     (real.directory / "broken").unlink()
     real.run("restart", "crashing")
     real.wait_running("crashing", 1)

@@ -97,7 +97,7 @@ def test_pause(cluster, cleans_up):
 def test_pause_by_a_signal(cluster, cleans_up):
     pid = cluster.services.tasks("db")[0].status.pid
     os.kill(pid, signal.SIGSTOP)
-    wait_for("the stop", lambda: psutil.Process(pid).status() == psutil.STATUS_STOPPED)
+    wait_for(lambda: psutil.Process(pid).status() == psutil.STATUS_STOPPED, "the stop")
     with pytest.raises(swarmtui.client.NotHealthy):
         cluster.services.wait_healthy(timeout_s=0.7)
 
@@ -248,7 +248,7 @@ def test_accepted_ports_may_be_numbers_which_pytest_9_rejects(tmp_path: Path, na
 EXITS = """
 def end(cluster, service):
     (HERE / service).touch()
-    wait_for("the exit", lambda: cluster.services.tasks(service)[0].status.state.name == "COMPLETE")
+    wait_for(lambda: cluster.services.tasks(service)[0].status.state.name == "COMPLETE", "the exit")
     (HERE / service).unlink()
 
 def test_without_a_fault(cluster):

@@ -15,4 +15,4 @@ def delete_while_in_use(directory: Path) -> None:
         shutil.rmtree(directory, ignore_errors=True)
         return not directory.exists()
 
-    wait_for(f"the deletion of {directory}", is_deleted)
+    wait_for(is_deleted, f"the deletion of {directory}")

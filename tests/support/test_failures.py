@@ -25,7 +25,7 @@ def test_a_wait_shows_the_operands_of_its_condition():
     tasks = ["web.1"]
     wanted = 3
     with pytest.raises(pytest.fail.Exception, match=r"tasks is \['web.1'\]\n  wanted is 3\n  tasks\[2\] raises Index"):
-        wait_for("the tasks", lambda: len(tasks) == wanted and tasks[2], timeout_s=0)
+        wait_for(lambda: len(tasks) == wanted and tasks[2], "the tasks", timeout_s=0)
 
 
 async def test_a_wait_looks_into_the_function_that_its_condition_calls(autojump_clock):

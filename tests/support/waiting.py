@@ -17,7 +17,7 @@ FIRST_INTERVAL_S, INTERVAL_MAX_S = 0.02, 0.3  # the interval doubles, because a 
 TRIO_INTERVAL_S = 0.005
 
 
-def wait_for(what: str, poll: Callable[[], T], timeout_s: float = 30.0, interval_max_s: float = INTERVAL_MAX_S) -> T:
+def wait_for(poll: Callable[[], T], what: str, timeout_s: float = 30.0, interval_max_s: float = INTERVAL_MAX_S) -> T:
     """Block until `poll` returns something true, and return it."""
     deadline, interval_s = time.monotonic() + timeout_s, FIRST_INTERVAL_S
     while not (seen := poll()):

@@ -176,7 +176,7 @@ async def test_the_end_of_one_task_leaves_the_children_of_another_alone(tmp_path
             await child.wait()
             assert len(other.pids()) == DETACHED_COUNT
             assert len(sleepers.pids()) <= 1  # The orphan without an environment may be attributed to either task.
-        wait_for("the launcher's end to take all of them", lambda: not sleepers.pids() + other.pids())
+        wait_for(lambda: not sleepers.pids() + other.pids(), "the launcher's end to take all of them")
     finally:
         other.kill()
 
@@ -328,18 +328,18 @@ async def test_a_launcher_ignores_sigterm_sigint_and_sighup(tmp_path: Path, numb
 @pytest.mark.slow
 def test_killing_a_node_kills_all_its_processes(sleepers: Sleepers, start_node) -> None:
     node = start_node("c", detached_sleepers(sleepers) + "wait", detached_sleepers(sleepers) + "wait")
-    wait_for("all of them to run", lambda: len(sleepers.pids()) == 2 * DETACHED_COUNT)
+    wait_for(lambda: len(sleepers.pids()) == 2 * DETACHED_COUNT, "all of them to run")
     os.kill(node.pid, signal.SIGKILL)
-    wait_for("all of them to be gone", lambda: not sleepers.pids())
+    wait_for(lambda: not sleepers.pids(), "all of them to be gone")
 
 
 def test_killing_a_node_kills_processes_that_are_stopped_or_ignore_signals(sleepers: Sleepers, start_node) -> None:
     node = start_node("c", f"trap '' TERM HUP INT; {detached_sleepers(sleepers)} wait")
-    wait_for("all of them to run", lambda: len(sleepers.pids()) == DETACHED_COUNT)
+    wait_for(lambda: len(sleepers.pids()) == DETACHED_COUNT, "all of them to run")
     for pid in sleepers.pids():
         os.kill(pid, signal.SIGSTOP)
     os.kill(node.pid, signal.SIGKILL)
-    wait_for("all of them to be gone", lambda: not sleepers.pids())
+    wait_for(lambda: not sleepers.pids(), "all of them to be gone")
 
 
 @pytest.mark.slow
@@ -347,20 +347,20 @@ def test_killing_a_node_kills_processes_that_are_stopped_or_ignore_signals(sleep
 def test_killing_a_node_kills_processes_that_keep_changing_sessions(tmp_path: Path, start_node) -> None:
     hoppers = Hoppers(tmp_path)
     node = start_node("c", f"env -i {shlex.join(hoppers.argv(0, setsid=True))} & sleep 600")
-    wait_for("it to hop", lambda: hoppers.count() > 10)
+    wait_for(lambda: hoppers.count() > 10, "it to hop")
     os.kill(node.pid, signal.SIGKILL)
-    wait_for("the launcher to find nothing any more", lambda: is_gone(node.launcher))
+    wait_for(lambda: is_gone(node.launcher), "the launcher to find nothing any more")
     assert hoppers.are_gone()
 
 
 @linux_only("a subreaper")
 def test_killing_a_paused_node_with_a_paused_launcher_kills_all_its_processes(sleepers: Sleepers, start_node) -> None:
     node = start_node("c", detached_sleepers(sleepers) + "wait")
-    wait_for("all of them to run", lambda: len(sleepers.pids()) == DETACHED_COUNT)
+    wait_for(lambda: len(sleepers.pids()) == DETACHED_COUNT, "all of them to run")
     for pid in (node.pid, node.launcher, *sleepers.pids()):
         os.kill(pid, signal.SIGSTOP)
     os.kill(node.pid, signal.SIGKILL)
-    wait_for("all of them to be gone", lambda: not sleepers.pids())
+    wait_for(lambda: not sleepers.pids(), "all of them to be gone")
 
 
 @pytest.mark.slow
@@ -369,11 +369,11 @@ def test_when_launcher_and_node_are_killed_at_once_the_sweep_finds_the_rest(slee
     cluster = "cluster" + secrets.token_hex(4)
     sleeper = sleepers.sleeper()
     node = start_node(cluster, f"setsid {sleeper} & (setsid {sleeper} &) ; exec {sleeper}")
-    wait_for("all of them to run", lambda: len(sleepers.pids()) == 3)
+    wait_for(lambda: len(sleepers.pids()) == 3, "all of them to run")
     os.kill(node.pid, signal.SIGSTOP)  # Keep the node from cleaning up in between.
     os.kill(node.launcher, signal.SIGKILL)
     os.kill(node.pid, signal.SIGKILL)
-    wait_for("the kernel to kill the first process", lambda: len(sleepers.pids()) == 2)
+    wait_for(lambda: len(sleepers.pids()) == 2, "the kernel to kill the first process")
     assert find_marked(cluster, "another node") == []
     assert find_marked("another cluster") == []
     assert sorted(process.pid for process in find_marked(cluster, "node")) == sorted(sleepers.pids())
@@ -406,13 +406,13 @@ def test_the_sweep_finds_processes_that_overwrote_their_environment(sleepers: Sl
     cluster = "cluster" + secrets.token_hex(4)
     wiped = f"{PYTHON} -S -E -c {shlex.quote(WIPED)} {sleepers.token}"
     node = start_node(cluster, f"{wiped}; setsid {wiped}; exec sleep 600")
-    wait_for("both to run and have none left", lambda: [environment_of(pid) for pid in sleepers.pids()] == [b"", b""])
+    wait_for(lambda: [environment_of(pid) for pid in sleepers.pids()] == [b"", b""], "both to run and have none left")
     os.kill(node.pid, signal.SIGSTOP)
     os.kill(node.launcher, signal.SIGKILL)
     os.kill(node.pid, signal.SIGKILL)
     assert find_marked(cluster, "another node") == []
     assert find_marked("another cluster") == []
-    wait_for("the first process to be gone", lambda: len(find_marked(cluster, "node")) == 2)
+    wait_for(lambda: len(find_marked(cluster, "node")) == 2, "the first process to be gone")
     assert len(kill_marked_blocking(cluster)) == 2
     assert sleepers.pids() == []
 

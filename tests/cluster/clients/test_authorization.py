@@ -78,7 +78,7 @@ def test_invalid_data_at_any_port_is_refused_and_the_nodes_keep_running(guarded:
             stranger.settimeout(15)
             while stranger.recv(4096):
                 continue
-    wait_for("a refusal that is told", lambda: "refused" in refusals(guarded))
+    wait_for(lambda: "refused" in refusals(guarded), "a refusal that is told")
     assert {node["name"]: node["pid"] for node in guarded.status()["nodes"]} == pids
     guarded.run("kv", "put", "still", "writes")
 
@@ -105,7 +105,7 @@ def test_a_client_without_a_certificate_is_refused(guarded: RealCluster):
         stranger.sendall(b"x" * 100)
         heard = stranger.recv(100)
     assert heard == b""
-    wait_for("the refusal", lambda: "no certificate was presented" in refusals(guarded))
+    wait_for(lambda: "no certificate was presented" in refusals(guarded), "the refusal")
 
 
 def call_with(real: RealCluster, certificate: Path, call, node: str = "n1"):
@@ -136,7 +136,7 @@ def test_observers_and_workers_cannot_change_anything(guarded: RealCluster, work
     assert isinstance(answer, CallRefused)
     assert answer.rule == "forbidden"
     assert guarded.run("kv", "get", "stolen", expect=1)
-    wait_for("the refusal", lambda: f"may not make the call {type(call).__name__}" in refusals(guarded))
+    wait_for(lambda: f"may not make the call {type(call).__name__}" in refusals(guarded), "the refusal")
 
 
 def test_an_observer_may_read_the_status(guarded: RealCluster):

@@ -69,17 +69,17 @@ def test_a_cluster_renews_its_certificates_when_the_clock_jumps_either_way(clust
         cluster.run("kv", "put", "days", f"moved by {days}")
         assert "HEALTHY" in cluster.run("status").stdout
         wait_for(
-            "new certificates", lambda before=first: all(a != b for a, b in zip(before, ends(cluster), strict=True))
+            lambda before=first: all(a != b for a, b in zip(before, ends(cluster), strict=True)), "new certificates"
         )
         first = ends(cluster)
         cluster.run("restart", "n1")
-        wait_for("n1 back", lambda: is_whole(cluster))
+        wait_for(lambda: is_whole(cluster), "n1 back")
         assert cluster.run("kv", "get", "days").stdout.strip() == f"moved by {days}"
         ticks = cluster.run("kv", "ls").stdout
-        wait_for("a task that writes", lambda seen=ticks: cluster.run("kv", "ls").stdout != seen)
+        wait_for(lambda seen=ticks: cluster.run("kv", "ls").stdout != seen, "a task that writes")
     clock.move(300)
     cluster.run("down")
-    wait_for("the end of all", lambda: not cluster.everything())
+    wait_for(lambda: not cluster.everything(), "the end of all")
 
 
 FILES_MAX = 250  # the soft and hard limit of each process
@@ -128,4 +128,4 @@ def test_a_program_that_leaks_connections_locks_nobody_out(cluster: RealCluster)
         cluster.run("down")
 
     trio.run(leak, cluster.data / "admin.pem", all_is_well_and_ends)
-    wait_for("the end of all", lambda: not cluster.everything())
+    wait_for(lambda: not cluster.everything(), "the end of all")

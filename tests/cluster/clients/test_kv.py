@@ -34,7 +34,7 @@ def test_a_restarted_manager_catches_up_by_snapshot(cluster: RealCluster):
     first = max(node.get("first") or 0 for node in cluster.raft_states())
     assert first > 20, "the log was compacted"
     cluster.run("start", away)
-    wait_for("the node caught up", lambda: lag(cluster, away) == 0)
+    wait_for(lambda: lag(cluster, away) == 0, "the node caught up")
     assert cluster.run("kv", "get", "key-0").stdout.strip() == "77"
     assert next(node for node in cluster.raft_states() if node["node"] == away)["snapshot"] > 0
 

@@ -35,7 +35,7 @@ class Holder:
         return self.said.exists() and self.said.read_text().endswith("\n")
 
     def wait_held(self) -> None:
-        wait_for(f"{self.said.name} to hold the lock", lambda: self.holds)
+        wait_for(lambda: self.holds, f"{self.said.name} to hold the lock")
 
     @property
     def pid(self) -> int:
@@ -62,7 +62,7 @@ def test_a_lock_has_one_holder_when_the_leader_or_the_holder_dies(cluster: RealC
     try:
         for name in ("first", "second"):
             holders.append(Holder(cluster, name))
-            wait_for(f"{name} in the queue", lambda: len(lock_keys(cluster)) == len(holders))
+            wait_for(lambda: len(lock_keys(cluster)) == len(holders), f"{name} in the queue")
         first, second = holders
         first.wait_held()
         refused = cluster.run("lock", "--no-wait", "deploy", "--", "true", expect=1)
@@ -70,7 +70,7 @@ def test_a_lock_has_one_holder_when_the_leader_or_the_holder_dies(cluster: RealC
 
         leader = cluster.leader()
         os.kill(cluster.node(leader)["pid"], signal.SIGKILL)
-        wait_for("another leader", lambda: cluster.status()["leader"] not in (leader, None))
+        wait_for(lambda: cluster.status()["leader"] not in (leader, None), "another leader")
         cluster.run("start", leader)
         assert first.runs
         assert not second.holds
@@ -82,7 +82,7 @@ def test_a_lock_has_one_holder_when_the_leader_or_the_holder_dies(cluster: RealC
 
         third = Holder(cluster, "third")
         holders.append(third)
-        wait_for("third in the queue", lambda: len(lock_keys(cluster)) == 2)
+        wait_for(lambda: len(lock_keys(cluster)) == 2, "third in the queue")
         second.process.terminate()
         third.wait_held()
         assert second.process.wait(10) == 128 + signal.SIGTERM, "its command's exit code"
@@ -126,7 +126,7 @@ def test_a_killed_holders_children_are_gone_before_the_next_holder_starts(cluste
         env=cluster.environment,
         stdin=subprocess.DEVNULL,
     )
-    wait_for("the step to run", lambda: step.exists() and step.read_text().endswith("\n"))
+    wait_for(lambda: step.exists() and step.read_text().endswith("\n"), "the step to run")
     holder.kill()
     holder.wait()
     alive = f"kill -0 {step.read_text().strip()} 2>/dev/null && echo both; true"

@@ -90,14 +90,14 @@ def test_closing_ends_pending_calls_and_releases_locks(client, place) -> None:
     assert client.kv.get("locks/forgotten") is None
     with pytest.raises(ClientError, match="the connection is closed"):
         cluster.kv.lock("late").__enter__()
-    wait_for("its thread to end", lambda: [one.name for one in threading.enumerate()].count("swarmtui") == 1)
+    wait_for(lambda: [one.name for one in threading.enumerate()].count("swarmtui") == 1, "its thread to end")
 
 
 def test_a_lost_lock_stops_a_blocking_body_at_its_next_call(client) -> None:
     def body() -> None:
         with client.kv.lock("plain", **SHORT):
             end_lease(client, "plain")
-            wait_for("the loss", lambda: client.kv.get("never"))
+            wait_for(lambda: client.kv.get("never"), "the loss")
 
     with pytest.raises(LockLost):
         body()

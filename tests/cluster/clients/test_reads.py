@@ -154,7 +154,7 @@ def test_a_client_that_still_believes_in_a_deposed_leader_reads_nothing_stale(cl
         assert record.value == b"new"
 
     cluster.ask(use)
-    wait_for("the old leader follows", lambda: cluster.node(old)["state"] == "follower")
+    wait_for(lambda: cluster.node(old)["state"] == "follower", "the old leader follows")
 
 
 @pytest.mark.slow

@@ -39,7 +39,7 @@ class Counter:
         def new_nodes():
             return [node for node, _ in self._increments()[earlier_count:] if node != other_than]
 
-        return wait_for("an increment", new_nodes)[-1]
+        return wait_for(new_nodes, "an increment")[-1]
 
     def take_over_after(self, fault):
         node = self.next_leader()

@@ -75,16 +75,16 @@ def test_S51_a_repeat_over_a_leader_change_a_snapshot_and_a_restart_is_applied_o
 
     old = cluster.leader()
     os.kill(cluster.node(old)["pid"], signal.SIGKILL)
-    wait_for("another leader", lambda: cluster.status()["leader"] not in (old, None))
+    wait_for(lambda: cluster.status()["leader"] not in (old, None), "another leader")
     assert send(cluster, request) == first, "after the death of the leader"
     cluster.run("start", old)
 
     cluster.write_many([(f"filler-{number}", "x") for number in range(40)])
     assert first.result is not None
     version = first.result.index
-    wait_for("everybody caught up", lambda: all(applied > version + 40 for _, _, applied in snapshots(cluster)))
+    wait_for(lambda: all(applied > version + 40 for _, _, applied in snapshots(cluster)), "everybody caught up")
     take_snapshots(cluster)
-    wait_for("snapshots above it", lambda: all(index > version for _, index, _ in snapshots(cluster)))
+    wait_for(lambda: all(index > version for _, index, _ in snapshots(cluster)), "snapshots above it")
     cluster.kill_everything()
     cluster.run("up", "-d")
     assert send(cluster, request) == first, "after a power cut, from a snapshot"

@@ -35,7 +35,7 @@ sleep 300
 @pytest.mark.slow
 def test_a_task_reads_and_writes_kv_and_nothing_else(cluster: RealCluster):
     cluster.up(FILE.format(script=SCRIPT))
-    wait_for("what the task wrote", lambda: cluster.ask(lambda client: client.kv.get("finished")))
+    wait_for(lambda: cluster.ask(lambda client: client.kv.get("finished")), "what the task wrote")
     assert cluster.run("kv", "get", "from-task").stdout.strip() == "hello"
     assert cluster.run("kv", "get", "under-lock").stdout.strip() == "hello"
     refused = (cluster.directory / "refused").read_text()

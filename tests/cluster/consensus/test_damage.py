@@ -28,7 +28,7 @@ def test_a_manager_with_a_flipped_bit_is_refused_and_can_be_replaced(cluster: Re
 
     cluster.run("node", "rm", "--force", "n2")
     cluster.run("swarm", "join", "--role", "manager", "--name", "n2")
-    wait_for("it to be whole again", lambda: cluster.node("n2")["state"] == "follower")
+    wait_for(lambda: cluster.node("n2")["state"] == "follower", "it to be whole again")
     assert "Traceback" not in (cluster.data / "nodes" / "n2" / "node.log").read_text()
 
 
@@ -44,4 +44,4 @@ def test_a_missing_file_is_reported_with_advice(cluster: RealCluster):
     )
     kept.rename(missing)
     cluster.run("start", "n2")
-    wait_for("it to follow", lambda: cluster.node("n2")["state"] == "follower")
+    wait_for(lambda: cluster.node("n2")["state"] == "follower", "it to follow")

@@ -32,7 +32,7 @@ def hanging(cluster: RealCluster) -> Iterator[RealCluster]:
     command = [sys.executable, "-m", "tests.cluster.consensus.hanging_disk", str(cluster.data)]
     with (cluster.directory / "host").open("wb") as log:
         host = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
-    wait_for("the host", lambda: (cluster.data / "host.json").exists())
+    wait_for(lambda: (cluster.data / "host.json").exists(), "the host")
     cluster.run("up", "-d")
     yield cluster
     for path in (cluster.data / "nodes").glob(f"*/{FILE}"):
@@ -71,9 +71,9 @@ def test_S59_leader_whose_disk_hangs_loses_leadership(hanging: RealCluster):
     assert stepped_down[0]["time"] - hung_at < 2 * 2 * ELECTION_TIMEOUT_S + SLACK_S
 
     (hanging.data / "nodes" / leader / FILE).unlink()
-    wait_for("the old leader to follow", lambda: hanging.node(leader)["state"] == "follower")
+    wait_for(lambda: hanging.node(leader)["state"] == "follower", "the old leader to follow")
     last = max(acknowledged.values())
-    wait_for("it to catch up", lambda: hanging.node(leader)["applied"] >= last)
+    wait_for(lambda: hanging.node(leader)["applied"] >= last, "it to catch up")
 
     async def found(cluster: swarmtui.Cluster) -> set[str]:
         return {record.id for record in await cluster.kv.list()}

@@ -27,7 +27,7 @@ def test_a_killed_leader_is_replaced_and_its_tasks_are_brought_back(healed: Real
         os.kill(healed.node(leader)["pid"], signal.SIGKILL)
     healed.run("kv", "put", "after", how, timeout_s=10)
     assert healed.run("kv", "get", "after").stdout.strip() == how
-    wait_for("another leader", lambda: healed.status()["leader"] not in (leader, None))
+    wait_for(lambda: healed.status()["leader"] not in (leader, None), "another leader")
     status = healed.status()
     assert status["term"] > term
 
@@ -37,7 +37,7 @@ def test_a_killed_leader_is_replaced_and_its_tasks_are_brought_back(healed: Real
     assert {name: pids(after)[name] for name in kept} == kept, "a task of a living node was touched"
 
     healed.run("start", leader)
-    back = wait_for("a follower that caught up", lambda: caught_up(healed, leader))
+    back = wait_for(lambda: caught_up(healed, leader), "a follower that caught up")
     assert back["state"] == "follower"
     assert pids(healed.running("web")) == pids(after), "nothing moves back"
 
@@ -55,7 +55,7 @@ def test_leadership_is_handed_over_before_a_leader_stops(healed: RealCluster):
     healed.run("stop", leader)
     status = healed.status()
     assert next(node["state"] for node in status["nodes"] if node["name"] == leader) == "stopped"
-    assert wait_for("another leader", healed.leader) != leader
+    assert wait_for(healed.leader, "another leader") != leader
     healed.run("start", leader)
 
 
@@ -63,8 +63,8 @@ def test_leadership_is_handed_over_before_a_leader_stops(healed: RealCluster):
 def test_a_paused_leader_is_replaced_and_steps_down_when_resumed(healed: RealCluster):
     leader = healed.leader()
     healed.run("pause", leader)
-    wait_for("another leader", lambda: healed.status()["leader"] not in (leader, None))
+    wait_for(lambda: healed.status()["leader"] not in (leader, None), "another leader")
     assert healed.node(leader)["state"] == "paused"
     healed.run("kv", "put", "during", "pause")
     healed.run("resume", leader)
-    wait_for("the old leader as a follower", lambda: healed.node(leader)["state"] == "follower")
+    wait_for(lambda: healed.node(leader)["state"] == "follower", "the old leader as a follower")

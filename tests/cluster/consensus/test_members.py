@@ -63,7 +63,7 @@ def writing(real: RealCluster) -> Iterator[list[str]]:
     try:
         yield acknowledged
         before = len(acknowledged)
-        wait_for("a write after all that", lambda: failures or len(acknowledged) > before)
+        wait_for(lambda: failures or len(acknowledged) > before, "a write after all that")
     finally:
         stop.set()
         writer.join()
@@ -98,9 +98,9 @@ def record(real: RealCluster, name: str) -> Node:
 
 def ensure_managers(real: RealCluster, count: int) -> None:
     """Add managers until there are at least `count`."""
-    for _ in range(count - len(wait_for("a leader's voters", lambda: voters(real)))):
+    for _ in range(count - len(wait_for(lambda: voters(real), "a leader's voters"))):
         real.run("swarm", "join", "--role", "manager")
-    wait_for("a whole cluster", lambda: is_whole(real))
+    wait_for(lambda: is_whole(real), "a whole cluster")
 
 
 def pids(real: RealCluster, service: str, count: int) -> dict[str, int]:
@@ -139,9 +139,9 @@ def test_promotion_and_demotion_leave_a_nodes_tasks_running(shared: RealCluster)
     member = record(shared, "n4").member_id
     shared.run("node", "demote", "n4")
     assert "n4" not in voters(shared)
-    wait_for("a worker", lambda: shared.node("n4")["state"] == "worker")
+    wait_for(lambda: shared.node("n4")["state"] == "worker", "a worker")
     assert (pids(shared, "stays", 2), shared.node("n4")["pid"]) == (before, process)
-    wait_for("its log forgotten", lambda: not list((shared.data / "nodes" / "n4").glob("raft*")))
+    wait_for(lambda: not list((shared.data / "nodes" / "n4").glob("raft*")), "its log forgotten")
     shared.run("node", "promote", "n4")
     assert record(shared, "n4").member_id != member
     assert (pids(shared, "stays", 2), shared.node("n4")["pid"]) == (before, process)
@@ -169,10 +169,10 @@ def test_a_demotion_completes_after_the_leader_is_killed(shared: RealCluster):
     with writing(shared):
         shared.run("node", "demote", "-d", victim)
         shared.run("kill", leader)
-        wait_for("the demotion by another leader", lambda: victim not in (voters(shared) or {victim}))
-        wait_for("a worker", lambda: record(shared, victim).role == "worker")
+        wait_for(lambda: victim not in (voters(shared) or {victim}), "the demotion by another leader")
+        wait_for(lambda: record(shared, victim).role == "worker", "a worker")
     shared.run("start", leader)
-    wait_for("a whole cluster", lambda: is_whole(shared))
+    wait_for(lambda: is_whole(shared), "a whole cluster")
     shared.run("node", "promote", victim)
 
 
@@ -190,7 +190,7 @@ def test_the_suggested_commands_replace_a_manager_with_a_lost_directory(shared: 
         shared.run(*command.split()[1:])
     assert record(shared, lost).id != before
     assert lost in voters(shared)
-    wait_for("a whole cluster", lambda: is_whole(shared))
+    wait_for(lambda: is_whole(shared), "a whole cluster")
 
 
 @pytest.mark.slow
@@ -208,7 +208,7 @@ def test_a_demoted_manager_with_its_old_directory_becomes_a_worker_without_an_el
     shutil.copytree(tmp_path / "kept", directory)
     with writing(shared):
         shared.run("start", removed)
-        wait_for("a worker", lambda: shared.node(removed)["state"] == "worker" and is_ready(shared, removed))
+        wait_for(lambda: shared.node(removed)["state"] == "worker" and is_ready(shared, removed), "a worker")
         assert shared.status()["term"] == term
     assert f"{removed} is no longer a manager" in events(shared)
     shared.run("node", "promote", removed)
@@ -225,8 +225,8 @@ def test_managers_move_to_other_addresses_and_the_cluster_heals(cluster: RealClu
     cluster.run("start", moved)
     address = cluster.node(moved)["address"]
     assert address != before
-    wait_for("a whole cluster", lambda: is_whole(cluster))
-    wait_for("its seat moved", lambda: address in _member_addresses(cluster))
+    wait_for(lambda: is_whole(cluster), "a whole cluster")
+    wait_for(lambda: address in _member_addresses(cluster), "its seat moved")
 
     # Edit all addresses while the cluster is down, so that no log has a valid one.
     cluster.run("down")
@@ -238,10 +238,10 @@ def test_managers_move_to_other_addresses_and_the_cluster_heals(cluster: RealClu
                 node["address"] = f"127.0.0.1:{free_port()}"
         path.write_text(json.dumps(birth))
     cluster.run("up", "-d")
-    wait_for("a whole cluster", lambda: is_whole(cluster))
+    wait_for(lambda: is_whole(cluster), "a whole cluster")
     addresses = {node["address"] for node in cluster.status()["nodes"] if node["role"] == "manager"}
     assert address not in addresses
-    wait_for("every seat moved", lambda: set(_member_addresses(cluster)) == addresses)
+    wait_for(lambda: set(_member_addresses(cluster)) == addresses, "every seat moved")
 
 
 @pytest.mark.slow

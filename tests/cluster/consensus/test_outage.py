@@ -29,7 +29,7 @@ def test_no_connection_is_left_waiting_for_a_retransmission(tmp_path: Path) -> N
         cluster.run("kv", "put", "color", "red")
         assert open_at_both_ends()
         with cluster.outage():
-            wait_for("the end of every connection", lambda: not open_at_both_ends())
-        wait_for("a whole cluster", lambda: is_whole(cluster))
+            wait_for(lambda: not open_at_both_ends(), "the end of every connection")
+        wait_for(lambda: is_whole(cluster), "a whole cluster")
         assert cluster.run("kv", "get", "color").stdout.strip() == "red"
         cluster.run("kv", "put", "color", "blue")

@@ -70,7 +70,7 @@ def test_a_restarted_node_gets_the_current_pace_and_a_held_pace_ends_with_its_cl
         assert report.pace == 20
 
     cluster.ask(hold)
-    wait_for("full speed", lambda: {one.pace for one in cluster.ask(lambda client: client.reports())} == {1})
+    wait_for(lambda: {one.pace for one in cluster.ask(lambda client: client.reports())} == {1}, "full speed")
     assert cluster.run("pace").stdout == "pace 1\n"
     assert "no election timer" in cluster.run("timeout", "leader", expect=1).stderr
 
@@ -90,7 +90,7 @@ def test_stopped_timers_stand_still_without_a_limit_while_writes_commit(cluster)
     assert [fault.until for fault in cluster.ask(lambda client: client.host.report()).faults] == [None]
     cluster.run("kv", "put", "colour", "blue")
     wait_for(
-        "the commit on all", lambda: len({one.commit for one in cluster.ask(lambda c: c.reports(timeout_s=5))}) == 1
+        lambda: len({one.commit for one in cluster.ask(lambda c: c.reports(timeout_s=5))}) == 1, "the commit on all"
     )
     cluster.run("kill", leader)
     before = cluster.ask(lambda client: client.report(follower, 5))

@@ -37,7 +37,7 @@ def test_a_manager_whose_directory_is_gone_is_refused_and_the_others_start(clust
     shutil.rmtree(cluster.data / "nodes" / "n2")
 
     cluster.run("up", "-d", "--wait-timeout", "15s", expect=None)
-    wait_for("a leader of two", lambda: cluster.status()["leader"])
+    wait_for(lambda: cluster.status()["leader"], "a leader of two")
     assert cluster.run("kv", "get", "kept").stdout.strip() == "yes"
     report = cluster.ask(lambda connected: connected.host.report())
     lost = next(node for node in report.nodes if node.name == "n2")
@@ -50,7 +50,7 @@ def test_a_manager_whose_directory_is_gone_is_refused_and_the_others_start(clust
 def test_killing_the_host_acts_like_a_power_cut(cluster: RealCluster):
     cluster.up(FILE.format(name="host", managers=3, workers=1, web=4))
     psutil.Process(cluster.host_pid()).send_signal(signal.SIGKILL)
-    wait_for("nothing left running", lambda: not cluster.everything())
+    wait_for(lambda: not cluster.everything(), "nothing left running")
     assert "up" in cluster.run("status", expect=4).stderr
 
 
@@ -62,14 +62,14 @@ def test_a_machine_that_slept_restarts_no_task_and_holds_at_most_one_election(cl
     processes = cluster.everything()
     for process in processes:
         process.send_signal(signal.SIGSTOP)
-    stopped = wait_for("all stopped", lambda: all(one.status() == psutil.STATUS_STOPPED for one in processes))
+    stopped = wait_for(lambda: all(one.status() == psutil.STATUS_STOPPED for one in processes), "all stopped")
     assert stopped
     slept_s = 8.0  # three times the node timeout, the profile's longest
     _let_time_pass(slept_s)
     random.Random(slept_s).shuffle(processes)
     for process in processes:
         process.send_signal(signal.SIGCONT)
-    wait_for("a whole cluster", lambda: is_whole(cluster))
+    wait_for(lambda: is_whole(cluster), "a whole cluster")
     assert cluster.status()["term"] <= term + 1
     assert {name: task.pid for name, task in cluster.wait_running("web", 4).items()} == pids
 
@@ -87,7 +87,7 @@ def test_a_killed_leader_is_replaced_even_while_the_host_is_stopped(cluster: Rea
     host = psutil.Process(cluster.host_pid())
     host.send_signal(signal.SIGSTOP)
     psutil.Process(cluster.node(leader)["pid"]).send_signal(signal.SIGKILL)
-    wait_for("another leader", lambda: cluster.status()["leader"] not in (leader, None))
+    wait_for(lambda: cluster.status()["leader"] not in (leader, None), "another leader")
     others = {node["name"] for node in cluster.status()["nodes"]} - {leader}
     after = cluster.wait_running("web", 4, on=others)
     kept = {name: task.pid for name, task in before.items() if task.node != leader}

@@ -11,7 +11,7 @@ pytestmark = pytest.mark.cluster
 def test_without_a_quorum_nothing_is_scheduled_and_running_tasks_go_on(healed: RealCluster):
     before = healed.wait_running("web", 7)
     leader = healed.leader()
-    followers = wait_for("four followers", lambda: len(names := healed.followers()) == 4 and names)
+    followers = wait_for(lambda: len(names := healed.followers()) == 4 and names, "four followers")
     gone = [leader, *followers[:2]]
     healed.run("kill", *gone[1:])  # followers first, or they could elect a leader that accepts a write
     healed.run("kill", leader)
@@ -33,6 +33,6 @@ def test_without_a_quorum_nothing_is_scheduled_and_running_tasks_go_on(healed: R
     assert now == {name: task.pid for name, task in living.items()}, "a task of a living node was touched"
 
     healed.run("start", gone[1])
-    wait_for("a leader again", lambda: healed.status()["leader"])
+    wait_for(lambda: healed.status()["leader"], "a leader again")
     healed.run("service", "scale", "-d", "web=8")
     healed.run("service", "scale", "-d", "web=7")

@@ -33,7 +33,7 @@ def test_force_new_cluster_works_twice_and_removed_managers_stay_out(cluster: Re
     assert "there is a quorum" in cluster.run("swarm", "init", "--force-new-cluster", "--yes", expect=1).stderr
     cluster.run("kill", "n1", "n2")
     shutil.rmtree(cluster.data / "nodes" / "n1")
-    wait_for("no quorum", lambda: not cluster.status()["quorum"]["held"])
+    wait_for(lambda: not cluster.status()["quorum"]["held"], "no quorum")
     unsaved = cluster.run("raft", "snapshot", "save", "left.swarm", expect=4).stderr
     assert "1 of 3 managers reachable" in unsaved
     assert "--stale" in unsaved
@@ -62,7 +62,7 @@ def test_force_new_cluster_works_twice_and_removed_managers_stay_out(cluster: Re
     cluster.run("kill", "n3")
     cluster.run("swarm", "init", "--force-new-cluster", "--force")
     assert put(cluster, "red") > first + INDEXES_SKIPPED
-    wait_for("the nodes that are left", lambda: {cluster.node(name)["status"] for name in ("n3", "n4")} == {"ready"})
+    wait_for(lambda: {cluster.node(name)["status"] for name in ("n3", "n4")} == {"ready"}, "the nodes that are left")
     assert get(cluster) == "red"
     listed = cluster.run("node", "ls", "--format", "{{.Hostname}}:{{.ManagerStatus}}").stdout
     assert listed.split() == ["n1:", "n2:", "n3:Leader", "n4:"]

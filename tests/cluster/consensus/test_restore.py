@@ -41,7 +41,7 @@ READER = "cp $SWARMTUI_SECRETS/password read; exec sleep 1000"
 @pytest.mark.parametrize("with_file", [True, False])
 def test_a_restored_cluster_does_not_repeat_finished_work(cluster: RealCluster, with_file: bool) -> None:
     def wait_listed(*texts: str) -> None:
-        wait_for(str(texts), lambda: all(text in cluster.run("service", "ls").stdout for text in texts))
+        wait_for(lambda: all(text in cluster.run("service", "ls").stdout for text in texts), str(texts))
 
     (cluster.directory / "password.txt").write_text("hunter2")
     cluster.up(FILE)
@@ -64,5 +64,5 @@ def test_a_restored_cluster_does_not_repeat_finished_work(cluster: RealCluster, 
     if with_file:
         cluster.run("service", "create", "--name", "reader", "--secret", "password", "--", "sh", "-c", READER)
         read = cluster.directory / "read"
-        wait_for("the secret's value", lambda: read.exists() and read.read_text() == "hunter2")
+        wait_for(lambda: read.exists() and read.read_text() == "hunter2", "the secret's value")
     assert not cluster.run("logs", "web").stderr, "tasks of the old cluster have no output here, which is no error"

@@ -68,7 +68,7 @@ def test_snapshots_and_backups_during_writes_lose_nothing_and_crash_no_manager(c
     written = cluster.ask(lambda asked: write_and_save(asked, cluster.directory))
     assert len(written) == KEYS
     for name in before:
-        wait_for(f"{name} to have all", lambda name=name: cluster.ask(lambda asked: versions(asked, name)) == written)
+        wait_for(lambda name=name: cluster.ask(lambda asked: versions(asked, name)) == written, f"{name} to have all")
     assert all(state["snapshot"] > 0 for state in cluster.raft_states())
     assert {node["name"]: node["pid"] for node in cluster.status()["nodes"]} == before, "a manager has ended"
     assert not cluster.last_words()

@@ -27,7 +27,7 @@ def wait_starts(engine: OwnEngine, count: int) -> None:
     def starts() -> int:
         return len(engine.docker("exec", "front", "cat", "/word", check=False).stdout)
 
-    wait_for(f"{count} starts in the container's own file", lambda: starts() == count)
+    wait_for(lambda: starts() == count, f"{count} starts in the container's own file")
 
 
 def test_a_restart_reuses_the_container_and_a_change_replaces_it(project: RealCluster, engine: OwnEngine) -> None:
@@ -54,27 +54,27 @@ def test_a_restart_reuses_the_container_and_a_change_replaces_it(project: RealCl
 
     bad = ("--env-add=BAD=1", "--update-order=start-first", "--update-failure-action=rollback")
     project.run("service", "update", *bad, "web", expect=1)
-    wait_for("the old container to get its name back", lambda: engine.names() == ["front"])
+    wait_for(lambda: engine.names() == ["front"], "the old container to get its name back")
     project.run("restart", "web")
     wait_starts(engine, 5)
 
     task_port = int(engine.docker("port", "front").stdout.rpartition(b":")[2])
     project.run("stop", "web")
-    wait_for("the engine to release the port", lambda: is_free(task_port))
+    wait_for(lambda: is_free(task_port), "the engine to release the port")
     with socket.create_server(("127.0.0.1", task_port)):
         assert f"needs port {task_port}, which is in use" in project.run("start", "web", expect=1).stderr
     wait_starts(engine, 6)
     project.run("docker", "swarm", "update", "--task-history-limit", "1")
     project.run("restart", "web")
     wait_starts(engine, 7)
-    wait_for("the history to be pruned", lambda: len(project.tasks("web")) == 1)
+    wait_for(lambda: len(project.tasks("web")) == 1, "the history to be pruned")
 
     project.run("service", "update", "--force", "web")
     wait_starts(engine, 1)
     project.run("stop", "web")
     assert engine.names() == ["front"]
     project.run("service", "rm", "web")
-    wait_for("the stopped container to be removed", lambda: engine.names() == [])
+    wait_for(lambda: engine.names() == [], "the stopped container to be removed")
 
 
 def test_an_unhealthy_container_runs_and_serves_until_a_replica_is_healthy(project: RealCluster) -> None:
@@ -84,8 +84,8 @@ def test_an_unhealthy_container_runs_and_serves_until_a_replica_is_healthy(proje
     web |= {"ports": [f"{port}:80"], "volumes": [".:/here:ro"], "restart": "always", "healthcheck": check}
     compose(project, {"web": web})
     assert "web is unhealthy" in project.run("up", "-d", expect=None).stderr
-    wait_for("both replicas to answer", lambda: {page(port), page(port)} == {"1", "2"})
+    wait_for(lambda: {page(port), page(port)} == {"1", "2"}, "both replicas to answer")
     (project.directory / "healthy2").touch()
-    wait_for("only the healthy one to answer", lambda: {page(port) for _ in range(4)} == {"2"})
+    wait_for(lambda: {page(port) for _ in range(4)} == {"2"}, "only the healthy one to answer")
     assert len(project.tasks("web")) == 2
     assert "paused" in project.run("service", "update", "--env-add=SLOT=3", "web", expect=1).stderr

@@ -41,7 +41,7 @@ def wait_for_word(engine: OwnEngine, service: str, host: str, word: str) -> None
         names = engine.names(f"label=swarmtui.service={service}", "status=running")
         return any(engine.docker("exec", name, *get, check=False).stdout.decode().strip() == word for name in names)
 
-    wait_for(f"{service} to get {word!r} from {host}", answers)
+    wait_for(answers, f"{service} to get {word!r} from {host}")
 
 
 def test_names_and_a_fixed_address_survive_an_update(cluster: RealCluster, engine: OwnEngine) -> None:

@@ -59,10 +59,10 @@ services:
 
     killed = {task.id for task in project.running("web").values()}
     project.run("kill", "n1")  # only the launcher is left to clean up
-    wait_for("the containers to be removed", lambda: engine.names() == [])
+    wait_for(lambda: engine.names() == [], "the containers to be removed")
     project.run("start", "n1")
     # The store lists the old tasks as running until the restarted agent has reported them.
-    wait_for("two new tasks", lambda: len({task.id for task in project.running("web").values()} - killed) == 2)
+    wait_for(lambda: len({task.id for task in project.running("web").values()} - killed) == 2, "two new tasks")
     assert page(port) == "hello"
     project.run("down")
     assert engine.names() == []
@@ -95,7 +95,7 @@ def test_an_image_is_built_when_missing_and_rebuilt_with_build(project: RealClus
     assert "building web" not in project.run("up", "-d").stdout
     assert "second" not in project.run("logs", "web").stdout
     assert "updated web" in project.run("up", "-d", "--build").stdout
-    wait_for("the new image", lambda: "second" in project.run("logs", "web").stdout)
+    wait_for(lambda: "second" in project.run("logs", "web").stdout, "the new image")
     (project.directory / "Dockerfile").write_text("FROM nosuch:1\n")
     assert "cannot build web: docker build exited with code 1" in project.run("up", "-d", "--build", expect=1).stderr
 
@@ -138,7 +138,7 @@ def test_a_running_container_resolves_a_process_service_added_later(project: Rea
     before = engine.names()
     compose(project, {"old": box(user="12"), "new": server(f"{port}:auto")})
     project.run("up", "-d")
-    wait_for("its name", lambda: "\tnew" in project.run("exec", "old", "cat", "/etc/hosts").stdout)
+    wait_for(lambda: "\tnew" in project.run("exec", "old", "cat", "/etc/hosts").stdout, "its name")
     assert "compose.yaml" in project.run("exec", "old", "wget", "-qO-", f"http://new:{port}/").stdout
     assert project.run("exec", "old", "busybox", "hostname", "-i").stdout.startswith("10.")
     assert engine.names() == before
@@ -159,7 +159,7 @@ def test_run_needs_no_cluster_and_leaves_no_container_even_when_killed(project: 
     with start_command(project, "run", "tool", "sh", "-c", "echo up; sleep 300") as run:
         assert run.stdout.readline() == "up\n"
         run.kill()
-    wait_for("its removal", lambda: engine.names() == [])
+    wait_for(lambda: engine.names() == [], "its removal")
     assert not project.data.exists()
 
 
@@ -172,7 +172,7 @@ def test_attach_sends_input_to_a_container_and_returns_its_exit_code(project: Re
     with start_command(project, "attach", "asks") as attach:
         assert attach.communicate("this\n")[0].endswith(said)
     assert attach.returncode == 5
-    wait_for("its log", lambda: said in project.run("logs", "asks").stdout)
+    wait_for(lambda: said in project.run("logs", "asks").stdout, "its log")
 
 
 @pytest.mark.soak
@@ -192,7 +192,7 @@ def test_volumes_outlive_a_killed_host_and_an_unreachable_engine(project: RealCl
     compose(project, {"db": box("echo run >> /data/runs; exec sleep 300", volumes=["data:/data"])})
     project.run("up", "-d")
     psutil.Process(project.host_pid()).kill()
-    wait_for("the container to be removed", lambda: engine.names() == [])
+    wait_for(lambda: engine.names() == [], "the container to be removed")
     project.run("up", "-d")
     assert project.run("exec", "db", "cat", "/data/runs").stdout == "run\nrun\n"
     project.run("down")
@@ -256,12 +256,12 @@ def test_watch_copies_files_into_a_container_and_rebuilds_it(project: RealCluste
 
     with start_command(project, "watch") as watch:
         try:
-            wait_for("a copy", lambda: (source / "new").touch() or inside() == ["new", "old", "told"])
+            wait_for(lambda: (source / "new").touch() or inside() == ["new", "old", "told"], "a copy")
             (source / "old").unlink()
-            wait_for("a deletion", lambda: inside() == ["new", "told"])
+            wait_for(lambda: inside() == ["new", "told"], "a deletion")
             assert engine.names() == before
             dockerfile.write_text(f"FROM {IMAGE}\nCOPY src /app/moved\n")
-            wait_for("the new image", lambda: inside() == ["moved"])
+            wait_for(lambda: inside() == ["moved"], "the new image")
         finally:
             watch.terminate()
 
@@ -283,7 +283,7 @@ def test_containers_are_drained_and_rebalanced_and_up_restarts_drained_tasks(pro
     project.run("activate", "n1")
     assert "n2 has 2, n1 has 0" in project.run("service", "rebalance", "web").stdout
     assert "web loses 1 task" in project.run("drain", "n2").stderr
-    wait_for("the loss to be shown", lambda: "n2 is drained" in project.run("status").stdout)
+    wait_for(lambda: "n2 is drained" in project.run("status").stdout, "the loss to be shown")
     assert "started web" in project.run("up", "-d").stdout
     project.wait_running("web", 2)
 
@@ -299,6 +299,6 @@ def test_a_bad_version_of_containers_is_rolled_back(project: RealCluster, engine
 
     before = ids()
     project.run("service", "update", "--env-add", "BAD=1", "web", expect=1)
-    wait_for("the old containers alone", lambda: ids() == before)
+    wait_for(lambda: ids() == before, "the old containers alone")
     project.run("service", "update", "--env-add", "GOOD=1", "web")
-    wait_for("two new containers", lambda: len(now := ids()) == 2 and not now & before)
+    wait_for(lambda: len(now := ids()) == 2 and not now & before, "two new containers")

@@ -46,7 +46,7 @@ class Shop:
         self.client, self.first, self.second = map(self._container, ("client.1", "api.1", "api.2"))
 
     def _container(self, slot: str) -> str:
-        return wait_for(slot, lambda: self.engine.names(f"name=shop_{slot}", "status=running"))[0]
+        return wait_for(lambda: self.engine.names(f"name=shop_{slot}", "status=running"), slot)[0]
 
     def succeeds(self, container: str, *command: str) -> bool:
         return not self.engine.docker("exec", container, "busybox", *command, check=False).returncode
@@ -63,14 +63,14 @@ class Shop:
     def wait_names_lead_to(self, *containers: str, names: tuple[str, ...] = NAMES) -> None:
         wanted = {self.address(one) for one in containers}
         for name in names:
-            wait_for(f"{name} to lead to {wanted}", lambda name=name: self.look_up(name) == wanted)
+            wait_for(lambda name=name: self.look_up(name) == wanted, f"{name} to lead to {wanted}")
 
     def networks(self, container: str) -> dict[str, tuple[str, str]]:
         found = json.loads(self.engine.docker("inspect", container).stdout)[0]["NetworkSettings"]["Networks"]
         return {name.rpartition("_")[2]: (one["IPAddress"], one["GlobalIPv6Address"]) for name, one in found.items()}
 
     def address(self, container: str) -> str:
-        return wait_for("an address", lambda: self.networks(container).get("default", ("",))[0])
+        return wait_for(lambda: self.networks(container).get("default", ("",))[0], "an address")
 
     def make_healthy(self, container: str, count: int) -> None:
         assert self.succeeds(container, "touch", "/tmp/ready")
@@ -100,12 +100,12 @@ def test_service_names_resolve_to_healthy_tasks_and_open_connections_survive(sho
     before = shop.networks(shop.second)
     request = "(until test -e /tmp/go; do sleep 0.1; done; printf 'HEAD /sh HTTP/1.0\\r\\n\\r\\n'; sleep 99)"
     shop.engine.docker("exec", "-d", shop.second, "sh", "-c", f"{request} | nc client 80 > /tmp/answer")
-    wait_for("a connection", lambda: shop.succeeds(shop.second, "grep", ":0050 01", "/proc/net/tcp", "/proc/net/tcp6"))
+    wait_for(lambda: shop.succeeds(shop.second, "grep", ":0050 01", "/proc/net/tcp", "/proc/net/tcp6"), "a connection")
     shop.make_healthy(shop.second, 1)
     assert {name: shop.look_up(name) for name in NAMES} == {name: {before["default"][0]} for name in NAMES}
     assert shop.networks(shop.second) == before
     assert shop.succeeds(shop.second, "touch", "/tmp/go")
-    wait_for("an answer on the old connection", lambda: shop.succeeds(shop.second, "grep", "200 OK", "/tmp/answer"))
+    wait_for(lambda: shop.succeeds(shop.second, "grep", "200 OK", "/tmp/answer"), "an answer on the old connection")
 
     shop.make_healthy(shop.first, 2)
     shop.wait_names_lead_to(shop.first, shop.second)
@@ -115,7 +115,7 @@ def test_service_names_resolve_to_healthy_tasks_and_open_connections_survive(sho
     shop.wait_names_lead_to(shop.first, shop.second)
 
     shop.cluster.run("stop", "shop_api.1")
-    wait_for("the stop signal", lambda: shop.succeeds(shop.first, "test", "-e", "/tmp/signalled"))
+    wait_for(lambda: shop.succeeds(shop.first, "test", "-e", "/tmp/signalled"), "the stop signal")
     assert shop.look_up("api") == {shop.address(shop.second)}
     assert shop.reaches(shop.first, "client")
 
@@ -125,7 +125,7 @@ def test_a_cut_stays_in_force_when_a_task_is_added_to_service_discovery(shop: Sh
     shop.cluster.run("cut", "shop_client", "shop_api")
     shop.make_healthy(shop.first, 1)
     assert not shop.reaches(shop.client, "api", limit_s=1)
-    wait_for("the cut in the task itself", lambda: shop.succeeds(shop.first, "grep", "de:ad", "/proc/net/arp"))
+    wait_for(lambda: shop.succeeds(shop.first, "grep", "de:ad", "/proc/net/arp"), "the cut in the task itself")
     shop.cluster.run("heal")
     assert shop.reaches(shop.client, "api")
 
@@ -135,7 +135,7 @@ def test_service_names_resolve_correctly_after_the_engine_restarts(shop: Shop) -
     shop.make_healthy(shop.first, 1)
     shop.engine.stop()
     shop.engine.start()
-    wait_for("the containers", lambda: len(shop.engine.names("status=running")) == 3)
+    wait_for(lambda: len(shop.engine.names("status=running")) == 3, "the containers")
     shop.wait_names_lead_to(shop.first)
 
 

@@ -28,7 +28,7 @@ def wait_starts(project: RealCluster, count: int) -> None:
     def lines() -> list[str]:
         return [line.split()[-1] for line in project.run("logs", "web").stdout.splitlines() if "started" in line]
 
-    wait_for(f"{count} starts of one container", lambda: lines() == expected)
+    wait_for(lambda: lines() == expected, f"{count} starts of one container")
 
 
 def counting(project: RealCluster, **more: object) -> None:
@@ -47,7 +47,7 @@ def test_a_task_keeps_running_when_docker_restarts_its_container(project: RealCl
         assert project.running("web") == tasks
 
     engine.docker("kill", "shop-web-1")
-    wait_for("the task to end", lambda: not project.running("web"))
+    wait_for(lambda: not project.running("web"), "the task to end")
     engine.docker("start", "shop-web-1")
     project.run("up", "-d")
     project.wait_running("web", 1)

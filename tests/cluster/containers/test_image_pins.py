@@ -46,7 +46,7 @@ def test_restarts_and_rollbacks_keep_the_image_and_only_an_update_takes_a_newer_
     cluster.run("up", "-d")
     move_name("bad")
     assert "rolled back" in cluster.run("up", "-d", expect=1).stderr
-    wait_for("the first image", lambda: word() == "one")
+    wait_for(lambda: word() == "one", "the first image")
     assert b"app:latest" in engine.docker("inspect", "front").stdout
 
     move_name("two")
@@ -85,7 +85,7 @@ class BuiltProject:
         return self._engine.docker("exec", "front", "sh", "-c", "echo -n $WORD", check=False).stdout.decode()
 
     def wait_until_settled(self) -> None:
-        wait_for("the end of the update", lambda: 'completed"' in self.run("service", "inspect", "web").stdout)
+        wait_for(lambda: 'completed"' in self.run("service", "inspect", "web").stdout, "the end of the update")
 
     def tags(self) -> dict[str, str]:
         """Return the cluster's tags by the word of their image."""
@@ -102,7 +102,7 @@ def test_a_rebuild_leaves_the_images_that_a_restart_and_a_rollback_need(
     built = BuiltProject(project, engine)
     built.up("one")
     assert "rolled back" in built.up("bad", expect=1)
-    wait_for("the first image", lambda: built.word() == "one")
+    wait_for(lambda: built.word() == "one", "the first image")
     built.wait_until_settled()
 
     engine.docker("exec", "front", "touch", "/tmp/kept")
@@ -139,7 +139,7 @@ def test_a_tag_is_removed_when_no_spec_needs_it_or_down_deletes_volumes_or_image
     for word in ("two", "three"):
         built.up(word)
         built.wait_until_settled()
-    wait_for("only the last two images", lambda: built.tags().keys() == {"two", "three"})
+    wait_for(lambda: built.tags().keys() == {"two", "three"}, "only the last two images")
     tags = built.tags().values()
     built.run("down", *flags)
     assert all(engine.docker("image", "inspect", tag, check=False).returncode for tag in tags)
@@ -165,7 +165,7 @@ def test_a_rollback_that_was_not_refused_pauses_instead_of_running_the_newer_ima
     built.wait_until_settled()
     engine.docker("rmi", built.tags()["one"])
     project.ask(lambda cluster: cluster.services.rollback("web"))
-    wait_for("a pause", lambda: "rollback_paused" in built.run("service", "inspect", "web").stdout)
+    wait_for(lambda: "rollback_paused" in built.run("service", "inspect", "web").stdout, "a pause")
     assert "is no longer on the engine" in built.run("service", "ps", "--no-trunc", "web").stdout
     built.up("three")
     assert built.word() == "three"
@@ -179,4 +179,4 @@ def test_up_replaces_a_container_whose_image_has_lost_every_name(project: RealCl
         engine.docker("build", "--tag", "app:latest", str(project.directory))
         built.run("up", "-d")
         assert built.word() == word
-        engine.docker("rmi", wait_for("the tag", built.tags)[word])  # as if an earlier release had started it
+        engine.docker("rmi", wait_for(built.tags, "the tag")[word])  # as if an earlier release had started it

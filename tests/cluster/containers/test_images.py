@@ -75,11 +75,11 @@ def test_synced_files_are_there_when_a_container_starts_again(project: RealClust
     project.run("up", "-d")
     with start_command(project, "watch") as watch:
         try:
-            wait_for("the first copy", lambda: project.run("exec", "web", "cat", "/static/page", expect=None).stdout)
+            wait_for(lambda: project.run("exec", "web", "cat", "/static/page", expect=None).stdout, "the first copy")
             (project.directory / "conf" / "start").write_text("echo a typo >&2; exit 1")
-            wait_for("its failure", lambda: "a typo" in project.run("status").stdout)
+            wait_for(lambda: "a typo" in project.run("status").stdout, "its failure")
             (project.directory / "conf" / "start").write_text("echo mended $(cat /static/page)")
-            wait_for("both files at its start", lambda: "mended page" in project.run("logs", "web").stdout)
+            wait_for(lambda: "mended page" in project.run("logs", "web").stdout, "both files at its start")
         finally:
             watch.terminate()
     project.run("down")
@@ -118,7 +118,7 @@ def test_a_file_that_cannot_be_synced_does_not_keep_the_next_container_from_star
     project.run("up", "-d")
     with start_command(project, "watch") as watch:
         try:
-            wait_for("the second copy", lambda: project.run("exec", "web", "cat", "/taken", expect=None).stdout)
+            wait_for(lambda: project.run("exec", "web", "cat", "/taken", expect=None).stdout, "the second copy")
         finally:
             watch.terminate()
     project.run("service", "update", "--force", "web")
@@ -138,11 +138,11 @@ def test_a_sync_changes_nothing_in_a_directory_of_the_host(project: RealCluster)
     project.run("exec", "web", "sh", "-c", "busybox ln -s busybox /bin/rm && busybox ln -s media /app/link")
     with start_command(project, "watch") as watch:
         try:
-            wait_for("the first copy", lambda: "old" in project.run("exec", "web", "ls", "/app").stdout)
+            wait_for(lambda: "old" in project.run("exec", "web", "ls", "/app").stdout, "the first copy")
             for name in placeholders:
                 shutil.rmtree(project.directory / "src" / name)
             (project.directory / "src" / "old").unlink()
-            wait_for("the deletion", lambda: "old" not in project.run("exec", "web", "ls", "/app").stdout)
+            wait_for(lambda: "old" not in project.run("exec", "web", "ls", "/app").stdout, "the deletion")
         finally:
             watch.terminate()
     assert [name for name in photos if not (project.directory / name).exists()] == []

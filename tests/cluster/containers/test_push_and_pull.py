@@ -23,7 +23,7 @@ def registry(tmp_path_factory):
     config.write_text(json.dumps({"version": "0.1", "storage": storage, "http": {"addr": address}}))
     with log.open("w") as out, subprocess.Popen(["docker-registry", "serve", config], stdout=out, stderr=out) as server:
         try:
-            wait_for("the registry", lambda: "listening on" in log.read_text())
+            wait_for(lambda: "listening on" in log.read_text(), "the registry")
             yield address
         finally:
             server.kill()

@@ -36,7 +36,7 @@ def test_up_after_down_never_starts_an_outdated_image_on_a_services_data(
 
     def opened_until(word: str) -> list[str]:
         file = project.directory / "data/opened"
-        wait_for(f"version {word}", lambda: file.exists() and file.read_text().endswith(f"{word}\n"))
+        wait_for(lambda: file.exists() and file.read_text().endswith(f"{word}\n"), f"version {word}")
         return file.read_text().split()
 
     compose(project, {"db": DB, "other": OTHER}, **{"x-swarmtui": {"managers": 3 if "quorum" in case else 1}})

@@ -23,7 +23,7 @@ def test_tasks_of_a_moved_or_copied_project_use_its_new_directory(cluster: RealC
 
     def run_both() -> None:
         files = [cluster.directory / "app" / name for name in ("shop_w.ran", "absolute.ran")]
-        wait_for("both tasks to write here", lambda: all(file.exists() for file in files))
+        wait_for(lambda: all(file.exists() for file in files), "both tasks to write here")
         cluster.run("down")
         for file in files:
             file.unlink()

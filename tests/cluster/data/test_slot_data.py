@@ -44,12 +44,12 @@ def wait_for_reason(project: RealCluster, service: str, node: str) -> str:
         waiting = [task["Error"] for task in project.tasks(service) if task["CurrentState"].startswith("Ready")]
         return next((error for error in waiting if f"swarmtui kill {node}" in error), "")
 
-    return wait_for(f"a task of {service} that waits for {node}", look).strip('"')
+    return wait_for(look, f"a task of {service} that waits for {node}").strip('"')
 
 
 def wait_started(project: RealCluster, service: str, count: int = 1, on: set[str] | None = None) -> None:
     for task in project.wait_running(service, count, on).values():
-        wait_for(f"the start of {task.id}", (project.directory / f"started-{task.id}").exists)
+        wait_for((project.directory / f"started-{task.id}").exists, f"the start of {task.id}")
 
 
 def shared_by(project: RealCluster) -> set[str]:
@@ -103,7 +103,7 @@ def test_killing_a_partitioned_node_lets_the_replacement_start(processes: RealCl
 
 def test_stop_warns_of_a_task_that_a_partitioned_node_keeps(processes: RealCluster) -> None:
     old, _ = node_of(processes, "db")
-    wait_for("the other worker", lambda: all(node["status"] == "ready" for node in processes.status()["nodes"]))
+    wait_for(lambda: all(node["status"] == "ready" for node in processes.status()["nodes"]), "the other worker")
     processes.run("partition", old)
     wait_for_reason(processes, "db", old)
     warning = f"warning: db.1 may still run on {old}, which is down; to end that node: swarmtui kill {old}\n"
@@ -116,7 +116,7 @@ def test_stop_warns_of_a_task_that_a_partitioned_node_keeps(processes: RealClust
 
 def test_a_power_cut_during_the_wait_leaves_the_slot_free(processes: RealCluster) -> None:
     old, _ = node_of(processes, "db")
-    wait_for("the other worker", lambda: all(node["status"] == "ready" for node in processes.status()["nodes"]))
+    wait_for(lambda: all(node["status"] == "ready" for node in processes.status()["nodes"]), "the other worker")
     processes.run("pause", old)
     wait_for_reason(processes, "db", old)
     processes.kill_everything()

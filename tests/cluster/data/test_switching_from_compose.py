@@ -138,7 +138,7 @@ def test_composes_volume_is_found_if_the_engine_starts_after_up(project: RealClu
     engine.stop()
     project.run("up", "-d", expect=1)
     engine.start()
-    wait_for("Compose's data", lambda: rows(project) == ["row"])
+    wait_for(lambda: rows(project) == ["row"], "Compose's data")
 
 
 @pytest.mark.parametrize("first", ["compose", "worktree"])

@@ -43,7 +43,7 @@ def database(slot: str = "{{.Task.Slot}}", **more: object) -> dict[str, object]:
 
 def wait_starts(project: RealCluster, count: int, slot: str = "1") -> None:
     file, expected = project.directory / "out" / slot, "s" * count + "c" * count
-    wait_for(f"{count} starts in the volumes of slot {slot}", lambda: file.exists() and file.read_text() == expected)
+    wait_for(lambda: file.exists() and file.read_text() == expected, f"{count} starts in the volumes of slot {slot}")
 
 
 def test_anonymous_volumes_follow_the_slot(project: RealCluster, engine: OwnEngine) -> None:
@@ -72,7 +72,7 @@ def test_anonymous_volumes_follow_the_slot(project: RealCluster, engine: OwnEngi
             project.run("down")
         shutil.rmtree(project.directory / "out")
         project.run("up", "-d", "-V")
-        wait_for("new volumes", lambda: [file.read_text() for file in project.directory.glob("out/*")] == ["sc"])
+        wait_for(lambda: [file.read_text() for file in project.directory.glob("out/*")] == ["sc"], "new volumes")
     project.run("down", "--volumes")
     assert volumes(engine) == before
 
@@ -123,7 +123,7 @@ def test_a_volume_bound_by_driver_opts_follows_a_moved_project(project: RealClus
     project.run("down")
     project.directory = first.rename(moved)
     project.run("up", "-d")
-    wait_for("the second start", lambda: (moved / "photos" / "n").read_text() == "xx")
+    wait_for(lambda: (moved / "photos" / "n").read_text() == "xx", "the second start")
     project.run("down", "--volumes")
     assert (moved / "photos" / "n").read_text() == "xx"
 

@@ -23,7 +23,7 @@ def test_a_running_cluster_works_after_its_package_is_removed(cluster: RealClust
     cluster.up(FILE.format(name="test", managers=3, workers=1, web=3))
     cluster.environment = own  # later commands have the package
     log = cluster.data / "host.log"
-    wait_for("the host to have all in memory", lambda: "the package may be replaced" in log.read_text())
+    wait_for(lambda: "the package may be replaced" in log.read_text(), "the host to have all in memory")
     gone.touch()
 
     cluster.run("kill", "leader")
@@ -31,7 +31,7 @@ def test_a_running_cluster_works_after_its_package_is_removed(cluster: RealClust
     cluster.run("restart", "n2")
     cluster.run("raft", "snapshot")
     cluster.run("node", "promote", "n4")
-    wait_for("a fourth voter", lambda: cluster.status()["quorum"]["voters"] == 4)
+    wait_for(lambda: cluster.status()["quorum"]["voters"] == 4, "a fourth voter")
     cluster.run("node", "demote", "n1")
     cluster.run("swarm", "join", "--role", "worker", "--name", "n5")
     cluster.run("partition", "n2")

@@ -54,7 +54,7 @@ def find_warm_process(fork_server: psutil.Process) -> psutil.Process | None:
 def warm_after_command(cluster: RealCluster, fork_server: psutil.Process) -> psutil.Process:
     """Run commands until a warm process exists, since on a busy machine a command may time out before starting one."""
     return wait_for(
-        "a warm process", lambda: cluster.run("kv", "put", "color", "green") and find_warm_process(fork_server)
+        lambda: cluster.run("kv", "put", "color", "green") and find_warm_process(fork_server), "a warm process"
     )
 
 
@@ -67,14 +67,14 @@ def test_the_warm_process_runs_commands_and_exits_with_the_cluster(
     assert find_warm_process(fork_server) is None, "a cluster of one node has none before its first command"
     warm = warm_after_command(cluster, fork_server)
     assert cluster.run("kv", "get", "color").stdout == "green"
-    wait_for("a copy that has run", lambda: child_page_faults(warm.pid))
+    wait_for(lambda: child_page_faults(warm.pid), "a copy that has run")
     if end == "down":
         cluster.run("down")
     elif end == "host killed":
         os.kill(cluster.host_pid(), signal.SIGKILL)
     else:
         delete_while_in_use(cluster.data)
-    wait_for("the end of the warm process", lambda: not alive(warm.pid) and not socket.exists())
+    wait_for(lambda: not alive(warm.pid) and not socket.exists(), "the end of the warm process")
     if end == "down":
         assert list(socket.parent.iterdir()) == []
 
@@ -84,10 +84,10 @@ def test_a_larger_cluster_starts_a_warm_process_early_and_replaces_a_lost_one(
     runtime: Path, cluster: RealCluster
 ) -> None:
     socket, fork_server = up(cluster, runtime, workers=1)
-    first = wait_for("the warm process", lambda: find_warm_process(fork_server))
+    first = wait_for(lambda: find_warm_process(fork_server), "the warm process")
     shutil.rmtree(socket.parent)  # as logging out does
     first.kill()
-    wait_for("another socket", socket.exists)
+    wait_for(socket.exists, "another socket")
     assert warm_after_command(cluster, fork_server) != first
 
 

@@ -59,10 +59,10 @@ class Etcd:
         return any(one["Status"].get("leader") == one["Status"]["header"]["member_id"] for one in replies)
 
     def leader_among(self, members: Iterable[str]) -> str:
-        return wait_for("a leader of etcd", lambda: next(filter(self.leads, members), ""))
+        return wait_for(lambda: next(filter(self.leads, members), ""), "a leader of etcd")
 
     def put(self, member: str, value: str) -> None:
-        wait_for(f"a write to {member}", lambda: self.ask(member, "put", "colour", value) == "OK")
+        wait_for(lambda: self.ask(member, "put", "colour", value) == "OK", f"a write to {member}")
 
     def own_value(self, member: str) -> str:
         return self.ask(member, "get", "colour", "--consistency=s", "--print-value-only")
@@ -92,10 +92,10 @@ def test_an_isolated_etcd_leader_is_replaced_and_catches_up_after_healing(etcd: 
     assert re.fullmatch(r"\d+ connections held\n", said.stderr)
     etcd.put(etcd.leader_among(etcd.ports.keys() - {old}), "green")
     assert etcd.ask(old, "put", "size", "large") != "OK"
-    assert wait_for("a stale read", lambda: etcd.own_value(old)) == "red"
+    assert wait_for(lambda: etcd.own_value(old), "a stale read") == "red"
 
     etcd.real.run("heal")
-    wait_for("the old leader to catch up", lambda: etcd.own_value(old) == "green")
+    wait_for(lambda: etcd.own_value(old) == "green", "the old leader to catch up")
     assert [etcd.real.running(member) for member in etcd.ports] == tasks
 
 
@@ -105,7 +105,7 @@ def test_a_partition_of_its_node_replaces_an_etcd_leader(etcd: Etcd) -> None:
     assert re.fullmatch(r"\d+ connections held\n", said.stderr)
     etcd.put(etcd.leader_among(etcd.ports.keys() - {old}), "blue")
     etcd.real.run("heal")
-    wait_for("the old leader to catch up", lambda: etcd.own_value(old) == "blue")
+    wait_for(lambda: etcd.own_value(old) == "blue", "the old leader to catch up")
 
 
 def start_sentinels(real: RealCluster, *, announce: bool) -> dict[str, int]:
@@ -133,8 +133,8 @@ def start_sentinels(real: RealCluster, *, announce: bool) -> dict[str, int]:
         return len(flags) == count and "disconnected" not in listed
 
     for sentinel in ("s1", "s2", "s3"):
-        wait_for("the other Sentinels", lambda: is_connected(sentinel, "sentinels", 2))  # noqa: B023
-        wait_for("the replica", lambda: is_connected(sentinel, "replicas", 1))  # noqa: B023
+        wait_for(lambda: is_connected(sentinel, "sentinels", 2), "the other Sentinels")  # noqa: B023
+        wait_for(lambda: is_connected(sentinel, "replicas", 1), "the replica")  # noqa: B023
     return published
 
 

@@ -67,7 +67,7 @@ class Shop:
         self.run("up", "-d")
 
     def container(self, service: str) -> str:
-        return wait_for(service, lambda: self.engine.names(f"label=swarmtui.service={service}", "status=running"))[0]
+        return wait_for(lambda: self.engine.names(f"label=swarmtui.service={service}", "status=running"), service)[0]
 
     def inside(self, service: str, *command: str) -> int:
         return self.engine.docker("exec", self.container(service), "busybox", *command, check=False).returncode
@@ -87,14 +87,14 @@ class Shop:
         return [f"[{one}]" if ":" in one else one for one in found if one]
 
     def wait_reaches(self, service: str, host: str) -> None:
-        wait_for(f"{service} to reach {host}", lambda: self.get(service, host) == ANSWERED)
+        wait_for(lambda: self.get(service, host) == ANSWERED, f"{service} to reach {host}")
 
     def wait_cut(self, service: str, other: str) -> None:
         """Wait until the two services drop each other's packets, after checking that `other` is listening."""
         self.wait_reaches("third", other)
         for one in (service, other):
-            wait_for(f"blocked peers in {one}", lambda one=one: self.inside(one, "grep", "de:ad", "/proc/net/arp") == 0)
-        wait_for(f"{service} to lose {other}", lambda: self.get(service, other) == SILENT)
+            wait_for(lambda one=one: self.inside(one, "grep", "de:ad", "/proc/net/arp") == 0, f"blocked peers in {one}")
+        wait_for(lambda: self.get(service, other) == SILENT, f"{service} to lose {other}")
         assert self.get(other, service) == SILENT
 
     def warnings(self) -> list[str]:
@@ -154,7 +154,7 @@ def test_a_cut_holds_when_containers_are_replaced_and_when_the_host_is_restarted
     shop.engine.docker("restart", "--time", "0", shop.container("web"))
     shop.wait_cut("web", "db")
     os.kill(shop.cluster.host_pid(), signal.SIGKILL)
-    wait_for("the end of the containers", lambda: not shop.engine.names("status=running"))
+    wait_for(lambda: not shop.engine.names("status=running"), "the end of the containers")
     shop.run("up", "-d")
     shop.wait_cut("web", "db")
 
@@ -178,12 +178,12 @@ def test_a_cut_between_containers_tells_an_idle_connection_from_one_that_sends(s
     address = next(one for one in shop.addresses("db") if ":" not in one)
     script = f"(until test -e /tmp/go; do sleep 0.1; done; echo x) | busybox nc {address} 80"
     shop.engine.docker("exec", "--detach", shop.container("web"), "sh", "-c", script)
-    wait_for("the connection", lambda: shop.inside("web", "grep", ":0050 01 ", "/proc/net/tcp") == 0)
+    wait_for(lambda: shop.inside("web", "grep", ":0050 01 ", "/proc/net/tcp") == 0, "the connection")
     with swarmtui.connect(shop.cluster.directory) as cluster:
         cluster.host.link("web", "db", cut=True)
         assert [(fault.connections, fault.idle) for fault in cluster.host.faults()] == [(1, 1)]
         shop.inside("web", "touch", "/tmp/go")
-        wait_for("its data", lambda: cluster.host.faults()[0].idle == 0)
+        wait_for(lambda: cluster.host.faults()[0].idle == 0, "its data")
 
 
 def test_the_outside_is_cut_off_from_a_container(shop: Shop) -> None:
@@ -204,7 +204,7 @@ def delay_image(shop: Shop) -> Iterator[None]:
     shop.engine.docker("import", "-", DELAY_IMAGE, stdin=python_archive(PROGRAM))
     yield
     shop.run("heal")
-    wait_for("the end of the helpers", lambda: not shop.engine.names("name=swarmtui-delay"))
+    wait_for(lambda: not shop.engine.names("name=swarmtui-delay"), "the end of the helpers")
     shop.engine.docker("rmi", DELAY_IMAGE)
 
 
@@ -212,21 +212,21 @@ def test_a_delay_slows_every_packet_between_the_pair_and_nothing_else(shop: Shop
     addresses = [address.strip("[]") for address in shop.addresses("db")]
     assert shop.run("link", "web", "db", "delay=200ms").stderr == ""
     assert all(shop.round_trip_ms("web", address) >= 400 for address in addresses)
-    wait_for("a fast answer", lambda: shop.round_trip_ms("third", "db") < 200)
+    wait_for(lambda: shop.round_trip_ms("third", "db") < 200, "a fast answer")
     assert shop.inside("web", "wget", "-Y", "off", "-qO-", "http://db/word") == ANSWERED
     shop.run("cut", "web", "db")
     assert shop.get("web", "db") == SILENT
     shop.run("undo")
     assert re.search(r"link web db delay=200ms affected \d+ connection", shop.run("heal").stderr)
     shop.run("link", "web", "db", "--one-way", "delay=300ms")
-    wait_for("a delay in one direction", lambda: 300 <= shop.round_trip_ms("web", "db") < 600)
+    wait_for(lambda: 300 <= shop.round_trip_ms("web", "db") < 600, "a delay in one direction")
     shop.run("heal")
-    wait_for("a fast answer", lambda: shop.round_trip_ms("web", "db") < 200)
+    wait_for(lambda: shop.round_trip_ms("web", "db") < 200, "a fast answer")
 
 
 def test_a_delay_outlasts_its_container_and_its_helper_but_not_the_host(shop: Shop, delay_image: None) -> None:
     def wait_delayed() -> None:
-        wait_for("the delay", lambda: shop.round_trip_ms("web", "db") >= 400)
+        wait_for(lambda: shop.round_trip_ms("web", "db") >= 400, "the delay")
 
     shop.run("link", "web", "db", "delay=200ms")
     shop.run("service", "update", "--force", "--update-monitor", "1ms", "--update-order", "start-first", "db")
@@ -234,14 +234,14 @@ def test_a_delay_outlasts_its_container_and_its_helper_but_not_the_host(shop: Sh
     shop.engine.docker("kill", *shop.engine.names("name=swarmtui-delay"), check=False)
     wait_delayed()
     os.kill(shop.cluster.host_pid(), signal.SIGKILL)
-    wait_for("the end of the containers", lambda: not shop.engine.names("status=running"))
+    wait_for(lambda: not shop.engine.names("status=running"), "the end of the containers")
     shop.run("up", "-d")
     wait_delayed()
 
 
 def test_a_cut_ends_when_its_time_is_up(shop: Shop) -> None:
     shop.run("cut", "web", "db", "--for", "1s")
-    wait_for("the end of the fault", lambda: not shop.cluster.status()["faults"])
+    wait_for(lambda: not shop.cluster.status()["faults"], "the end of the fault")
     shop.wait_reaches("web", "db")
 
 
@@ -268,4 +268,4 @@ def test_an_inapplicable_fault_is_refused_between_services_and_warns_between_nod
     assert f"docker pull {HELPER_IMAGE}" in shop.run("cut", "n1", "n2").stderr
     shop.engine.docker("tag", IMAGE, HELPER_IMAGE)
     shop.wait_cut("db", "web")
-    wait_for("the warning to go", lambda: not any(HELPER_IMAGE in one for one in shop.warnings()))
+    wait_for(lambda: not any(HELPER_IMAGE in one for one in shop.warnings()), "the warning to go")

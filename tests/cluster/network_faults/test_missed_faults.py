@@ -113,7 +113,7 @@ def test_a_fault_that_affected_nothing_warns_when_it_ends(client: BlockingCluste
 def test_a_fault_whose_time_is_up_warns_when_the_block_ends(running: Path) -> None:
     with pytest.warns(FaultMissedWarning, match="affected no connection"), swarmtui.connect(running) as cluster:  # noqa: PT031
         cluster.host.link("web", "db", cut=True, for_s=0.01)
-        wait_for("the end of the fault", lambda: not cluster.host.report(PATIENCE_S).faults)
+        wait_for(lambda: not cluster.host.report(PATIENCE_S).faults, "the end of the fault")
 
 
 def test_a_direct_connection_that_is_opened_later_warns_at_healing(client: BlockingCluster) -> None:

@@ -81,22 +81,22 @@ def mixed(running: Mixed) -> Iterator[Mixed]:
 
 
 def test_a_container_is_cut_off_from_a_process_that_listens_on_its_own_port(mixed: Mixed) -> None:
-    wait_for("an answer", lambda: mixed.container_reaches_site("app"))
+    wait_for(lambda: mixed.container_reaches_site("app"), "an answer")
     mixed.real.run("cut", "app", "site")
     assert not mixed.container_reaches_site("app")
-    wait_for("an answer to the other container", lambda: mixed.container_reaches_site("db"))
+    wait_for(lambda: mixed.container_reaches_site("db"), "an answer to the other container")
     mixed.real.run("undo")
     mixed.real.run("link", "app", "site", "delay=400ms")
     began = time.monotonic()
-    wait_for("a late answer", lambda: mixed.container_reaches_site("app"))
+    wait_for(lambda: mixed.container_reaches_site("app"), "a late answer")
     assert time.monotonic() - began >= 0.8
 
 
 def test_a_process_is_cut_off_from_a_containers_published_port(mixed: Mixed) -> None:
-    wait_for("an answer", lambda: mixed.process_reaches_db("site"))
+    wait_for(lambda: mixed.process_reaches_db("site"), "an answer")
     mixed.real.run("cut", "site", "db")
     assert not mixed.process_reaches_db("site")
-    wait_for("an answer to the other process", lambda: mixed.process_reaches_db("wide"))
+    wait_for(lambda: mixed.process_reaches_db("wide"), "an answer to the other process")
 
 
 def test_direct_connections_between_containers_and_processes_are_reported(mixed: Mixed) -> None:
@@ -106,5 +106,5 @@ def test_direct_connections_between_containers_and_processes_are_reported(mixed:
 
     mixed.real.run("partition", "app", "db")
     expected = {("app.1", "wide.1", mixed.ports["wide"], 0), ("feed.1", "db.1", 80, mixed.ports["db"])}
-    wait_for("both direct connections", lambda: len(bypasses()) >= 2)
+    wait_for(lambda: len(bypasses()) >= 2, "both direct connections")
     assert bypasses() == expected

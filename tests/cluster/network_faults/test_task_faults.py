@@ -81,7 +81,7 @@ class Shop:
     def is_cut_off(self, service: str) -> bool:
         held = sum(fault.held for fault in self.faults())
         is_silent = self.ping_from(service, SILENCE_S) == "silence"
-        return is_silent and wait_for("a held call", lambda: sum(fault.held for fault in self.faults()) > held)
+        return is_silent and wait_for(lambda: sum(fault.held for fault in self.faults()) > held, "a held call")
 
     def is_db_reached_from_outside(self) -> bool:
         with socket.create_connection(("127.0.0.1", self.ports["db"]), PATIENCE_S) as db:
@@ -216,7 +216,7 @@ def test_a_cut_survives_a_power_failure_and_ends_with_down(shop: Shop) -> None:
     before = shop.task_ids("web", "db")
     shop.real.kill_everything()
     shop.real.run("up", "-d")
-    wait_for("new tasks", lambda: shop.task_ids("web", "db").isdisjoint(before))
+    wait_for(lambda: shop.task_ids("web", "db").isdisjoint(before), "new tasks")
     assert shop.is_cut_off("web")
     shop.real.run("down")
     shop.real.run("up", "-d")

@@ -137,10 +137,10 @@ def test_the_advice_for_killed_paused_or_partitioned_managers_works(adviser: Adv
     cluster = adviser.cluster
     for break_it in (("kill", "n2", "n3"), ("pause", "n2", "n3"), ("partition", "n1", "/", "n2", "/", "n3")):
         cluster.run(*break_it)
-        wait_for("no quorum", lambda: not cluster.status()["quorum"]["held"])
+        wait_for(lambda: not cluster.status()["quorum"]["held"], "no quorum")
         cluster.wait_leaderless(*(("n1", "n2", "n3") if break_it[0] == "partition" else ("n1",)))
         adviser.follow(cluster.run("kv", "put", "a", "b", expect=4).stderr, "swarmtui heal")
-        wait_for("a quorum", lambda: cluster.status()["quorum"]["held"])
+        wait_for(lambda: cluster.status()["quorum"]["held"], "a quorum")
         adviser.assert_up_succeeds()
 
 
@@ -153,7 +153,7 @@ def test_refused_commands_suggest_one_that_works(adviser: Adviser) -> None:
     said = output_of("node", "promote", "n4")
     follow(said, "swarmtui node promote -d n4")
     follow(said, "swarmtui start n4")
-    wait_for("n4 to vote", lambda: adviser.cluster.status()["quorum"]["voters"] == 3)
+    wait_for(lambda: adviser.cluster.status()["quorum"]["voters"] == 3, "n4 to vote")
     follow(output_of("swarm", "leave", "n4"), "swarmtui swarm leave --force n4")
     run("down")
     follow(output_of("kv", "get", "a"), "swarmtui up")

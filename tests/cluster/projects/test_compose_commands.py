@@ -76,7 +76,7 @@ def test_a_makefile_restarts_and_recreates_containers(cluster, engine):
     engine.docker("tag", IMAGE, "db:1")
     run("up -d")
     run("exec -d app touch /detached")
-    wait_for("the detached command", lambda: "detached" in run("exec app ls /"))
+    wait_for(lambda: "detached" in run("exec app ls /"), "the detached command")
     run("cp dev.yaml app:/copied")
     run("stop")
     assert run("ps --services") == ""
@@ -114,7 +114,7 @@ def test_a_makefile_scales_stops_and_removes_processes(cluster):
     run("down")
     run("up --wait --scale web=2")
     assert len(run("ps -q web a").split()) == 3
-    wait_for("both replicas", lambda: run("logs --no-color --no-log-prefix web") == "ready\nready")
+    wait_for(lambda: run("logs --no-color --no-log-prefix web") == "ready\nready", "both replicas")
     assert "sleep 999" in run("top a")
     run("cp compose.yaml web:sub/copied")
     assert run("exec -T --index 2 -w sub web ls") == run("run -T -w sub --entrypoint ls a") == "copied"

@@ -37,9 +37,9 @@ def lines(cluster: RealCluster, name: str) -> list[str]:
 def test_services_start_after_what_they_depend_on_and_end_before_it(cluster: RealCluster) -> None:
     (cluster.directory / "cluster.toml").write_text(f"[cluster]\nmanagers = 1\n{FILE}")
     up = subprocess.Popen([*cluster.command, "up", "-d"], cwd=cluster.directory, env=cluster.environment)
-    wait_for("db to begin", lambda: lines(cluster, "begun") == ["db"])
+    wait_for(lambda: lines(cluster, "begun") == ["db"], "db to begin")
     reason = "waits for db to be healthy and migrate to complete"
-    wait_for("the reason", lambda: reason in cluster.run("ps").stdout)
+    wait_for(lambda: reason in cluster.run("ps").stdout, "the reason")
     assert f"api {reason}" in cluster.run("status").stdout
 
     (cluster.directory / "ready").touch()
@@ -47,7 +47,7 @@ def test_services_start_after_what_they_depend_on_and_end_before_it(cluster: Rea
     assert lines(cluster, "begun") == ["db", "migrate", "api"]
 
     cluster.run("restart", "db")
-    wait_for("all to be there again", lambda: lines(cluster, "begun")[3:] == ["db", "api"])
+    wait_for(lambda: lines(cluster, "begun")[3:] == ["db", "api"], "all to be there again")
     assert sorted(lines(cluster, "ended")) == ["api", "db"]
 
     cluster.wait_running("api", 1)

@@ -63,7 +63,7 @@ def test_a_later_up_applies_a_new_path_and_keeps_a_manual_scale(cluster: RealClu
     cluster.environment["PATH"] = f"{program.parent}:{cluster.environment['PATH']}"
     assert "restarted" not in cluster.run("up", "-d", "worker").stdout
     assert "restarted tool" in cluster.run("up", "-d").stdout
-    wait_for("the other program", lambda: "of the venv" in cluster.run("logs", "tool").stdout)
+    wait_for(lambda: "of the venv" in cluster.run("logs", "tool").stdout, "the other program")
     assert cluster.running("worker") == workers
     write(cluster, tool={"command": "sleep 300"}, worker=shell("exec /bin/sleep 300", environment={"A": "1"}))
     cluster.run("up", "-d")

@@ -36,10 +36,10 @@ def test_output_health_checks_and_journals_change_no_file_of_the_project(cluster
         before = changed_at(cluster.data)
         for _ in range(2):
             sizes = {file: file.stat().st_size for file in written}
-            wait_for("more output", lambda sizes=sizes: all(file.stat().st_size > sizes[file] for file in written))
+            wait_for(lambda sizes=sizes: all(file.stat().st_size > sizes[file] for file in written), "more output")
         return changed_at(cluster.data) == before
 
-    wait_for("the writes of the start to end", is_quiet_while_all_grow)
+    wait_for(is_quiet_while_all_grow, "the writes of the start to end")
     assert "line" in cluster.run("logs", "web").stdout
     cluster.run("down", "--volumes", "--yes")
     assert not output.exists()

@@ -68,7 +68,7 @@ class Nats:
 
     def create_stream(self) -> None:
         stream = json.dumps({"name": "orders", "subjects": ["order"], "num_replicas": 3, "storage": "file"})
-        wait_for("the stream", lambda: self.ask("nats1", "$JS.API.STREAM.CREATE.orders", stream))
+        wait_for(lambda: self.ask("nats1", "$JS.API.STREAM.CREATE.orders", stream), "the stream")
 
     def wait_until_in_sync(self, member: str) -> str:
         """Wait until the stream has a leader and both followers are current. Return the leader."""
@@ -78,16 +78,16 @@ class Nats:
             current = [replica for replica in group.get("replicas", []) if replica["current"]]
             return group.get("leader") if len(current) == 2 else None
 
-        return wait_for("three current replicas", leader_if_in_sync)
+        return wait_for(leader_if_in_sync, "three current replicas")
 
     def publish(self, member: str, text: str) -> None:
-        number = wait_for(f"the acknowledgement of {text}", lambda: self.ask(member, "order", text))["seq"]
+        number = wait_for(lambda: self.ask(member, "order", text), f"the acknowledgement of {text}")["seq"]
         assert number not in self.acknowledged
         self.acknowledged[number] = text
 
     def read(self, member: str, number: int) -> str:
         request = json.dumps({"seq": number})
-        reply = wait_for(f"message {number}", lambda: self.ask(member, "$JS.API.STREAM.MSG.GET.orders", request))
+        reply = wait_for(lambda: self.ask(member, "$JS.API.STREAM.MSG.GET.orders", request), f"message {number}")
         return b64decode(reply["message"]["data"]).decode()
 
 

@@ -67,4 +67,4 @@ def test_a_procfile_comes_up_and_is_scaled(cluster: RealCluster) -> None:
     cluster.run("service", "scale", "web=2")
     cluster.wait_running("web", 2)
     for one in (port, port + 1):
-        wait_for(f"a page at {one}", lambda one=one: page_or_empty(one) == "hello")
+        wait_for(lambda one=one: page_or_empty(one) == "hello", f"a page at {one}")

@@ -42,13 +42,13 @@ def test_a_renamed_service_takes_over_the_port_and_the_old_one_returns_with_the_
 
     write_project(cluster, new=service("new", ports=[f"{port}:auto"]))
     assert "old is no longer in the file and is stopped" in cluster.run("up", "-d").stderr
-    wait_for("the other services", lambda: running(cluster) == ["extra", "manual", "new", "tools_extra"])
+    wait_for(lambda: running(cluster) == ["extra", "manual", "new", "tools_extra"], "the other services")
     cluster.run("down")
     assert begun.read_text().split() == ["old", "new"]
 
     write_project(cluster, old=service("old", ports=[f"{port}:auto"]))
     cluster.run("up", "-d")
-    wait_for("the old service", lambda: begun.read_text().split() == ["old", "new", "old"])
+    wait_for(lambda: begun.read_text().split() == ["old", "new", "old"], "the old service")
     assert cluster.run("service", "inspect", "--format", "{{.ID}}", "old").stdout == identity
     assert f":{port}" in cluster.run("service", "ls", "--filter", "name=old").stdout
 
@@ -74,10 +74,10 @@ def test_a_service_that_has_left_the_file_is_stopped_after_a_crash_too(cluster: 
     processes = [host, *host.children(recursive=True)]
     for process in processes:
         process.kill()
-    wait_for("the crash", lambda: not any(map(is_alive, processes)))
+    wait_for(lambda: not any(map(is_alive, processes)), "the crash")
     write_project(cluster, new=service("new", ports=ports))
     cluster.run("up", "-d")
-    wait_for("only the new service", lambda: running(cluster) == ["new"])
+    wait_for(lambda: running(cluster) == ["new"], "only the new service")
 
 
 def test_the_old_version_of_an_edited_service_does_not_start_after_down(cluster: RealCluster) -> None:

@@ -68,12 +68,12 @@ def test_attach_can_drive_a_debugger_at_a_breakpoint(cluster: RealCluster) -> No
 def test_attach_shows_the_last_lines_and_detaches_from_a_program_without_a_terminal(cluster: RealCluster) -> None:
     (cluster.directory / "Procfile").write_text("ask: echo ready; printf 'name? '; read x; echo hello $x; cat\n")
     cluster.run("up", "-d")
-    wait_for("the prompt", lambda: "name?" in cluster.run("logs", "ask").stdout)
+    wait_for(lambda: "name?" in cluster.run("logs", "ask").stdout, "the prompt")
     with on_terminal(cluster, "attach ask", 80, 24) as terminal:
         terminal.type("", "ready", "Ctrl-P Ctrl-Q detaches", "name?")
         terminal.type("you\r", "hello you")
         terminal.type("\x10\x11")
-        wait_for("the detach", lambda: psutil.Process(terminal.pid).status() == psutil.STATUS_ZOMBIE)
+        wait_for(lambda: psutil.Process(terminal.pid).status() == psutil.STATUS_ZOMBIE, "the detach")
     assert cluster.run("exec", "ask", "echo", "alive").stdout == "alive\n"
 
 

@@ -119,7 +119,7 @@ def test_a_failed_replica_is_started_and_the_others_run_on(cluster: RealCluster)
     first = cluster.running("web")["web.1"]
     for words in ("start web", "up -d"):
         cluster.run("kill", "web.2")
-        wait_for("the failure", lambda: "will not be restarted" in cluster.run("status").stdout)
+        wait_for(lambda: "will not be restarted" in cluster.run("status").stdout, "the failure")
         cluster.run(*words.split())
         running = cluster.running("web")
         assert (len(running), running["web.1"]) == (2, first)
@@ -129,7 +129,7 @@ def test_a_failed_replica_is_started_and_the_others_run_on(cluster: RealCluster)
 def test_terminating_a_waiting_run_shuts_its_cluster_down(cluster: RealCluster) -> None:
     write_project(cluster, "touch migrating; exec sleep 300")
     with subprocess.Popen([*cluster.command, "run", "web"], cwd=cluster.directory, env=cluster.environment) as run:
-        wait_for("the migration", (cluster.directory / "migrating").exists)
+        wait_for((cluster.directory / "migrating").exists, "the migration")
         run.terminate()
     assert run.returncode == 143
     assert not (cluster.data / "host.json").exists()

@@ -81,7 +81,7 @@ def test_cancelling_an_asyncio_task_removes_the_cluster(project: RealCluster, fi
 
     async def cancel() -> None:
         task = asyncio.create_task(use())
-        await asyncio.to_thread(wait_for, "the start", Path("started").exists)
+        await asyncio.to_thread(wait_for, Path("started").exists, "the start")
         task.cancel()
         with pytest.raises(asyncio.CancelledError):
             await task
@@ -146,7 +146,7 @@ def start_caller(project: RealCluster, first: str = "pass") -> subprocess.Popen[
     block = f"{first}; open('started', 'w').close(); time.sleep(100)"
     script = f"import os, swarmtui, time\nwith swarmtui.start():\n {block}"
     caller = subprocess.Popen([sys.executable, "-c", script], env=project.environment, start_new_session=True)
-    wait_for("the start", Path("started").exists)
+    wait_for(Path("started").exists, "the start")
     return caller
 
 
@@ -163,7 +163,7 @@ def test_ctrl_c_during_the_start_removes_the_cluster_before_the_caller_exits(pro
 def test_the_cluster_of_a_killed_caller_is_removed_at_once(project: RealCluster) -> None:
     with start_caller(project) as caller:
         os.killpg(caller.pid, signal.SIGKILL)
-    wait_for("the removal", lambda: not temporary_directories(project))
+    wait_for(lambda: not temporary_directories(project), "the removal")
 
 
 @slow
@@ -171,7 +171,7 @@ def test_a_child_that_the_killed_caller_forked_does_not_keep_the_cluster(project
     with start_caller(project, "os.fork()") as caller:
         try:
             caller.kill()
-            wait_for("the removal", lambda: not temporary_directories(project))
+            wait_for(lambda: not temporary_directories(project), "the removal")
         finally:
             os.killpg(caller.pid, signal.SIGKILL)
 
@@ -320,7 +320,7 @@ def test_wait_healthy_follows_faults_on_services_and_tasks(project: RealCluster)
             cluster.host.power("web", "stop", for_s=1)
         for action in ("kill", "pause"):
             cluster.host.power("web", action, for_s=0.1)
-            wait_for("a task", lambda: any(task.status.state.name == "RUNNING" for task in cluster.tasks.list()))
+            wait_for(lambda: any(task.status.state.name == "RUNNING" for task in cluster.tasks.list()), "a task")
             cluster.services.wait_healthy()
             assert page(address) == "hello"
         with pytest.raises(Refused, match="unknown action 'kil'"):

@@ -103,7 +103,7 @@ from tests.support.waiting import wait_for
 def call(cluster):
     pathlib.Path("called").unlink(missing_ok=True)
     os.kill(cluster.services.tasks("caller")[0].status.pid, signal.SIGUSR1)
-    wait_for("the call", pathlib.Path("called").exists)
+    wait_for(pathlib.Path("called").exists, "the call")
 
 def test_that_would_pass(swarmtui_cluster):
     call(swarmtui_cluster)
@@ -122,7 +122,7 @@ def test_beside_another_caller(swarmtui_cluster):
     finally:
         os.kill(host, signal.SIGCONT)
     refusals = swarmtui_cluster.directory.parent / "refusals"
-    wait_for("the warning", lambda: "unidentified" in refusals.read_text())
+    wait_for(lambda: "unidentified" in refusals.read_text(), "the warning")
 """
 
 
@@ -154,7 +154,7 @@ def test_first(swarmtui_cluster):
 
 def test_that_connects(swarmtui_cluster):
     pathlib.Path(swarmtui_cluster.services.address("web").split(":")[1]).touch()
-    wait_for("the connection", pathlib.Path("called").exists)
+    wait_for(pathlib.Path("called").exists, "the connection")
 """
 # It connects to the old port once there is a file with the name of its own.
 PROCFILE_WEB = """
@@ -175,7 +175,7 @@ def test_beside_a_procfile_the_fixture_warns_and_fails_only_on_a_connection(clus
     Path("Procfile").write_text("web: python web.py")
     Path("web.py").write_text(PROCFILE_WEB)
     cluster.run("up", "-d")
-    wait_for("the development server", Path("listening").exists)
+    wait_for(Path("listening").exists, "the development server")
     run = run_pytest(cluster.directory, PROCFILE_TESTS, "-Werror::UserWarning", files={})
     assert (run.passed, list(run.problems)) == (1, ["test_that_connects"])
     assert f"connected to the old port {port}" in run.problems["test_that_connects"]
@@ -197,11 +197,11 @@ def test_a_container_of_a_test_is_refused(cluster: RealCluster, port: int, engin
         fetch = f"wget -q -O- http://$HOST:{port}/word"
         return cluster.run("exec", "seed", "sh", "-c", fetch, expect=None).stdout == "hello"
 
-    wait_for("the forwarded port", development_is_served)
+    wait_for(development_is_served, "the forwarded port")
     warns_at_its_end = pytest.warns(OldPortWarning, match="from the test's tasks")
     with warns_at_its_end, swarmtui.start(environment=variables) as test:
         outcomes = {"hello", "refused"}
-        assert wait_for("the fetch", lambda: outcomes & {one.line.text for one in test.tasks.output("seed.1")}) == {
+        assert wait_for(lambda: outcomes & {one.line.text for one in test.tasks.output("seed.1")}, "the fetch") == {
             "refused"
         }
         assert any(f"port {port} refused a task of" in line for line in refusals(cluster))

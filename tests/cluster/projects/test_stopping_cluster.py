@@ -67,7 +67,7 @@ def assert_succeeds(process: subprocess.Popen[str]) -> str:
 def test_up_is_refused_while_the_cluster_is_stopping(shop: RealCluster) -> None:
     shop.run("up", "-d")
     with in_background(shop, "down") as down:
-        wait_for("the stop signal", (shop.directory / "stopping").exists)
+        wait_for((shop.directory / "stopping").exists, "the stop signal")
         refused = shop.run("up", "-d", "db", expect=4)
         assert refused.stderr == "swarmtui: the cluster shop is stopping; try again when it is down\n"
         (shop.directory / "may-stop").touch()
@@ -78,7 +78,7 @@ def test_up_is_refused_while_the_cluster_is_stopping(shop: RealCluster) -> None:
 def test_a_stopping_host_announces_a_limit_that_covers_the_grace_periods_of_a_chain(shop: RealCluster) -> None:
     shop.run("up", "-d")
     with in_background(shop, "down") as down:
-        wait_for("the stop signal", (shop.directory / "stopping").exists)
+        wait_for((shop.directory / "stopping").exists, "the stop signal")
         assert running_host(shop.data).shutdown_limit_s > 10 + 60
         (shop.directory / "may-stop").touch()
         assert_succeeds(down)
@@ -86,7 +86,7 @@ def test_a_stopping_host_announces_a_limit_that_covers_the_grace_periods_of_a_ch
 
 def test_run_waits_while_an_earlier_run_stops_the_cluster_and_then_starts_it_again(shop: RealCluster) -> None:
     with in_background(shop, "run", "web", "--", "true") as first:
-        wait_for("the stop signal", (shop.directory / "stopping").exists)
+        wait_for((shop.directory / "stopping").exists, "the stop signal")
         with in_background(shop, "run", "web", "--", "cat", "starts") as second:
             assert second.stderr.readline() == "waiting for an earlier run to stop the cluster\n"
             (shop.directory / "may-stop").touch()

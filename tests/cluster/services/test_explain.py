@@ -57,7 +57,7 @@ def test_an_entry_of_an_earlier_term_is_explained_as_committed_indirectly(cluste
     cluster.run("kill", "-y", leader, *others)
     cluster.run("pace", "1")
     cluster.run("heal", leader, others[0])  # only the longer log can win
-    wait_for("the commit", lambda: f"{leader} committed it indirectly" in explained(cluster, index))
+    wait_for(lambda: f"{leader} committed it indirectly" in explained(cluster, index), "the commit")
 
 
 @pytest.mark.soak
@@ -72,10 +72,10 @@ def test_after_a_partition_the_lost_write_is_named_and_every_event_has_an_answer
             await client.kv.put("lost", b"1")
 
     cluster.ask(write_in_vain)
-    wait_for("another leader", lambda: cluster.leader() != old)
+    wait_for(lambda: cluster.leader() != old, "another leader")
     assert "it reached only 1 of 3 voters, itself included; it needs 2" in explained(cluster, "event", "lost contact")
     cluster.run("heal")
-    wait_for("the repair", lambda: "put lost = 1" in explained(cluster))
+    wait_for(lambda: "put lost = 1" in explained(cluster), "the repair")
     for words, code in (
         (["term", "x"], 2),
         (["0"], 2),
@@ -114,7 +114,7 @@ def test_no_request_fails_in_a_start_first_drain_and_the_next_leader_ends_a_reba
                 assert b"web.1" in answer.read()
             return drain.poll() is not None
 
-        wait_for("the drain", answered_to_the_end)
+        wait_for(answered_to_the_end, "the drain")
     assert drain.returncode == 0
     assert cluster.running("web")["web.1"].node != node
 
@@ -127,5 +127,5 @@ def test_no_request_fails_in_a_start_first_drain_and_the_next_leader_ends_a_reba
     cluster.run("raft", "transfer")
     names = {move["Name"] for move in planned}
     wait_for(
-        "both moves", lambda: {name for name, task in cluster.running("idle").items() if task.node == node} == names
+        lambda: {name for name, task in cluster.running("idle").items() if task.node == node} == names, "both moves"
     )

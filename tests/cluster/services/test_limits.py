@@ -17,7 +17,7 @@ def test_a_task_over_its_memory_fails_as_in_docker(cluster: RealCluster):
     limits = ("--limit-memory", "64m", "--limit-cpu", "1", "--limit-pids", "9", "--restart-condition", "none")
     program = "import time; held = b'x' * 90_000_000; time.sleep(600)"
     cluster.run("service", "create", "-d", "--name", "greedy", *limits, "--", "python", "-c", program)
-    (task,) = wait_for("its end", lambda: [task for task in cluster.tasks("greedy") if task["Error"]])
+    (task,) = wait_for(lambda: [task for task in cluster.tasks("greedy") if task["Error"]], "its end")
     assert "task: non-zero exit (137): out of memory (limit 64 MB)" in task["Error"]
     (service,) = json.loads(cluster.run("service", "inspect", "greedy").stdout)
     assert service["Spec"]["TaskTemplate"]["Resources"]["Limits"] == {

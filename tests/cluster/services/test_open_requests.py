@@ -65,12 +65,12 @@ def is_drained(real: RealCluster, port: int) -> bool:
 def test_an_open_request_is_answered(served: tuple[RealCluster, int], stop: str, undo: str) -> None:
     real, port = served
     real.wait_running("web", 1)
-    wait_for("the port", lambda: not is_drained(real, port))
+    wait_for(lambda: not is_drained(real, port), "the port")
     with ThreadPoolExecutor(1) as pool:
         with socket.create_connection(("127.0.0.1", port), 30) as client:
             assert client.recv(100) == b"ready"
             stopping = pool.submit(real.run, *stop.split())
-            wait_for("the task to leave its port", lambda: is_drained(real, port))
+            wait_for(lambda: is_drained(real, port), "the task to leave its port")
             client.sendall(b"late")
             assert client.recv(100) == b"late"
         stopping.result()
@@ -93,6 +93,6 @@ def test_one_task_is_not_restarted_while_an_update_monitors_it(cluster: RealClus
     cluster.up(FILE.format(port=free_port()))
     old = cluster.running("web")
     cluster.run("service", "update", "-d", "--env-add", "V=2", "--update-monitor", "10m", "web")
-    new = wait_for("the new task", lambda: (now := cluster.running("web")) != old and now)
+    new = wait_for(lambda: (now := cluster.running("web")) != old and now, "the new task")
     assert "web is being updated" in cluster.run("restart", "-y", "web.1", expect=1).stderr
     assert cluster.running("web") == new

@@ -43,7 +43,7 @@ def test_top_and_stats_count_a_daemon_for_its_own_task(cluster: RealCluster) -> 
     daemon = "import os; os.setsid(); os.execvp('sleep', ['sleep', '987'])"
     (cluster.directory / "Procfile").write_text(f'db: (python -c "{daemon}" &); exec sleep 999\nweb: exec sleep 998')
     cluster.run("up", "-d")
-    wait_for("the daemon", lambda: "sleep 987" in cluster.run("top", "db").stdout)
+    wait_for(lambda: "sleep 987" in cluster.run("top", "db").stdout, "the daemon")
     assert "sleep 987" not in cluster.run("top", "web").stdout
     rows = cluster.run("stats", "--no-stream", "--format", "json").json
     assert {row["Name"]: row["PIDs"] for row in rows} == {"db.1": "2", "web.1": "1"}

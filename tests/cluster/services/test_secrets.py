@@ -64,7 +64,7 @@ def given(real: RealCluster, name: str = "password") -> set[Path]:
 
 
 def wait_given(real: RealCluster, value: str, count: int = 1) -> None:
-    wait_for(f"{value} in {count} tasks", lambda: len(files := given(real)) == count and holders(real, value) == files)
+    wait_for(lambda: len(files := given(real)) == count and holders(real, value) == files, f"{value} in {count} tasks")
 
 
 def key_holders(real: RealCluster) -> set[str]:
@@ -106,7 +106,7 @@ def test_a_secret_is_on_disk_only_in_its_tasks_directory_and_only_while_it_runs(
         wait_given(cluster, SECOND)
         assert holders(cluster, FIRST) == set()
         client.host.power("n2", "kill")
-        wait_for("no file of a dead task", lambda: not holders(cluster, SECOND))
+        wait_for(lambda: not holders(cluster, SECOND), "no file of a dead task")
         client.services.remove("api")
         client.secrets.remove("password")
         assert [one.name for one in client.records("secret").records] == ["token"]
@@ -142,7 +142,7 @@ def test_up_applies_a_changed_secret_once_and_no_output_shows_its_value(cluster:
         'echo "bad $(cat $SWARMTUI_SECRETS/token)" >&2; exit 1',
     )
     cluster.run("service", "create", "-d", "--name", "careless", "--secret", "token", *careless)
-    wait_for("its error", lambda: any("bad ***" in task["Error"] for task in cluster.tasks("careless")))
+    wait_for(lambda: any("bad ***" in task["Error"] for task in cluster.tasks("careless")), "its error")
     cluster.run("raft", "snapshot")
     assert {path.name for path in holders(cluster, TOKEN)} == {"token", "output.jsonl"}
     views = "config, ps, secret inspect password token, service inspect api, raft log n1, events --since 1h --no-follow"
@@ -159,7 +159,7 @@ def test_a_secret_update_survives_a_leader_failure_and_concurrent_updates_conver
     wait_given(cluster, FIRST, 3)
     with swarmtui.connect(cluster.directory) as one, swarmtui.connect(cluster.directory) as two:
         one.secrets.update("password", SECOND)
-        wait_for("the first new task", lambda: holders(cluster, SECOND))
+        wait_for(lambda: holders(cluster, SECOND), "the first new task")
         one.host.power(cluster.leader(), "kill")
         wait_given(cluster, SECOND, 3)
         assert holders(cluster, FIRST) == set()
@@ -178,7 +178,7 @@ def test_only_managers_hold_the_secrets_key_and_it_survives_a_lost_majority(clus
     create_api(cluster)
     cluster.run("node", "promote", "n3")
     cluster.run("node", "demote", "-y", "n1")
-    wait_for("the key on managers alone", lambda: key_holders(cluster) == {"ca", "n2", "n3"})
+    wait_for(lambda: key_holders(cluster) == {"ca", "n2", "n3"}, "the key on managers alone")
     cluster.run("kill", "-y", "n1", "n2")
     shutil.rmtree(cluster.data / "nodes" / "n2")
     cluster.run("swarm", "init", "--force-new-cluster", "--yes")
@@ -204,7 +204,7 @@ def test_a_copy_keeps_secret_values_and_a_backup_only_with_its_key(cluster: Real
         wait_given(other, FIRST)
         other.run("down", "--volumes")
     assert "secret password has no value" in other.run("up", "-d", "--restore", str(bare), expect=None).stderr
-    wait_for("the reason", lambda: any("secret update password" in task["Error"] for task in other.tasks("api")))
+    wait_for(lambda: any("secret update password" in task["Error"] for task in other.tasks("api")), "the reason")
     other.run("secret", "update", "-d", "password", str(cluster.directory / "value"))
     wait_given(other, FIRST)
 
@@ -265,7 +265,7 @@ def test_a_stacks_secrets_are_prefixed_and_removed_with_it(cluster: RealCluster)
     for value in (FIRST, SECOND):
         (cluster.directory / "password.txt").write_text(value)
         cluster.run("stack", "deploy", "-c", "stack.yaml", "shop")
-        assert [path.name for path in wait_for("its file", partial(holders, cluster, value))] == ["password"]
+        assert [path.name for path in wait_for(partial(holders, cluster, value), "its file")] == ["password"]
     assert cluster.run("secret", "ls", "--format", "{{.Name}}").stdout.split() == ["shop_password", "shop_token"]
     cluster.run("stack", "rm", "shop")
     assert cluster.ask(lambda client: client.records("secret", "config")).records == ()

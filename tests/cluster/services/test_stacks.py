@@ -34,11 +34,11 @@ def test_a_stack_survives_concurrent_deploys_and_a_secret_change_and_rm_keeps_it
     with ThreadPoolExecutor() as pool:
         said = "".join(pool.map(lambda _: cluster.run(*deploy).stdout, range(2)))
     assert sorted(said.splitlines()) == ["created config shop_motd", "created secret shop_token", "created shop_app"]
-    wait_for("the first value", lambda: seen.exists() and seen.read_text() == "first")
+    wait_for(lambda: seen.exists() and seen.read_text() == "first", "the first value")
     cluster.environment["TOKEN"] = "second"
     assert cluster.run(*deploy).stdout == "updated secret shop_token\nupdated shop_app\n"
     cluster.run("kill", "-y", "leader")
-    wait_for("the second value", lambda: seen.read_text() == "second")
+    wait_for(lambda: seen.read_text() == "second", "the second value")
     cluster.run("stack", "rm", "shop")
     assert not cluster.ask(lambda client: client.records("service", "secret", "config")).records
     assert seen.exists()
@@ -132,9 +132,9 @@ def test_dockers_own_swarm_runs_what_stack_config_prints(cluster: RealCluster, o
     engine.docker("secret", "create", "token", "-", stdin=b"variable\n")
     assert b"Ignoring" not in engine.run(*deploy, stdin=printed.stdout.encode()).stderr
     wanted = {"migrate": "", **dict.fromkeys(("web1", "web2"), "file variable file no\n")}
-    wait_for("their work", lambda: {path.name: path.read_text() for path in out.iterdir()} == wanted)
+    wait_for(lambda: {path.name: path.read_text() for path in out.iterdir()} == wanted, "their work")
     engine.docker("service", "scale", "--detach", "shop_nightly=1")
-    wait_for("the job that had a schedule", (out / "nightly").exists)
+    wait_for((out / "nightly").exists, "the job that had a schedule")
     spare = engine.inspect("service", "shop_spare")["Spec"]
     assert [port["PublishedPort"] for port in spare["EndpointSpec"]["Ports"]] == [22, 8081]
     assert spare["TaskTemplate"]["Resources"]["Limits"] == {"NanoCPUs": 500_000_000, "MemoryBytes": 64 * 2**20}

@@ -37,4 +37,4 @@ def test_on_a_fixed_port_a_version_that_never_listens_is_rolled_back(cluster: Re
     cluster.run("service", "update", "--force", "web")
     options = ("--update-failure-action", "rollback", "--health-interval", "200ms")
     cluster.run("service", "update", *options, "web", "--", "sleep", "300", expect=1)
-    wait_for("an answer of the previous version", lambda: is_answered(port))
+    wait_for(lambda: is_answered(port), "an answer of the previous version")

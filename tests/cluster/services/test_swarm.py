@@ -46,9 +46,9 @@ def test_no_process_of_a_task_outlives_its_node_whatever_it_forks(healed: RealCl
     )
     task = healed.wait_running("forking", 1)["forking.1"]
     first = psutil.Process(task.pid)
-    family = wait_for("the whole family", lambda: len(kin := first.children(recursive=True)) >= 3 and [first, *kin])
+    family = wait_for(lambda: len(kin := first.children(recursive=True)) >= 3 and [first, *kin], "the whole family")
     healed.run("kill", "n6")
-    wait_for("the end of them all", lambda: not any(is_alive(process) for process in family))
+    wait_for(lambda: not any(is_alive(process) for process in family), "the end of them all")
     healed.run("service", "rm", "forking")
     healed.run("start", "n6")
 
@@ -62,7 +62,7 @@ def test_an_updated_service_gets_new_tasks_slot_by_slot(healed: RealCluster):
     after = healed.wait_running("old", 2)
     assert not {task.id for task in before.values()} & {task.id for task in after.values()}
     healed.run("service", "rm", "old")
-    wait_for("no task of it left", lambda: "old" not in healed.run("ps", "--format", "json").stdout)
+    wait_for(lambda: "old" not in healed.run("ps", "--format", "json").stdout, "no task of it left")
 
 
 def test_logs_show_what_tasks_print(healed: RealCluster):
@@ -75,8 +75,8 @@ def test_a_failed_task_shows_its_exit_code_and_last_output(healed: RealCluster):
     script = "import sys; print('disk full of sand', file=sys.stderr); sys.exit(3)"
     healed.run("service", "create", "-d", "--name", "sand", "--restart-delay", "1s", "--", "python", "-c", script)
     shown = wait_for(
-        "a failed task with its last words",
         lambda: [task for task in healed.tasks("sand") if "disk full of sand" in task["Error"]],
+        "a failed task with its last words",
     )
     assert "non-zero exit (3)" in shown[0]["Error"]
     healed.run("service", "rm", "sand")
@@ -86,10 +86,10 @@ def test_a_failed_task_shows_its_exit_code_and_last_output(healed: RealCluster):
 def test_a_service_that_fits_nowhere_says_why(healed: RealCluster):
     healed.run("service", "create", "-d", "--name", "picky", "--constraint", "node.labels.zone==moon", "--", "true")
     wait_for(
-        "the reason",
         lambda: [
             task for task in healed.tasks("picky") if "no suitable node" in task["Error"] and "7 node" in task["Error"]
         ],
+        "the reason",
     )
     healed.run("service", "rm", "picky")
 
@@ -131,7 +131,7 @@ def test_a_published_port_loses_at_most_one_request_at_each_fault(healed: RealCl
         "service", "create", "--name", "site", "--replicas", "4", "--publish", f"{port}:auto", "--", "python", "-c", WEB
     )
     healed.wait_running("site", 4)
-    wait_for("the port answers", lambda: answers(port))
+    wait_for(lambda: answers(port), "the port answers")
     curl = Curl(port)
     curl.start()
     try:
@@ -141,12 +141,12 @@ def test_a_published_port_loses_at_most_one_request_at_each_fault(healed: RealCl
             words = fault.split() if " " in fault else [fault, victim]
             healed.run(*words, expect=None if "transfer" in fault else 0)
             reached = curl.done
-            wait_for("twenty more answers", lambda reached=reached: curl.done >= reached + 20)
+            wait_for(lambda reached=reached: curl.done >= reached + 20, "twenty more answers")
             assert len(curl.failed) - failed <= 1, (fault, curl.failed)
             if undo:
                 healed.run(undo, *([victim] if undo == "activate" else []))
             wait_for(
-                "the leader and four tasks", lambda: healed.status()["leader"] and len(healed.running("site")) == 4
+                lambda: healed.status()["leader"] and len(healed.running("site")) == 4, "the leader and four tasks"
             )
     finally:
         curl.over.set()

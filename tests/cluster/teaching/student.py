@@ -45,7 +45,7 @@ class Student:
 
     def _wait(self, what: str, look: Callable[[], T]) -> T:
         try:
-            return wait_for(what, look)
+            return wait_for(look, what)
         except BaseException as error:
             error.add_note(self.terminal.read())
             raise

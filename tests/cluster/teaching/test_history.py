@@ -45,9 +45,9 @@ def test_the_journals_let_a_later_console_go_back_to_a_failure(cluster: RealClus
     cluster.up(FILE)
     old = cluster.leader()
     cluster.write_many([("colour", "green")])
-    wait_for("the entry in the journal", lambda: "put colour = green" in journal(cluster, old))
+    wait_for(lambda: "put colour = green" in journal(cluster, old), "the entry in the journal")
     cluster.run("kill", old)
-    wait_for("the fault in the journal", lambda: '"killed"' in journal(cluster))
+    wait_for(lambda: '"killed"' in journal(cluster), "the fault in the journal")
     assert "hunter2" not in journal(cluster)
 
     async def afterwards(client):
@@ -81,11 +81,11 @@ def test_a_recording_is_replayed_without_its_cluster(cluster: RealCluster, endin
     words = [sys.executable, "-m", "swarmtui", "record", "a.rec"]
     with subprocess.Popen(words, cwd=cluster.directory, env=cluster.environment) as recorder:
         try:
-            wait_for("a picture", lambda: "HEALTHY" in cluster.run("replay", "a.rec", expect=None).stdout)
+            wait_for(lambda: "HEALTHY" in cluster.run("replay", "a.rec", expect=None).stdout, "a picture")
             cluster.run("service", "update", "-d", "--env-add", "TOKEN=hunter2", "web")
             cluster.run("kill", "--yes", "n3")
-            wait_for("the fault", lambda: "kill n3" in cluster.run("replay", "a.rec", "--events").stdout)
-            wait_for("the killed node", lambda: "✗ n3" in cluster.run(*at_fault).stdout)
+            wait_for(lambda: "kill n3" in cluster.run("replay", "a.rec", "--events").stdout, "the fault")
+            wait_for(lambda: "✗ n3" in cluster.run(*at_fault).stdout, "the killed node")
         finally:
             recorder.send_signal(ending)
     cluster.run("down", "--volumes")

@@ -47,7 +47,7 @@ def missing_lines(shown: str, output: str) -> list[str]:
 
 def check(cluster: RealCluster, command: str, shown: str) -> None:
     if LISTING.match(command):  # a reader types more slowly than the cluster changes
-        wait_for(f"{command} to print {shown}", lambda: not missing_lines(shown, run(cluster, command)))
+        wait_for(lambda: not missing_lines(shown, run(cluster, command)), f"{command} to print {shown}")
     else:
         output = run(cluster, command)
         assert not missing_lines(shown, output), output

@@ -76,7 +76,7 @@ def test_the_workshops_commands_do_what_it_says(cluster: RealCluster, engine: Ow
     for line in "".join(re.findall(r"```sh\n(.*?)```", text, re.DOTALL)).splitlines():
         step = re.fullmatch(r"(.*?)(?:  # (prints|fails): (.*))?", line).groups("")
         if LISTING.match(line):
-            wait_for(line, lambda step=step: shell.does(*step), 2 * PATIENCE_S)
+            wait_for(lambda step=step: shell.does(*step), line, 2 * PATIENCE_S)
         else:
             assert shell.does(*step), shell.last
         checked += bool(step[1])

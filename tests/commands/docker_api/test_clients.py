@@ -169,7 +169,7 @@ def test_a_failed_update_is_reported_and_rolled_back(api):
     stale.update(command=["sleep", "2000"])
     with pytest.raises(docker.errors.APIError, match="update out of sequence"):
         stale.scale(2)
-    wait_for("the update", lambda: getattr(api.stored("app").update_status, "state", "") == "completed")
+    wait_for(lambda: getattr(api.stored("app").update_status, "state", "") == "completed", "the update")
     assert "update paused" in api.docker("service", "update", "--args", "/missing", "app", expect=1)
     api.docker("service", "rollback", "app")
     assert psutil.Process(api.cluster.running("app")["app.1"].pid).cmdline()[1:] == ["2000"]
@@ -281,7 +281,7 @@ def test_a_killed_leader_is_survived_and_a_lost_quorum_is_reported(api):
         assert "no quorum" in attached.communicate(timeout=PATIENCE_S)[1]
         assert attached.returncode == 1
     api.cluster.run("heal")
-    wait_for("a whole cluster", lambda: is_whole(api.cluster))
+    wait_for(lambda: is_whole(api.cluster), "a whole cluster")
     assert [config.name for config in api.sdk.configs.list()] == ["after"]
 
 
@@ -328,7 +328,7 @@ def test_the_task_history_limit_can_be_changed(api):
     assert task_count() == 2
     api.docker("swarm", "update", "--task-history-limit", "1")
     assert "Task History Retention Limit: 1" in api.docker("info")
-    wait_for("the old task to be deleted", lambda: task_count() == 1)
+    wait_for(lambda: task_count() == 1, "the old task to be deleted")
     api.sdk.api.update_swarm(api.sdk.swarm.version, api.sdk.api.create_swarm_spec(task_history_retention_limit=5))
     assert api.sdk.swarm.attrs["Spec"]["Orchestration"] == {"TaskHistoryRetentionLimit": 5}
     api.docker("service", "rm", "history")

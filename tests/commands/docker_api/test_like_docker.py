@@ -40,7 +40,7 @@ def real():
     with real_swarm(managers=1, workers=1) as swarm:
         for node in swarm.nodes:
             node.docker("tag", IMAGE, "box:2")
-        wait_for("two ready nodes", lambda: swarm.docker("node", "ls").count("Ready") == 2)
+        wait_for(lambda: swarm.docker("node", "ls").count("Ready") == 2, "two ready nodes")
         yield swarm.nodes[0]
 
 
@@ -79,7 +79,7 @@ def test_the_sdk_gets_the_same_results_as_on_docker(ours, real):
                 started = (task for task in tasks if task["Status"]["State"] == "running")
                 return sorted((task["Spec"]["ContainerSpec"]["Image"], names[task["NodeID"]]) for task in started)
 
-            wait_for(f"{image} on {nodes}", lambda: running() == [(image, node) for node in nodes])
+            wait_for(lambda: running() == [(image, node) for node in nodes], f"{image} on {nodes}")
             service.reload()
 
         events = client.events(decode=True, filters={"type": "service", "service": "sdk"})
@@ -96,7 +96,7 @@ def test_the_sdk_gets_the_same_results_as_on_docker(ours, real):
         service.reload()
         service.scale(2)
         until_running(IMAGE, "n1", "n2")
-        wait_for("both lines", lambda: list(service.logs(stderr=True)) == [b"error\n"] * 2)
+        wait_for(lambda: list(service.logs(stderr=True)) == [b"error\n"] * 2, "both lines")
         results = [list(service.logs(stdout=True)), client.services.list(status=True)[0].attrs["ServiceStatus"]]
         service.update(image="box:2")
         until_running("box:2", "n1", "n2")
@@ -193,7 +193,7 @@ def test_a_stack_runs_and_deploying_it_again_changes_nothing(ours):
     (ours.cluster.directory / "word").write_text("hello\n")
     assert "ignores" not in ours.docker("stack", "deploy", "-c", "stack.yaml", "shop")
     page = "web-1\nhello\nread-only"
-    wait_for("the page", lambda: page in ours.docker("service", "logs", "--raw", "shop_reader"))
+    wait_for(lambda: page in ours.docker("service", "logs", "--raw", "shop_reader"), "the page")
     ours.cluster.wait_running("shop_web", 1)
     port = ours.sdk.services.get("shop_web").attrs["Endpoint"]["Ports"][0]["PublishedPort"]
     with urlopen(f"http://127.0.0.1:{port}/page", timeout=10) as answer:
@@ -222,9 +222,9 @@ def test_our_own_service_create_runs_an_image_in_a_container(ours):
         with suppress(OSError), urlopen(f"http://127.0.0.1:{port}", timeout=10) as response:
             return response.read() == b"hello\n"
 
-    wait_for("the first port", lambda: is_served(ports[0]))
+    wait_for(lambda: is_served(ports[0]), "the first port")
     assert ours.stored("own").spec.endpoint_spec.ports[1].published_port >= 30_000
     run("service", "update", "--image", "box:2", "--publish-add", f"{ports[1]}:80", "own")
-    wait_for("the added port", lambda: is_served(ports[1]))
+    wait_for(lambda: is_served(ports[1]), "the added port")
     assert notes.read_text() == "keep"
     run("service", "rm", "own")

@@ -103,7 +103,7 @@ def test_a_task_has_logs_and_its_network_can_be_made_again_at_once(api: Served, 
     line = "echo $A {{.Names}}; sleep 999"
     api.docker("service", "create", "--detach", *options, IMAGE, "sh", "-c", line)
     container = container_of(api, "talker")
-    wait_for("its output", lambda: api.docker("logs", container) == "hello {{.Names}}")
+    wait_for(lambda: api.docker("logs", container) == "hello {{.Names}}", "its output")
     assert "--until" in api.docker("logs", "--until", "1s", container, expect=1)
     assert "No such container" in api.docker("logs", "nobody", expect=1)
     api.sdk.services.get("talker").remove()
@@ -127,9 +127,9 @@ def test_a_task_whose_container_was_stopped_says_so_until_it_is_started(api: Ser
         return [task["Status"].get("Err", "") for task in service.tasks()]
 
     api.docker("stop", container)
-    wait_for("the task's error", lambda: any("its container was stopped" in text for text in errors()))
+    wait_for(lambda: any("its container was stopped" in text for text in errors()), "the task's error")
     api.sdk.api.start(container)
-    wait_for("the same task without an error", lambda: errors() == [""])
+    wait_for(lambda: errors() == [""], "the same task without an error")
     service.remove()
 
 
@@ -150,7 +150,7 @@ def test_a_template_gives_each_slot_its_volume(api: Served) -> None:
     api.docker(*CREATE, "--name", "slots", "--replicas", "2", "--mount", mount, IMAGE, "sleep", "999")
     api.cluster.wait_running("slots", 2)
     api.docker("service", "rm", "slots")
-    wait_for("no container", lambda: not api.docker("ps", "-aq", "--filter", "name=slots"))
+    wait_for(lambda: not api.docker("ps", "-aq", "--filter", "name=slots"), "no container")
     api.docker("volume", "rm", "slots-1", "slots-2")
     assert "docker volume rm NAME" in api.docker("volume", "prune", "--force", expect=1)
 
@@ -164,7 +164,7 @@ def test_a_stack_uses_existing_volumes_and_only_its_own_are_deleted(api: Served,
     spec = ServiceSpec("shop_db", task_template=TaskSpec(container, runtime=Runtime.CONTAINER))
     spec = attrs.evolve(spec, labels={"com.docker.stack.namespace": "shop"})
     api.cluster.ask(lambda cluster: cluster.services.create("shop_db", spec=spec))
-    wait_for("its run", lambda: "Complete" in api.docker("service", "ps", "shop_db"))
+    wait_for(lambda: "Complete" in api.docker("service", "ps", "shop_db"), "its run")
     (old,) = (name for name in volumes(engine) if name.endswith("_old"))
 
     text = f"""

@@ -246,9 +246,9 @@ def test_a_real_service_keeps_its_settings_and_tasks(real_shell, one_node_swarm)
 def test_the_rollback_of_a_real_global_service_without_tasks_returns(real_shell, one_node_swarm):
     swarm = one_node_swarm
     swarm.create_service("agent", "--mode=global", "--rollback-monitor=100ms")
-    wait_for("its task", lambda: swarm.running_tasks("agent"))
+    wait_for(lambda: swarm.running_tasks("agent"), "its task")
     swarm.docker("service", "update", "--detach", "--no-resolve-image", "--constraint-add=node.labels.zoen==a", "agent")
-    wait_for("its task to stop", lambda: not swarm.running_tasks("agent"))
+    wait_for(lambda: not swarm.running_tasks("agent"), "its task to stop")
 
     real_shell("--write service rollback agent")
     assert len(swarm.running_tasks("agent")) == 1

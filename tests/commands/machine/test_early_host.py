@@ -45,7 +45,7 @@ def early(monkeypatch: pytest.MonkeyPatch) -> Iterator[psutil.Process]:
         "swarmtui.commands.machine.early_host.command", lambda _, *words: command("tests.host.dummy_host", *words)
     )
     with early_host():
-        yield wait_for("the early host", lambda: find_early_host(os.getpid()))
+        yield wait_for(lambda: find_early_host(os.getpid()), "the early host")
 
 
 async def start(machine: Machine) -> int:
@@ -121,12 +121,12 @@ async def test_an_import_error_of_the_early_host_is_reported(machine: Machine, m
 def test_nothing_is_left_of_an_up_that_ends_before_it_has_a_project(tmp_path: Path, ending: int | None) -> None:
     argv, pipe = command("swarmtui", "up", "-d", "-f", "-"), subprocess.PIPE
     with subprocess.Popen(argv, cwd=tmp_path, stdin=pipe, stdout=pipe, stderr=pipe) as up:
-        host = wait_for("the early host", lambda: find_early_host(up.pid))
+        host = wait_for(lambda: find_early_host(up.pid), "the early host")
         if ending is not None:
             up.send_signal(ending)
         up.communicate(b"services: [", timeout=LIMIT_S)
     assert up.returncode != 0
-    wait_for("the early host's exit", lambda: not alive(host.pid), LIMIT_S)
+    wait_for(lambda: not alive(host.pid), "the early host's exit", LIMIT_S)
     assert list(tmp_path.iterdir()) == []
 
 

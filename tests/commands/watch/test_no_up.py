@@ -21,12 +21,12 @@ def test_watch_waits_for_up_and_then_restarts_the_service(tmp_path):
         words = [*real.command, "-f", "compose.yaml", "--project-directory", ".", "watch", "--no-up"]
         watch = subprocess.Popen(words, cwd=tmp_path, env=real.environment, stdout=output, stderr=output)
     try:
-        wait_for("the note", lambda: "waiting for the project" in log.read_text())
+        wait_for(lambda: "waiting for the project" in log.read_text(), "the note")
         assert not real.data.exists()
         real.run("up", "-d")
-        wait_for("the start of the watch", lambda: "watching web" in log.read_text())
+        wait_for(lambda: "watching web" in log.read_text(), "the start of the watch")
         source.write_text("second")
-        wait_for("the restart", lambda: "restarted web" in log.read_text())
+        wait_for(lambda: "restarted web" in log.read_text(), "the restart")
     finally:
         watch.terminate()
         watch.wait()

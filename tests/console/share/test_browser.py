@@ -47,7 +47,7 @@ def test_browsers_follow_the_console(cluster, browser, tmp_path):
             terminal.read()  # the console blocks if its terminal is not read
             return text in page.inner_text("body")
 
-        wait_for(f"{text!r} in the browser", is_shown)
+        wait_for(is_shown, f"{text!r} in the browser")
 
     with on_terminal(cluster, "console --share", 120, 36, SHELL="/bin/sh") as terminal:
         url, requested = shared_url(terminal), set()

@@ -66,7 +66,7 @@ def test_a_viewer_beyond_the_limit_is_refused_until_another_leaves(share):
         streams = [stack.enter_context(request(url)) for _ in range(server.VIEWERS_MAX)]
         assert (share.viewer_count, status(url)) == (100, 503)
         streams[0].close()
-        wait_for("a free place", lambda: status(url) == 200)
+        wait_for(lambda: status(url) == 200, "a free place")
 
 
 @pytest.mark.parametrize("sent", [b"", b"\x16\x03\x01", b"GET /" + b"x" * 20_000], ids=["idle", "tls", "long"])

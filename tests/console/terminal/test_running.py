@@ -60,7 +60,7 @@ class Terminal:
                     self.output += data
             return text in self.output
 
-        wait_for(f"{text!r} on the terminal", has_appeared)
+        wait_for(has_appeared, f"{text!r} on the terminal")
 
 
 @pytest.fixture
