@@ -42,7 +42,7 @@ def test_a_lesson_is_played_to_its_end_with_keys():
 
             await cluster.wait_until_started()
             cluster.open()
-            assert "Lesson 2: Kill the leader" in await after()
+            assert "─ Kill the leader ─" in await after()
             await after("?")
             assert "delete the lesson's cluster" in app.screen.text
             assert "by page" not in app.screen.text

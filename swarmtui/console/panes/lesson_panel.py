@@ -93,9 +93,8 @@ class LessonPanel(Vertical):
             rows += wrap_paragraph(page.notes, width, "quiet", ("notes:", "title"))
         if self.answer.display:  # leave the last row free for the answer field
             rows += [()] * max(1, CAPTION_ROWS_MIN - len(rows))
-        title = f"Lesson {lesson.number}: {lesson.title}" if lesson.number else lesson.title
         place = f"{place_in_part(lesson.name)} · {page.place}" if lesson.number else page.place
-        return caption_frame(rows, width, title, [(f" {place} ", "quiet")], footer)
+        return caption_frame(rows, width, lesson.title, [(f" {place} ", "quiet")], footer)
 
     def _footer(self) -> list[Span]:
         """Return the footer: this page's commands or, while they run, their progress."""
