@@ -28,56 +28,6 @@ RETRY_FIRST_S = 0.02
 RETRY_MAX_S = 1.0
 
 
-@attrs.frozen
-class Moment:
-    """The current time on two clocks: monotonic `now` for durations, and `wall` for timestamps and job schedules.
-
-    `no_quorum_s` is the total time for which this leader has been out of contact with a majority.
-    """
-
-    now: float
-    wall: float
-    no_quorum_s: float = 0.0
-
-
-@attrs.frozen
-class Narration:
-    """An event to log about the object with ID `object`.
-
-    Narrations explain the causes of decisions. Changes themselves, such as a node going Down, are logged by the node's
-    `store_events`.
-    """
-
-    kind: EventKind
-    text: str
-    object: str = ""
-    data: EventData | None = None
-
-
-@attrs.frozen
-class Decision:
-    """Operations on `keys` that are applied atomically. `narrations` is logged once they have been applied.
-
-    `more` means that not all the work fitted into one transaction, so the keys are reconciled again afterwards. `alone`
-    means that the decision must not share a transaction with others.
-    """
-
-    keys: tuple[str, ...]
-    operations: tuple[Operation, ...]
-    narrations: tuple[Narration, ...] = ()
-    more: bool = False
-    alone: bool = False
-
-
-def get_cluster(store: Store) -> Cluster:
-    """Return the Cluster record, which holds the cluster's settings. It is created before any loop runs."""
-    clusters = store.all(Cluster)
-    return clusters[0] if clusters else _DEFAULT_CLUSTER
-
-
-_DEFAULT_CLUSTER = Cluster(id="", name="")
-
-
 class ControlLoop(abc.ABC):
     """A control loop. It tracks which keys are dirty, due and pending; subclasses decide what to do about them."""
 
@@ -165,6 +115,47 @@ class ControlLoop(abc.ABC):
                 self.requeue_at(key, moment.now + wait_s)
 
 
+@attrs.frozen
+class Decision:
+    """Operations on `keys` that are applied atomically. `narrations` is logged once they have been applied.
+
+    `more` means that not all the work fitted into one transaction, so the keys are reconciled again afterwards. `alone`
+    means that the decision must not share a transaction with others.
+    """
+
+    keys: tuple[str, ...]
+    operations: tuple[Operation, ...]
+    narrations: tuple[Narration, ...] = ()
+    more: bool = False
+    alone: bool = False
+
+
+@attrs.frozen
+class Narration:
+    """An event to log about the object with ID `object`.
+
+    Narrations explain the causes of decisions. Changes themselves, such as a node going Down, are logged by the node's
+    `store_events`.
+    """
+
+    kind: EventKind
+    text: str
+    object: str = ""
+    data: EventData | None = None
+
+
+@attrs.frozen
+class Moment:
+    """The current time on two clocks: monotonic `now` for durations, and `wall` for timestamps and job schedules.
+
+    `no_quorum_s` is the total time for which this leader has been out of contact with a majority.
+    """
+
+    now: float
+    wall: float
+    no_quorum_s: float = 0.0
+
+
 IncrementalDecision = Generator[None, None, Decision | None]
 """A generator that yields wherever the caller may pause, and returns a decision."""
 
@@ -192,3 +183,12 @@ class Reconciler(ControlLoop):
                 yield self.track_pending(decision)
             if number % BATCH_SIZE == 0:
                 yield None
+
+
+def get_cluster(store: Store) -> Cluster:
+    """Return the Cluster record, which holds the cluster's settings. It is created before any loop runs."""
+    clusters = store.all(Cluster)
+    return clusters[0] if clusters else _DEFAULT_CLUSTER
+
+
+_DEFAULT_CLUSTER = Cluster(id="", name="")

@@ -27,7 +27,7 @@ RETRY_S = 0.1
 """The delay before retrying after a refusal or an unknown outcome."""
 
 TIME_SLICE_S = 0.005
-"""The longest time that the control loops run before other tasks get a turn."""
+"""Once the control loops have run for this long, other tasks get a turn at the next pause."""
 
 MESSAGE_BATCH_MAX = 500  # how many queued agent messages are handled before the replies are sent
 

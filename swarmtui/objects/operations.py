@@ -25,6 +25,23 @@ LEASE_HOLDER_LENGTH_MAX = 200  # in characters
 SESSION_RESULTS_MAX = 4096  # results kept per client session, which bounds its requests in flight
 
 
+@attrs.define
+class Transaction:
+    """An atomic list of operations. The other fields are optional and make retries idempotent (see `store.sessions`).
+
+    - `session`: a random ID chosen by the client, or 0 for no session.
+    - `serial`: the number of this request within the session, from 1.
+    - `lowest`: the lowest serial whose result the client still needs; the store may discard earlier results.
+    - `since`: a log index that the client saw before it began the session. If 0, the store opens no new session.
+    """
+
+    operations: tuple[Operation, ...]
+    session: int = 0
+    serial: int = 0
+    lowest: int = 0
+    since: int = 0
+
+
 @attrs.frozen
 class Create:
     """Adds a record. Fails if its ID exists or, for services, secrets and configs, its name (ignoring case)."""
@@ -97,23 +114,6 @@ class Put:
 
 
 Operation = Create | Update | Remove | Require | Advance | Put
-
-
-@attrs.define
-class Transaction:
-    """An atomic list of operations. The other fields are optional and make retries idempotent (see `store.sessions`).
-
-    - `session`: a random ID chosen by the client, or 0 for no session.
-    - `serial`: the number of this request within the session, from 1.
-    - `lowest`: the lowest serial whose result the client still needs; the store may discard earlier results.
-    - `since`: a log index that the client saw before it began the session. If 0, the store opens no new session.
-    """
-
-    operations: tuple[Operation, ...]
-    session: int = 0
-    serial: int = 0
-    lowest: int = 0
-    since: int = 0
 
 
 class Verdict(enum.StrEnum):

@@ -135,7 +135,10 @@ class Service(_Object):
 
 @attrs.frozen
 class TaskStatus:
-    """A task's last observed status. Managers write it up to ASSIGNED, and the node's agent from then on."""
+    """A task's last observed status.
+
+    Managers write it up to ASSIGNED, and when they give the task up. Otherwise it comes from the node's agent.
+    """
 
     state: TaskState = TaskState.NEW
     timestamp: float = 0.0  # in epoch seconds, on the observer's clock

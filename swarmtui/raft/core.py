@@ -1,4 +1,4 @@
-"""The entry point of a Raft node: dispatches inputs and switches roles (Figure 4).
+"""The entry point of a Raft node: dispatches inputs and switches roles (Figure 4 of the Raft paper).
 
 Each role (follower, candidate, leader) is an object with its own data. State that outlives a role is in `state`.
 """

@@ -4,10 +4,10 @@
     Register        Registered; all the node's tasks once a quorum has confirmed this leader; then each change
     Beat            Beat
     StatusReport    ReportReceived, once `reports` has written it to the store
-    SessionBroken   none; `node_health` probes the node, and marks it Down if the connection is refused
+    SessionBroken   none; `node_health` probes the node, and decides whether it is Down
 
-A node's new session replaces its previous one. A message from an unknown session, such as one with an earlier leader,
-is answered with SessionEnded, and the agent then opens a new session. Such a message still shows that its node is
+A node's new session replaces its previous one. A Beat or a StatusReport from an unknown session, such as one with an
+earlier leader, is answered with SessionEnded, and the agent then opens a new session. It still shows that its node is
 alive, so an agent that has found a way to the leader has a whole timeout to register.
 """
 

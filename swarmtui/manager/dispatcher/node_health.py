@@ -7,7 +7,7 @@ A node is marked Down on one of two kinds of evidence:
 
 A new leader has no sessions yet. It probes every Ready node that has not registered, and gives nodes twice the timeout
 to register, counted from the election. A node that has had no session for `UNKNOWN_AFTER_S` is marked Unknown, so that
-no new tasks are placed on it. No node is marked Down or Unknown while the cluster is shutting down.
+no new tasks are placed on it. While the cluster is shutting down, a node's absence does not count against it.
 
 Silence counts only while the leader has a majority. Otherwise a leader that is cut off would mark every node Down in
 its own log, and those entries could commit when the quorum returns.
@@ -32,18 +32,6 @@ from swarmtui.store import Change, Store
 UNKNOWN_AFTER_S = 1.5
 PROBE_FIRST_S = 0.01
 PROBE_MAX_S = 0.5
-
-
-@attrs.define(eq=False)
-class _MissingNode:
-    """A node that has no session, and the schedule for probing it."""
-
-    since: float
-    reason: str  # why its session ended; "" if it had none with this leader
-    trusted_from: float  # a connection refused before this time is not evidence of death
-    probe_at: float | None  # the time of the next probe, or None if there is none
-    pause_s: float = PROBE_FIRST_S
-    is_probing: bool = False
 
 
 class NodeHealthMonitor(Reconciler):
@@ -247,3 +235,15 @@ class NodeHealthMonitor(Reconciler):
     def _write(self, record: Node, node: Node) -> Decision:
         """Return the decision to update a node's record. It needs no event, because `store_events` logs the change."""
         return Decision((node.id,), (Update(record, version=node.version),))
+
+
+@attrs.define(eq=False)
+class _MissingNode:
+    """A node that has no session, and the schedule for probing it."""
+
+    since: float
+    reason: str  # why its session ended; "" if it had none with this leader
+    trusted_from: float  # a connection refused before this time is not evidence of death
+    probe_at: float | None  # the time of the next probe, or None if there is none
+    pause_s: float = PROBE_FIRST_S
+    is_probing: bool = False

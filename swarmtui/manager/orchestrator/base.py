@@ -59,6 +59,14 @@ class Orchestrator(Reconciler):
                 if _orchestration_settings(before) != _orchestration_settings(after):
                     self.rescan(moment)
 
+    def on_node_change(self, before: object, after: object, node_id: str) -> None:
+        old = before if isinstance(before, Node) else None
+        new = after if isinstance(after, Node) else None
+        # Tasks must leave a node that is down or drained, and the end of a drain affects the moves that it began.
+        may_move_tasks = is_down_or_drained(new) or is_drained(old)
+        if may_move_tasks and _down_and_drain_state(old) != _down_and_drain_state(new):
+            self.mark_dirty(task.service_id for task in self.store.tasks(node_id=node_id))
+
     def _is_replacing_tasks(self, service_id: str) -> bool:
         """Whether the service may still have outdated tasks to replace, after an update or a restart."""
         service = self.store.get(Service, service_id)
@@ -73,14 +81,6 @@ class Orchestrator(Reconciler):
         if task.status.state is not TaskState.RUNNING and not task.status.error:
             return False
         return bool(task.node_hint) or sum(map(is_runnable, slot_tasks(self.store, slot_key(task)))) > 1
-
-    def on_node_change(self, before: object, after: object, node_id: str) -> None:
-        old = before if isinstance(before, Node) else None
-        new = after if isinstance(after, Node) else None
-        # Tasks must leave a node that is down or drained, and the end of a drain affects the moves that it began.
-        may_move_tasks = is_down_or_drained(new) or is_drained(old)
-        if may_move_tasks and _down_and_drain_state(old) != _down_and_drain_state(new):
-            self.mark_dirty(task.service_id for task in self.store.tasks(node_id=node_id))
 
     def rescan(self, moment: Moment) -> None:
         self.mark_dirty(service.id for service in self.store.all(Service))

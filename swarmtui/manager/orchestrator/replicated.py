@@ -37,7 +37,7 @@ from swarmtui.objects.states import TaskState
 
 
 class ReplicatedOrchestrator(Orchestrator):
-    """Decides again whenever a service or one of its tasks changes, or a task's node goes Down (`base`)."""
+    """Decides again after changes such as a new spec, a task's end or its node going Down (`base`)."""
 
     name: ClassVar[str] = "replicated"
 

@@ -2,6 +2,8 @@
 
 A slot is identified by its number in a replicated service, and by its node in a global one. All orchestrators handle a
 slot's ended and lost tasks in the same way; they differ in which slots should exist.
+
+A task is *runnable* until the leader tells it to stop, even if it has ended or its node is Down.
 """
 
 from __future__ import annotations
@@ -108,7 +110,7 @@ class Slots:
         self._grouped: Iterable[Slot] = ()  # the slots that `group` returned
 
     def restart(self, slot: Slot) -> SlotStep:
-        """Shut down the slot's tasks that ended or lost their node, and replace them if the policy allows."""
+        """Shut down the slot's tasks that ended or whose node is Down or drained. Replace them if the policy allows."""
         to_replace: list[tuple[Task, ReplacementCause]] = []
         for task in slot.runnable:
             cause = restart_cause(task, self.node(task.node_id))

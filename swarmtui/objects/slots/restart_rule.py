@@ -5,10 +5,12 @@ client can tell what the leader will do.
 
     cause     the task                                               is replaced                    an attempt
     ENDED     exited, or was rejected                                by the condition               yes
-    STOPPED   was stopped by a shutdown of its node or the cluster   always                         no
+    STOPPED   was stopped by a shutdown of its node or the cluster   if it was meant to run         no
     LOST      was on a node that is Down, removed or restarted       unless the condition is none   no
     DRAINED   is on a drained node                                   as for LOST                    no
     EVICTED   does not fit its node any more                         as for LOST                    no
+
+A user's `start` replaces the tasks that had ended by then, whatever the policy says (`predates_start`).
 
 Deliberate differences from swarmkit:
 
