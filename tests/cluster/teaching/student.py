@@ -11,11 +11,12 @@ from tests.support.waiting import wait_for
 
 T = TypeVar("T")
 PAGE_DOWN = "\x1b[6~"
+LESSON_HEADING = r"╭─ (?=[^\n]*, \d of \d · )"  # the frame whose first line has a place such as "Basics, 4 of 6"
 OFF_COURSE = "gone off course"
 
 
 class Student:
-    def __init__(self, terminal: RealTerminal, heading: str = "─ Lesson ") -> None:
+    def __init__(self, terminal: RealTerminal, heading: str = LESSON_HEADING) -> None:
         self.terminal, self._caption = terminal, re.compile(f"(?s){heading}(.*?)╰[^\n]*")
 
     def checks(self, claims: dict[str, list[str]]) -> None:
