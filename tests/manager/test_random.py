@@ -253,6 +253,14 @@ class Chaos:
     start_first=True,
     steps=[("kill", "n4"), ("update", "web", 1, False), ("kill", "n3"), ("wait", 0.0), ("kill", "n1")],
 )
+@example(  # the update completes although its new task is given up, because the constraint is removed again
+    seed=0,
+    start_first=True,
+    steps=[("wait", 0.0), ("wait", 0.0), ("wait", 0.05), ("constrain", "web", "node.labels.zone == a"), ("history", 0)],
+)
+@example(  # a removed constraint that only adds tasks is reported once they run
+    seed=0, start_first=False, steps=[*[("wait", 0.0)] * 4, ("constrain", "agent", "node.labels.zone == a")]
+)
 def test_every_service_converges_to_its_spec_after_random_changes_and_faults(
     seed: int, start_first: bool, steps: list
 ) -> None:  # type: ignore[type-arg]

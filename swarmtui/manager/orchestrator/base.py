@@ -22,7 +22,7 @@ from swarmtui.objects.records import Cluster, Node, Service, Task
 from swarmtui.objects.slots.lifecycle import has_ended, is_runnable
 from swarmtui.objects.specs import GlobalMode
 from swarmtui.objects.states import TaskState
-from swarmtui.objects.updates import has_open_update, is_under_way
+from swarmtui.objects.updates import has_open_update, has_unreported_placement, is_under_way
 from swarmtui.store import Change, Store
 
 
@@ -68,13 +68,14 @@ class Orchestrator(Reconciler):
             self.mark_dirty(task.service_id for task in self.store.tasks(node_id=node_id))
 
     def _is_replacing_tasks(self, service_id: str) -> bool:
-        """Whether the service may still have outdated tasks to replace, after an update or a restart."""
+        """Whether the service may still have tasks to replace or a status to write, after an update or a restart."""
         service = self.store.get(Service, service_id)
         if service is None:
             return False
         # A node that was down or paused during a global service's update may still have the old task afterwards.
         may_have_late_nodes = isinstance(service.mode, GlobalMode) and service.update_status is not None
-        return has_open_update(service) or service.restarted or may_have_late_nodes
+        may_need_status = has_open_update(service) or has_unreported_placement(service)
+        return may_need_status or service.restarted or may_have_late_nodes
 
     def _may_be_replacement_in_move(self, task: Task) -> bool:
         """Whether the task may be the replacement in a move (see `moves`), and is now running or has an error."""

@@ -60,9 +60,18 @@ def collect_outcomes(slots: Slots, service_slots: Sequence[Slot], since: int) ->
                 failed.append(deciding_task)
         elif monitored and _is_lost_without_replacement(slots, slot, monitored[-1]):
             failed.append(monitored[-1])
+        elif monitored and _has_kept_old_task(slots, slot, monitored):
+            continue
         elif monitored or not slot.is_occupied or any(map(has_ended, slot.runnable)):
             pending.append(slot)  # its task is still being monitored, or the slot is about to get a new one
     return Outcomes(pending, failed)
+
+
+def _has_kept_old_task(slots: Slots, slot: Slot, monitored: Sequence[Task]) -> bool:
+    """Whether the slot's new tasks were given up because its old one is up to date again, and so have no outcome."""
+    if any(map(is_runnable, monitored)):
+        return False
+    return any(slots.matches_spec(task) and not slots.needs_replacement(task) for task in slot.runnable)
 
 
 def _is_lost_without_replacement(slots: Slots, slot: Slot, task: Task) -> bool:
