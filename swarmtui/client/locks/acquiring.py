@@ -6,7 +6,7 @@ from contextlib import suppress
 
 import trio
 
-from swarmtui.client.elections import wait_for_outage
+from swarmtui.client.elections import ELECTION_TIMEOUT_S, wait_for_outage
 from swarmtui.client.errors import (
     ClientError,
     Conflict,
@@ -26,18 +26,26 @@ from swarmtui.util.exception_groups import open_unwrapping_nursery
 
 # A waiter also polls, because the manager that it watches may be cut off. It waits this long for each key ahead of it.
 POLL_INTERVAL_S = 2.0
-LEADER_WAIT_MIN_S = 1.0  # even a timeout of 0 outlasts a quick election
+LEADER_WAIT_MIN_S = 1.0  # even a short timeout outlasts a quick election
+
+
+def leader_timeout_s(timeout_s: float) -> float:
+    """Return how long a lock with this timeout waits for a leader."""
+    if timeout_s <= 0:  # this is no time limit: it asks not to queue behind a holder
+        return ELECTION_TIMEOUT_S
+    return max(timeout_s, LEADER_WAIT_MIN_S)
 
 
 class Contender:
-    """One attempt to acquire a lock by `deadline`."""
+    """One attempt to acquire a lock. It waits for other clients until `timeout_s` after the time `began`."""
 
-    def __init__(self, lease: LockLease, deadline: float) -> None:
+    def __init__(self, lease: LockLease, began: float, timeout_s: float) -> None:
         self.has_met_outage = False  # it gave up because no leader answered
         self._lease = lease
         self._state = lease.state
         self._claim = lease.claim
-        self._deadline = deadline
+        self._deadline = began + timeout_s
+        self._leader_deadline = began + leader_timeout_s(timeout_s)
         self._last_keys = LockKeys(None, ())
 
     async def acquire(self) -> int:
@@ -53,8 +61,7 @@ class Contender:
 
     async def _give_up_in_outage(self) -> None:
         """Raise if no leader answers after the deadline. A cluster that is only slow still gets to answer."""
-        await trio.sleep(LEADER_WAIT_MIN_S)
-        await trio.sleep_until(self._deadline)
+        await trio.sleep_until(self._leader_deadline)
         error = await wait_for_outage(self._state.connections)
         self.has_met_outage = True
         if isinstance(error, NoLeader) and self._claim.standing(self._last_keys) is ClaimState.WAITING:

@@ -40,12 +40,14 @@ class Locks:
             ttl_s = default_ttl_s(self._state.connections.manifest.raft.election_timeout_s, grace_s)
         _check_arguments(name, ttl_s, grace_s)
         holder = (holder or _holder_name())[:LEASE_HOLDER_LENGTH_MAX]
-        deadline = math.inf if timeout_s is None else trio.current_time() + timeout_s
+        if timeout_s is None:
+            timeout_s = math.inf
+        began = trio.current_time()
         version = 0
         while not version:
             claim = LockClaim(name, Lease(id=new_id(), holder=holder, ttl_s=ttl_s))
             lease = self._start_lease(claim, grace_s)
-            contender = Contender(lease, deadline)
+            contender = Contender(lease, began, timeout_s)
             try:
                 with lease.scope:
                     version = await contender.acquire()

@@ -23,6 +23,7 @@ CAS_COUNTER = PREFIX + "cas"
 LOCK = "counter"
 
 CALL_LIMIT_S = 30.0  # a read asks twice and waits for a connection; a write times out after 10 s
+LEADER_WAIT_S = 20.0  # the guide's limit for a lock with a timeout of 0
 LOCK_OVERRUN_S = 6.0  # to find out that there is no leader, and to leave the queue
 
 
@@ -93,7 +94,7 @@ class Program:
 
     async def _increment_under_lock(self, cluster: Cluster) -> None:
         timeout_s = self._chance.choice([None, None, 0, 0.5, 5])
-        limit_s = math.inf if timeout_s is None else timeout_s + LOCK_OVERRUN_S
+        limit_s = math.inf if timeout_s is None else (timeout_s or LEADER_WAIT_S) + LOCK_OVERRUN_S
         async with AsyncExitStack() as stack:
             with self._within(limit_s, f"lock(timeout_s={timeout_s})"):
                 fence = await stack.enter_async_context(cluster.kv.lock(LOCK, timeout_s=timeout_s))

@@ -43,6 +43,24 @@ async def test_a_timeout_bounds_the_wait_for_a_leader(world, fault, is_held, err
             await wait()
 
 
+@pytest.mark.parametrize("fault", ["kill leader", "pause leader"])
+@simulated
+async def test_a_timeout_of_zero_gets_a_free_lock_after_a_long_election(world, fault):
+    await world.must("up -d --managers 3 --timing docker")
+    async with connect_to(world.cluster_directory) as cluster:
+        await world.must(fault)
+        assert await try_lock(cluster, 0) > 0
+
+
+@simulated
+async def test_a_timeout_of_zero_fails_soon_without_a_quorum(world):
+    await world.must("up -d --managers 3")
+    async with connect_to(world.cluster_directory) as cluster:
+        await world.must("kill --yes n1 n2")
+        with trio.fail_after(5), pytest.raises(NoQuorum):
+            await try_lock(cluster, 0)
+
+
 @simulated
 async def test_a_timeout_of_zero_gets_a_free_lock_over_a_slow_link(world):
     await world.must("up -d --managers 1 --workers 1")
