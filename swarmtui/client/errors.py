@@ -5,6 +5,8 @@ Exit code 1 means that nothing changed, 3 that the outcome is unknown, and 4 tha
 
 from __future__ import annotations
 
+from typing import Any
+
 from swarmtui.util.errors import ExpectedError
 
 REFUSED = 1
@@ -16,6 +18,14 @@ class ClientError(ExpectedError):
     """Base class of all client errors."""
 
     exit_code = REFUSED
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        """Let a process pool pass the error on. By default, pickle would call `__init__` with only the message."""
+        return _unpickle_error, (type(self), self.args), vars(self)
+
+
+def _unpickle_error(error_type: type[ClientError], args: tuple[object, ...]) -> ClientError:
+    return error_type.__new__(error_type, *args)
 
 
 class Refused(ClientError):

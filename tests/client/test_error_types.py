@@ -1,12 +1,13 @@
 """A caller gets the documented exception or its own, never an exception group from the client's nurseries."""
 
+import pickle
 from pathlib import Path
 
 import pytest
 import trio
 
 import swarmtui.client
-from swarmtui.client import NoHost, TryAgain
+from swarmtui.client import Conflict, LockHeld, LockLost, NoHost, NoQuorum, NotReached, Refused, TryAgain
 from tests.client.conftest import connected
 
 
@@ -43,6 +44,25 @@ def test_the_types_in_the_signatures_of_keys_are_exported():
 def test_try_again_catches_exactly_the_errors_with_its_exit_code():
     errors = [one for name in swarmtui.client.__all__ if hasattr(one := getattr(swarmtui.client, name), "exit_code")]
     assert {one for one in errors if issubclass(one, TryAgain)} == {one for one in errors if one.exit_code == 4}
+
+
+@pytest.mark.parametrize(
+    "error",
+    [
+        Refused("absent", "no such key: a"),
+        Conflict(1, 2, "update out of sequence"),
+        LockHeld("deploy", "is held by web.1"),
+        LockLost("deploy", "its lease was revoked"),
+        NoQuorum(1, 2, 3),
+        NotReached("n1", "connection refused", refused=True),
+        NoHost("the cluster is not running", advice="start it"),
+    ],
+)
+def test_an_error_can_be_pickled_as_by_a_process_pool(error):
+    received = pickle.loads(pickle.dumps(error))
+    assert type(received) is type(error)
+    assert str(received) == str(error)
+    assert vars(received) == vars(error)
 
 
 def test_the_client_opens_only_nurseries_that_unwrap_errors():
