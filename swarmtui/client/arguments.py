@@ -8,6 +8,9 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from swarmtui.client.errors import Refused
+from swarmtui.wire.node_calls import Consistency
+
 
 def wrong_type(argument_name: str, expected_type: str, value: object) -> TypeError:
     return TypeError(f"{argument_name} must be {expected_type}, not {type(value).__name__}")
@@ -40,3 +43,9 @@ def as_names(argument_name: str, names: Sequence[str]) -> tuple[str, ...]:
     if isinstance(names, str):
         raise wrong_type(argument_name, "a list of names", names)
     return tuple(names)
+
+
+def check_consistency(consistency: object) -> None:
+    """Refuse an unknown consistency. No manager would answer such a read, which would look like an outage."""
+    if consistency not in tuple(Consistency):
+        raise Refused("invalid", f"invalid consistency {consistency!r}; valid: {', '.join(Consistency)}")

@@ -8,6 +8,7 @@ from typing import Any
 
 import trio
 
+from swarmtui.client.arguments import check_consistency
 from swarmtui.client.errors import NoLeader, NoQuorum, NotReached, Refused, Unknown
 from swarmtui.client.following import Backoff, follow_records
 from swarmtui.client.requests.starting_watches import StartingWatches
@@ -68,6 +69,7 @@ class ReplicatedState:
 
     async def read(self, call: ListRecords | GetKey) -> Records:
         """Return the first fresh response from any manager, otherwise the most recent stale one."""
+        check_consistency(call.consistency)
 
         async def ask_managers() -> list[Records]:
             request = HedgedRequest(self.connections, lambda name: self.read_one(name, call), _is_fresh)

@@ -26,6 +26,14 @@ async def test_an_argument_of_the_wrong_type_raises_type_error_naming_it(cluster
             await call()
 
 
+async def test_an_unknown_consistency_is_not_reported_as_an_outage(cluster):
+    await cluster.kv.put("a", "1")
+    for read in (cluster.kv.get, cluster.kv.list, cluster.kv.names):
+        with pytest.raises(Refused, match="invalid consistency 'serializable'; valid: linearizable, view, stale"):
+            await read("a", consistency="serializable")
+        assert await read("a", consistency="stale")
+
+
 async def test_a_string_command_is_split_into_arguments():
     cluster = AsyncMock()
     await Services(cluster).create("web", command="python 'my app.py'")
