@@ -26,7 +26,7 @@ class EventKind(enum.StrEnum):
     CONFIG = "config"
 
 
-EVENT_KINDS = tuple(kind.value for kind in EventKind if kind not in (EventKind.SECRET, EventKind.CONFIG))
+EVENT_KINDS = tuple(kind.value for kind in EventKind)
 """The kinds of events, by which they can be filtered."""
 
 

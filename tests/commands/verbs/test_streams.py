@@ -223,6 +223,16 @@ async def test_events_honours_filters_and_since(run_command, cluster):
         await run_command("events --filter knd=x")
 
 
+@pytest.mark.parametrize("kind", ["secret", "config"])
+async def test_events_of_secrets_and_configs_can_be_selected(run_command, cluster, kind):
+    cluster.recent = [
+        Event(NOW - 2, "n1", 1, "secret", "secret password created"),
+        Event(NOW - 1, "n1", 2, "config", "config site created"),
+    ]
+    (event,) = (await run_command(f"events --no-follow --filter kind={kind}")).items
+    assert event.value["kind"] == kind
+
+
 async def test_control_characters_are_removed_from_an_event_line(run_command, cluster):
     cluster.recent = [Event(NOW - 1, "n1", 1, "task", "web.1 failed: \x1b[31ma\rb\nc")]
     (event,) = (await run_command("events --no-follow")).items
