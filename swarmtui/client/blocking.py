@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from swarmtui.client.proxy import BlockingProxy
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
+    from collections.abc import AsyncIterator, Awaitable, Callable, Generator
     from contextlib import AbstractAsyncContextManager, AbstractContextManager
     from pathlib import Path
     from typing import Any, Concatenate, ParamSpec, TypeVar
@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     Method = Callable[Concatenate[Any, P], T]
 
     def _call(method: Method[P, Awaitable[T]]) -> Method[P, T]: ...
-    def _stream(method: Method[P, AsyncIterator[T]]) -> Method[P, Iterator[T]]: ...
+    def _stream(method: Method[P, AsyncIterator[T]]) -> Method[P, Generator[T]]: ...
     def _context(method: Method[P, AbstractAsyncContextManager[T]]) -> Method[P, AbstractContextManager[T]]: ...
 
     class BlockingKeys:

@@ -5,7 +5,7 @@ It delegates to `NodeConnections`, `ReplicatedState` and the resource APIs.
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine
+from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Coroutine
 from contextlib import asynccontextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -152,7 +152,7 @@ class Cluster:
             *tables, consistency=consistency, service_id=service_id, node_id=node_id, prefix=prefix
         )
 
-    def watch_records(self, *tables: str, prefix: str = "") -> AsyncIterator[RecordsChanged]:
+    def watch_records(self, *tables: str, prefix: str = "") -> AsyncGenerator[RecordsChanged]:
         """Yield all records in the given tables whose ID starts with `prefix` (marked `reset`), then their changes. If
         the manager fails, the stream resumes on another one with a new `reset`. Raises NoHost when the cluster
         stops."""
@@ -176,7 +176,7 @@ class Cluster:
 
     def events(
         self, *, since: float | None = None, until: float | None = None, follow: bool = True
-    ) -> AsyncIterator[Event]:
+    ) -> AsyncGenerator[Event]:
         """Yield the events of all nodes and the host in time order. `since` and `until` are Unix timestamps. Without
         `since`, start now when following, otherwise with the oldest retained event. Raises NoCluster if the cluster is
         deleted."""

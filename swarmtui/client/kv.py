@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Awaitable, Iterable, Sequence
+from collections.abc import AsyncGenerator, Awaitable, Iterable, Sequence
 from contextlib import AbstractAsyncContextManager, suppress
 
 from swarmtui.client.arguments import as_bytes, as_text
@@ -118,7 +118,7 @@ class Keys:
         """
         return self._locks.hold(name, timeout_s, ttl_s, grace_s, holder)
 
-    def watch(self, prefix: str = "", *, after: int = 0) -> AsyncIterator[KeyChange]:
+    def watch(self, prefix: str = "", *, after: int = 0) -> AsyncGenerator[KeyChange]:
         """Yield changes to keys with this prefix in order, starting now or after version `after`. If the history is no
         longer available or the reader falls too far behind, the watch skips to the current values and sets `missed`.
         A change whose key is "" stands for changes that it cannot name. Changes can share a version, so resume from

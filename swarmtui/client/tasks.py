@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Mapping, Sequence
-from contextlib import suppress
+from collections.abc import AsyncGenerator, Mapping, Sequence
+from contextlib import aclosing, suppress
 from typing import Any, Literal, Protocol
 
 import attrs
@@ -11,6 +11,7 @@ import trio
 
 from swarmtui.client.errors import ClientError, NotReached, Refused
 from swarmtui.client.replicated_state import ReplicatedState
+from swarmtui.client.streams import Stream
 from swarmtui.client.targets import (
     NodeTarget,
     NoSuchTarget,
@@ -109,21 +110,28 @@ class Tasks:
         if action in ("kill", "stop"):  # so that later reads see it
             await wait_until_ended(self._state, tasks, with_grace=action == "stop")
 
-    async def output(
+    def output(
         self, task: str, *, follow: bool = False, tail: int = OUTPUT_TAIL_MAX, since: float = 0.0
-    ) -> AsyncIterator[TaskLine]:
+    ) -> AsyncGenerator[TaskLine]:
         """Yield a task's output; with `follow`, continue until it exits. `since` is a Unix timestamp. Raises Refused or
         NotReached."""
+        return Stream(self._state.connections, self._output_batches(task, follow, tail, since))
+
+    async def _output_batches(
+        self, task: str, follow: bool, tail: int, since: float
+    ) -> AsyncGenerator[Sequence[TaskLine]]:
         record = await self.inspect(task)
+        call = TaskOutput(record.id, follow, tail, since)
         missed = False
-        async for answer in self._state.connections.stream(
-            _assigned_node(record), TaskOutput(record.id, follow, tail, since)
-        ):
-            if isinstance(answer, OutputLines):
-                missed |= bool(answer.missing)
-                for line in answer.lines:
-                    yield TaskLine(record, line, missed)
-                    missed = False
+        async with aclosing(self._state.connections.stream(_assigned_node(record), call)) as answers:
+            async for answer in answers:
+                if isinstance(answer, OutputLines):
+                    missed |= bool(answer.missing)
+                    batch = []
+                    for line in answer.lines:
+                        batch.append(TaskLine(record, line, missed))
+                        missed = False
+                    yield batch
 
 
 async def send_signal(nodes: TaskCalls, task: Task, node_names: Mapping[str, str], action: SignalAction) -> None:

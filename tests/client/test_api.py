@@ -146,6 +146,19 @@ async def test_the_first_line_after_a_gap_in_the_output_is_marked(world, cluster
     assert lines == [("1", False), ("8", True), ("9", False)]
 
 
+async def test_a_cancelled_read_of_output_loses_no_line(world, cluster):
+    task = Task(id="t1", service_id="id of web", service_name="web", slot=1, node_id=world.nodes["n2"].entry.id)
+    world.apply(encode(Transaction((Create(task),))))
+    world.nodes["n2"].output["t1"] = ["1", "2"]
+    lines = cluster.tasks.output("web.1", follow=True)
+    for text in ("1", "2"):
+        with trio.move_on_after(0) as timeout:
+            await anext(lines)
+        assert timeout.cancelled_caught
+        assert (await anext(lines)).line.text == text
+    assert await anext(lines, None) is None
+
+
 async def test_tasks_are_found_by_name_and_called_on_their_node(world, cluster):
     for id, service, slot, node in (("t1", "web", 1, "n2"), ("t2", "web", 1, "n3"), ("t3", "db", 1, "")):
         node_id = world.nodes[node].entry.id if node else ""

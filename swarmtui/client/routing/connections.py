@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import contextlib
 import math
-from collections.abc import AsyncIterator, Awaitable, Callable
+from collections.abc import AsyncGenerator, Awaitable, Callable
 from functools import partial
 from pathlib import Path
 
@@ -71,7 +71,7 @@ class NodeConnections:
 
     async def stream(
         self, node: str, call: Call, *, when_quiet: Callable[[], Awaitable[None]] | None = None
-    ) -> AsyncIterator[Answer]:
+    ) -> AsyncGenerator[Answer]:
         """Yield a node's answers to a streaming call. Raises NotReached, Refused.
 
         `when_quiet` is called after each QUIET_S without an answer, and may raise. The default checks that the node

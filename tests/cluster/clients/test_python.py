@@ -171,6 +171,7 @@ import swarmtui
 with swarmtui.connect() as cluster, cluster.kv.lock("a", timeout_s=1) as fence:
     assert_type(cluster.kv.put("a", "b") + fence.version + next(cluster.kv.watch()).version, int)
     assert_type(cluster.secrets.inspect("a").fingerprint, str)
+    cluster.kv.watch().close()
     cluster.kv.put(1, "b")  # type: ignore[arg-type]
     cluster.kw  # type: ignore[attr-defined]
 
@@ -183,6 +184,7 @@ with swarmtui.start("compose.yaml") as cluster:
 async def main() -> None:
     async with swarmtui.connect() as cluster:
         assert_type(await cluster.kv.put("a", "b"), int)
+        await cluster.kv.watch().aclose()
 """)
     words = [sys.executable, "-m", "mypy", "--follow-imports=silent", str(tmp_path / "user.py")]
     done = subprocess.run(words, cwd=ROOT, capture_output=True, text=True, check=False)
