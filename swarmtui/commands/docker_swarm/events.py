@@ -37,7 +37,7 @@ async def show(context: Context, arguments: Arguments) -> None:
             )
 
     if span.since is not None or end < math.inf:
-        context.out.show(Note("Docker keeps only recent events of services and nodes, and none of tasks"))
+        context.out.show(Note("Docker keeps only recent events, and none of tasks"))
         for number, event in enumerate(await context.swarm.past_events(span.since or 1.0, min(now, end)), 1):
             if event.get("Type") in EVENT_KINDS:
                 show_event(_convert_event(JsonFields(event), context.swarm.context, number))
