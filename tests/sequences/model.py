@@ -417,7 +417,7 @@ class Project:
         previous = None if service.fallback or service.broken else service.spec
         if service.is_server:
             require(not (service.fallback and service.definition.rolls_back and spec.bad))
-            service.fallback = (service.spec, service.applied)
+            service.fallback = (service.spec, service.applied_after_rollback(spec, applied))
         service.previous, service.spec, service.applied = previous, spec, applied
         service.finished = False
         self.promise.touched.add(name)

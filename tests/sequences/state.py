@@ -65,6 +65,11 @@ class Service:
         edits = {key: value for key, value in vars(new).items() if value != getattr(self.applied, key)}
         return replace(self.spec, **edits)
 
+    def applied_after_rollback(self, new_spec: Spec, new_applied: Spec) -> Spec:
+        """Return `applied` as a rollback of this update leaves it. It undoes only the keys that the update changed."""
+        changed = [key for key, value in vars(new_spec).items() if value != getattr(self.spec, key)]
+        return replace(new_applied, **{key: getattr(self.applied, key) for key in changed})
+
 
 @dataclass
 class Promise:

@@ -115,6 +115,16 @@ def test_a_start_first_update_that_was_rolled_back_is_rolled_back_again(between:
     assert_passed(run_virtually(steps_of([files], (UP, move(User.edit, "web", "bad1"), UP, *between, UP)), SEED))
 
 
+def test_a_manual_change_that_the_file_took_over_follows_the_file_after_a_rollback() -> None:
+    services = {"web": Definition("web0", rolls_back=True)}
+    files = Files(MAIN, containers=False, compose=True, services=services, has_overrides=True)
+    up_in_production = move(User.up, production=True)
+    manual_change = (up_in_production, move(User.up_with_default_files), move(User.rollback))
+    failed_update = (move(User.edit, "web", "bad1"), up_in_production)
+    moves = (*manual_change, *failed_update, move(User.edit, "web", "v2"), UP)
+    assert_passed(run_virtually(steps_of([files], moves), SEED))
+
+
 @pytest.mark.parametrize("name", KILLED_IN_CI)
 def test_a_command_that_is_killed_after_any_write_can_be_repeated_at_once(name: str) -> None:
     check_each_kill(KILLED_IN_CI[name], pause_s=0.0)
