@@ -137,6 +137,9 @@ class FakeMachine:
     def describe_port_holder(self, port: int) -> str:
         return self.holders.get(port, "")
 
+    def describe_other_port_holder(self, port: int, task_pid: int) -> str:
+        return ""
+
     def connect(self, directory: Path) -> AbstractAsyncContextManager[FakeCluster]:
         return self._connected()
 

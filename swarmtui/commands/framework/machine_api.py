@@ -118,6 +118,10 @@ class Machine(Protocol):
         """Describe the process that listens on this port, or return "" if it is unknown."""
         ...
 
+    def describe_other_port_holder(self, port: int, task_pid: int) -> str:
+        """Describe the port's listener, or return "" if it may belong to the task with this main process."""
+        ...
+
     def cluster_at_port(self, port: int) -> Path | None:
         """Return the `.swarmtui/` of the cluster whose host or task listens on this port."""
         ...

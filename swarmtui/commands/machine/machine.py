@@ -224,6 +224,11 @@ class ThisMachine:
 
         return describe_port_holder(port)
 
+    def describe_other_port_holder(self, port: int, task_pid: int) -> str:
+        from swarmtui.commands.machine.port_holders import describe_other_port_holder
+
+        return describe_other_port_holder(port, task_pid)
+
     async def run_program(
         self,
         argv: Sequence[str],

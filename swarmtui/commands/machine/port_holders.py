@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from pathlib import Path
 
+from swarmtui.agent.launcher.trees import read_mark
+from swarmtui.agent.processes.listeners import TaskListeners
 from swarmtui.datadir.host_info import parse_host_directory
 from swarmtui.platforms import IS_MACOS
 from swarmtui.platforms.listeners import find_listener
@@ -26,6 +28,17 @@ def describe_port_holder(port: int) -> str:
         return f"{process.name()}, process {process.pid}, in {process.cwd()}"
     except UNREADABLE:
         return ""
+
+
+def describe_other_port_holder(port: int, task_pid: int) -> str:
+    """Describe the port's listener, or return "" if it may belong to the task with this main process."""
+    listeners = TaskListeners(task_pid, read_mark(task_pid))
+    if listeners.find(port):
+        return ""
+    holder = describe_port_holder(port)
+    if holder and listeners.search(port):  # the task's daemon, or the task has begun to listen meanwhile
+        return ""
+    return holder
 
 
 def host_at_port(port: int) -> Path | None:

@@ -26,7 +26,7 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Failure, Note, ProgressLine
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.progress.starting import UpProgress, nodes_line, service_line, trouble_line
-from swarmtui.commands.query.port_notes import pending_ports, port_problems
+from swarmtui.commands.query.port_notes import pending_ports, port_problems, show_taken_ports
 from swarmtui.commands.query.views import TableSnapshot, fetch, tables_from_records
 from swarmtui.commands.waiting.dependencies import is_any_service_running, unfinished_one_shots
 from swarmtui.commands.waiting.env_notes import outdated_env_notes
@@ -247,6 +247,7 @@ class HealthWait:
         self._show_exit_notes(all_tasks)
         self._show_nonfatal_notes([state for state in all_states if not self._is_awaited(state.service)], report)
         for state in states:
+            show_taken_ports(context, state.service, state.tasks)
             for text in _notes_on_success(state.verdict, self._began_at, now):
                 context.out.show(Note(text))
         return HealthOutcome(lost_nodes, lasting, counted_status)

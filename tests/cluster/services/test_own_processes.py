@@ -47,3 +47,21 @@ def test_top_and_stats_count_a_daemon_for_its_own_task(cluster: RealCluster) -> 
     assert "sleep 987" not in cluster.run("top", "web").stdout
     rows = cluster.run("stats", "--no-stream", "--format", "json").json
     assert {row["Name"]: row["PIDs"] for row in rows} == {"db.1": "2", "web.1": "1"}
+
+
+def test_a_running_task_whose_port_another_program_holds_gets_a_warning(cluster: RealCluster) -> None:
+    """A server such as gunicorn retries for seconds, so it counts as healthy while the other program answers."""
+    taken, own = free_port(), free_port()
+    files = {
+        ".env": f"PORT={taken}",
+        "Procfile": "web: exec sleep 999",
+        "db.py": SLOW_TO_STOP,
+        "dev.yaml": f"services: {{db: {{command: python db.py {own} 0, ports: ['{own}:{own}']}}}}",
+    }
+    for name, text in files.items():
+        (cluster.directory / name).write_text(text)
+    with socket.create_server(("127.0.0.1", taken)):
+        for command in (("up", "-d", "-f", "Procfile", "-f", "dev.yaml"), ("restart", "web")):
+            notes = cluster.run(*command).stderr
+            assert f"port {taken} of web.1 is taken by" in notes
+            assert notes.count("is taken by") == 1
