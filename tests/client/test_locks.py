@@ -1,5 +1,6 @@
 """The application lock: mutual exclusion, fairness, fencing tokens and lost leases."""
 
+import copy
 import math
 import time
 from unittest.mock import AsyncMock
@@ -37,6 +38,14 @@ async def test_the_lock_is_a_key_that_vanishes_with_its_lease(world, cluster):
         assert world.store.get(Lease, held.lease).holder == "me"
     assert keys(world) == []
     assert world.store.count(Lease) == 0
+
+
+async def test_a_deep_copy_of_a_fence_follows_its_lock(cluster):
+    async with cluster.kv.lock("deploy") as fence:
+        copied = copy.deepcopy(fence)
+        assert copied == fence
+        assert copied.left_s() > 0
+    assert copied.left_s() <= 0
 
 
 async def test_a_timeout_raises_lock_held_naming_the_holder(world, cluster):

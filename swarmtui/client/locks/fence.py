@@ -38,6 +38,10 @@ class Fence:
         """
         return math.inf if self._lease is None else self._lease.left_s()
 
+    def __deepcopy__(self, memo: dict[int, object]) -> Fence:
+        """Share the lease, which cannot be copied. `dataclasses.asdict` makes such copies."""
+        return self
+
 
 def lease_of(fence: Fence) -> LockLease:
     """Return the lease of a fence that `lock` has made."""
