@@ -9,7 +9,8 @@ from __future__ import annotations
 
 import math
 import time
-from collections.abc import AsyncGenerator, AsyncIterator
+from collections.abc import AsyncGenerator
+from contextlib import aclosing
 
 import trio
 
@@ -123,9 +124,8 @@ async def _buffered_events(connections: NodeConnections) -> list[Event]:
 
     async def collect(source: str) -> None:
         try:
-            async for answer in _observe_source(connections, source, -1, follow=False):
-                if isinstance(answer, Event):
-                    buffered.append(answer)  # noqa: PERF401 - keep the events of a source that then stops responding
+            async for event in _observe_source(connections, source, -1, follow=False):
+                buffered.append(event)  # noqa: PERF401 - keep the events of a source that then stops responding
         except (ClientError, CallFailed):
             return
 
@@ -162,12 +162,16 @@ async def _journalled_events(connections: NodeConnections, buffered: list[Event]
     return journalled
 
 
-def _observe_source(
+async def _observe_source(
     connections: NodeConnections, source: str, after_seq: int, *, follow: bool = True
-) -> AsyncIterator[object]:
+) -> AsyncGenerator[Event]:
     """Stream a source's events after `after_seq`, or all buffered ones for -1. With `follow`, also later ones."""
     call = Observe(after_seq, marks=False, follow=follow)
-    return connections.host.observe(call) if source == HOST else connections.stream(source, call)
+    answers = connections.host.observe(call) if source == HOST else connections.stream(source, call)
+    async with aclosing(answers):
+        async for answer in answers:
+            if isinstance(answer, Event):
+                yield answer
 
 
 async def _follow_source(
@@ -192,15 +196,15 @@ async def _follow_source(
                     seq = 0
                 process = current_process
                 if seq is None:
-                    async for answer in _observe_source(connections, source, -1, follow=False):
-                        if isinstance(answer, Event):
-                            seq = answer.seq
-                            if answer.time >= since:
-                                await send.send(answer)
-                async for answer in _observe_source(connections, source, seq or -1):
-                    if isinstance(answer, Event):
-                        seq = answer.seq
-                        await send.send(answer)
+                    async with aclosing(_observe_source(connections, source, -1, follow=False)) as events:
+                        async for event in events:
+                            seq = event.seq
+                            if event.time >= since:
+                                await send.send(event)
+                async with aclosing(_observe_source(connections, source, seq or -1)) as events:
+                    async for event in events:
+                        seq = event.seq
+                        await send.send(event)
             except (ClientError, CallFailed):
                 pass  # retry
             await trio.sleep(RETRY_S)

@@ -7,6 +7,7 @@ client checks that its manager leads, and otherwise looks for a better one. If t
 from __future__ import annotations
 
 from collections.abc import AsyncGenerator
+from contextlib import aclosing
 
 import trio
 
@@ -55,9 +56,10 @@ async def follow_records(search: LeaderSearch, call: WatchRecords) -> AsyncGener
             raise NotReached(source, "another manager has better contact with the leader")
 
     try:
-        async for change in connections.stream(source, call, when_quiet=switch_if_cut_off):
-            if isinstance(change, RecordsChanged):
-                yield change
+        async with aclosing(connections.stream(source, call, when_quiet=switch_if_cut_off)) as changes:
+            async for change in changes:
+                if isinstance(change, RecordsChanged):
+                    yield change
     except NotReached:
         return
     except Refused as error:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import AsyncGenerator, Coroutine
-from contextlib import suppress
+from contextlib import aclosing, suppress
 from typing import Any
 
 import trio
@@ -163,6 +163,7 @@ class ReplicatedState:
         """Yield the matching records and then their changes, across manager failures. See `Cluster.watch_records`."""
         backoff = Backoff()
         while True:
-            async for change in follow_records(self.search, WatchRecords(tables, prefix)):
-                yield change
+            async with aclosing(follow_records(self.search, WatchRecords(tables, prefix))) as changes:
+                async for change in changes:
+                    yield change
             await backoff.sleep()

@@ -2,6 +2,8 @@
 
 A cancellation ends an ordinary generator for good. So this one is advanced by a task of the connection, and the reader
 only waits for that task. It is advanced one batch at a time and on demand, so that a slow reader applies backpressure.
+
+That task also closes the generator, because trio warns about one that is left to the garbage collector.
 """
 
 from __future__ import annotations
@@ -62,11 +64,14 @@ class _Fetcher(Generic[T]):
         self.items: deque[T] = deque()
         self.has_ended = False
         self.error: Exception | None = None  # why it has ended, until the reader is told
-        self.scope = trio.CancelScope()  # of the latest fetch
+        self.scope = trio.CancelScope()  # of the task
         self.idle = trio.Event()  # set while no fetch is in progress
         self.idle.set()
         self._connections = connections
         self._batches = batches
+        self._wanted = trio.Event()  # set to ask the task for another batch
+        self._has_task = False
+        self._task_ended = trio.Event()
 
     def begin(self) -> None:
         """Begin to fetch the next batch, unless that is in progress."""
@@ -74,14 +79,15 @@ class _Fetcher(Generic[T]):
             self._end(closed_error())
         elif self.idle.is_set():
             self.idle = trio.Event()
-            self.scope = trio.CancelScope()
-            self._connections.nursery.start_soon(self._fetch)
+            self._wanted.set()
+            if not self._has_task:
+                self._has_task = True
+                self._connections.nursery.start_soon(self._run)
 
-    async def _fetch(self) -> None:
+    async def _run(self) -> None:
         try:
             with self.scope:
-                self.items.extend(await anext(self._batches))
-        except StopAsyncIteration:
+                await self._fetch_on_demand()
             self._end(None)
         except Exception as error:
             self._end(error)
@@ -90,6 +96,17 @@ class _Fetcher(Generic[T]):
             raise
         finally:
             self.idle.set()
+            self._task_ended.set()
+
+    async def _fetch_on_demand(self) -> None:
+        async with aclosing(self._batches):
+            async for batch in self._batches:
+                if self.has_ended:
+                    return
+                self.items.extend(batch)
+                self._wanted = trio.Event()
+                self.idle.set()
+                await self._wanted.wait()
 
     def _end(self, error: Exception | None) -> None:
         if not self.has_ended:
@@ -100,10 +117,10 @@ class _Fetcher(Generic[T]):
         self.has_ended = True
         self.error = None
         self.scope.cancel()
-        with trio.CancelScope(shield=True):
-            await self.idle.wait()
-            self.items.clear()
-            await self._batches.aclose()
+        self.items.clear()
+        if self._has_task:
+            with trio.CancelScope(shield=True):
+                await self._task_ended.wait()
 
 
 async def one_per_batch(items: AsyncGenerator[T]) -> AsyncGenerator[Sequence[T]]:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
+from collections.abc import AsyncGenerator, Awaitable, Callable, Sequence
 from contextlib import suppress
 from pathlib import Path
 
@@ -287,7 +287,7 @@ class HostClient:
 
     async def observe(
         self, call: Observe | host_calls.ReadJournal | host_calls.WatchConnections
-    ) -> AsyncIterator[Answer]:
+    ) -> AsyncGenerator[Answer]:
         """Yield the host's events, a journal or counts of connections. Raises NoHost, NotReached or Broken."""
         self._versions.check(call)
         caller = await self._link.caller()
