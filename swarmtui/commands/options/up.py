@@ -74,8 +74,6 @@ class UpOptions:
             foreground_option = next(name for name in FOREGROUND_OPTIONS if getattr(self, name)).replace("_", "-")
             background_option = "detach" if self.detach else "wait"
             raise WrongUsage(f"--{background_option} cannot be combined with --{foreground_option}")
-        if self.watch and self.in_foreground:
-            raise WrongUsage("--watch cannot be combined with --foreground; see the output with: swarmtui logs -f")
 
     @classmethod
     def from_arguments(cls, arguments: Arguments) -> UpOptions:

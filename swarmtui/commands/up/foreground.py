@@ -101,6 +101,13 @@ async def stay_in_foreground(context: Context, deployment: Deployment, start: St
             succeeded = await _run_until_stopping(stopping, bring_up_step, connected)
             exits.cannot_start = not succeeded
             applied.set()
+            if options.watch:
+                await _run_until_stopping(stopping, watch_files, connected)
+
+    async def watch_files(connected: Context) -> None:
+        from swarmtui.commands.watch.actions import watch_project  # slow to import
+
+        await _run_showing_errors(partial(watch_project, options=options), connected)
 
     async def follow_output(connected: Context) -> None:
         await applied.wait()  # do not wait for health: the output matters most during a slow start
