@@ -2,12 +2,15 @@
 
 import re
 
+import attrs
 import pytest
 from textual.widgets import Input, Label
 
 from swarmtui.console.drawing.log_boxes import EntryState
+from swarmtui.console.model.cluster_snapshot import Banner
 from swarmtui.console.panes.log_figure import log_figure
 from swarmtui.console.panes.log_grid import LogGrid
+from swarmtui.console.panes.what_happened import WhatHappenedPane
 from swarmtui.console.view import View
 from swarmtui.interpreter.answer import Answer
 from tests.console.driver import press, settle
@@ -109,3 +112,13 @@ def test_a_leader_that_is_cut_off_gets_a_write_while_the_timers_stand_still(ui, 
         assert [" ".join(words) for words in cluster.ran] == ["pace stop", "partition n1", *offer, "pace 1"]
 
     ui(scene)
+
+
+@pytest.mark.parametrize("room", [1, 2, 3, 4])
+def test_an_outcome_that_is_too_long_is_shortened_rather_than_left_out(observed, room):
+    outcome = "paused at 0/3: web.1: exit 2: " + "a long error " * 20
+    banner = Banner((f"web update (command) → {outcome}",), True, "bad", observed.now)
+    view = attrs.evolve(view_of(observed), snapshot=attrs.evolve(observed.snapshot(), banner=banner))
+    rows = WhatHappenedPane().rows(view, 78, room)
+    assert len(rows) == room
+    assert "paused at 0/3: web.1: exit 2" in "".join(text for row in rows for text, _ in row)

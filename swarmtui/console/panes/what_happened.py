@@ -303,7 +303,10 @@ def _banner_rows(banner: Banner, view: View, width: int, room: int, *, is_over: 
 
 
 def _fit_steps(steps: Sequence[Span], bad_news: Sequence[str], width: int, room: int) -> list[WrappedStep]:
-    """Return the steps that fit into `room` rows. Later steps are left out first, and those in `bad_news` last."""
+    """Return the steps that fit into `room` rows. Later steps are left out first, and those in `bad_news` last.
+
+    The only remaining step is shortened instead.
+    """
     kept = list(steps)
     while kept and room > 0:
         wrapped_steps = _wrap_steps(kept, width, room)
@@ -311,7 +314,7 @@ def _fit_steps(steps: Sequence[Span], bad_news: Sequence[str], width: int, room:
             return wrapped_steps
         ordinary = [position for position, (text, _) in enumerate(kept) if text not in bad_news]
         text, ink = kept.pop(ordinary[-1] if ordinary else -1)
-        if not kept and text in bad_news:
+        if not kept:
             return [(textwrap.wrap(text, width, max_lines=room, placeholder=" …"), ink)]
     return []
 
