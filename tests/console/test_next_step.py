@@ -133,3 +133,11 @@ def test_esc_closes_only_the_notification_while_one_is_shown(ui):
         assert app.main_screen.is_full
 
     ui(scene, toasts=True)
+
+
+def test_a_narrow_bar_shows_how_to_undo_a_drain(ui):
+    async def scene(app, cluster, pilot):
+        cluster.apply_command("drain", "n1")
+        assert (await key_bar(app, pilot)).startswith("D activate n1 K kill")
+
+    ui(scene, (80, 24))

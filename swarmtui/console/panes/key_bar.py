@@ -56,6 +56,7 @@ SEARCH_KEYS = _keys_with_ids("text.next", "text.previous")
 ALWAYS = _keys_with_ids("app.command", "app.help", "app.leave")
 EXPLAIN = KEY_BY_ID["view.why"]
 REPLAY = KEY_BY_ID["time.election"]
+DRAIN = KEY_BY_ID["node.drain"]
 DEPLOY = KEY_BY_ID["service.deploy"]
 
 
@@ -137,8 +138,7 @@ class KeyBar(LineWidget):
             yield from (self._key_hint(key, key.bar, view) for key in pane_keys)
             return
         is_target_named = False
-        keys_by_kind = TARGET_KEYS if view.snapshot.capabilities.injects_faults else SWARM_TARGET_KEYS
-        for key in (*keys_by_kind[target.kind], REPLAY, *ANY_TARGET_KEYS):
+        for key in (*_target_keys(target, view), REPLAY, *ANY_TARGET_KEYS):
             if key is REPLAY:
                 yield replay
                 continue
@@ -157,6 +157,16 @@ class KeyBar(LineWidget):
         """Return the key as it is shown and its label, which is "" if the key is not offered in this view."""
         is_offered = key.is_offered(read_only=view.watch, capabilities=view.snapshot.capabilities)
         return shown_key(key, self.custom_keys), label if is_offered else ""
+
+
+def _target_keys(target: KeyTarget, view: View) -> Sequence[Key]:
+    """Return the target's keys. The one that undoes a drain comes first, so that a narrow bar has room for it."""
+    keys_by_kind = TARGET_KEYS if view.snapshot.capabilities.injects_faults else SWARM_TARGET_KEYS
+    keys = keys_by_kind[target.kind]
+    node = view.snapshot.node(target.name) if target.kind == "node" else None
+    if node is not None and node.availability is Availability.DRAIN:
+        return sorted(keys, key=lambda key: key is not DRAIN)
+    return keys
 
 
 def _offered(hints: Iterable[KeyHint]) -> list[KeyHint]:
