@@ -135,7 +135,7 @@ def _describe_commit(entry: Copy, copies: Mapping[str, Copy], facts: Facts) -> t
                 f"own term {copy.counted_term}, when entry {copy.counted_index} was {majority}"
             ), [rules.OWN_TERM]
     cited = [rules.COMMIT, rules.OWN_TERM] if entry.term < facts.term else [rules.COMMIT]
-    return "It is committed. The details are no longer known: a leader keeps them only in memory.", cited
+    return "It is committed. No manager has reported the details: a leader keeps them only in memory.", cited
 
 
 def _describe_uncommitted(entry: Copy, copy_count: int, facts: Facts) -> tuple[str, list[rules.CitedRule]]:
@@ -162,9 +162,9 @@ def _describe_changes(index: int, entry: Copy, facts: Facts) -> str:
 
 
 def _reports_change(event: Event) -> bool:
-    """Whether the event reports the change of a record other than a task. The leader's decisions have more fields."""
+    """Whether the event reports the change of a record. The leader's decisions have more fields."""
     change = RecordChange.from_event(event)
-    return change is not None and not change.recorded and change.is_all_of(event)
+    return change is not None and change.is_all_of(event)
 
 
 def _describe_overwrite(index: int, facts: Facts) -> str:

@@ -12,6 +12,7 @@ from swarmtui.explain.events import explain_event
 from swarmtui.explain.explanation import Explanation
 from swarmtui.explain.facts import ReportedRaftState
 from swarmtui.explain.nodes import explain_node
+from swarmtui.objects.event_data import Assignment, RecordChange
 from swarmtui.objects.events import EVENT_KINDS, Event
 from swarmtui.raft.commit_history import COMMITS_KEPT, CommitHistory
 from swarmtui.raft.effects import Role
@@ -151,3 +152,24 @@ def test_repeated_pre_votes_collapse_into_one_row():
 def test_a_win_after_the_timeout_command_names_the_command():
     win = became("n5", Role.LEADER, Why("timer/asked", timer_ms=0, forced=True))
     assert describe_win([win], 7) == "n5 won: the timeout command expired its timer"
+
+
+def test_an_entry_lists_the_changes_of_tasks_but_not_the_leaders_reasons():
+    reports = {
+        "service web updated": RecordChange(name="web"),
+        "task web.1 assigned on n2": RecordChange(name="web.1", recorded="assigned"),
+        "web.1 assigned to n2 (tasks there: 0)": Assignment(name="web", tasks=["t1"], had=[0, 0]),
+    }
+    events = [
+        Event(1.0, "n1", seq, "task", text, index=41, data=data.as_dict())
+        for seq, (text, data) in enumerate(reports.items())
+    ]
+    known = facts(events, n1=ReportedRaftState("leader", 7, last=41, commit=41))
+    answer = explain_entry(41, {"n1": Copy(7, "transactions", "")}, known).answer
+    assert "What it changed: service web updated; task web.1 assigned on n2." in answer
+
+
+def test_the_details_of_a_commit_are_not_called_lost_while_the_leader_is_silent():
+    known = facts(n2=ReportedRaftState("follower", 7, last=41, commit=41))
+    answer = explain_entry(41, {"n2": Copy(7, "transactions", "")}, known).answer
+    assert "No manager has reported the details" in " ".join(answer)
