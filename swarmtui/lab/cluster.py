@@ -84,12 +84,12 @@ class LabCluster:
             return f"{node.id} {self.events[-1].text}."
         return receipt.explain(effects, node.disk.last_index)
 
-    def crash(self, node: LabNode, text: str) -> None:
+    def crash(self, node: LabNode, text: str, kind: LabEventKind = LabEventKind.FAULT) -> None:
         """Crash the node, which leaves its pending requests with an unknown outcome. `text` describes the event."""
         node.crash()
         for request in self.client.pending_requests(node.id):
             request.outcome = RequestOutcome.UNKNOWN
-        self.record_event(LabEventKind.FAULT, node.id, text)
+        self.record_event(kind, node.id, text)
 
     def run_node_until_idle(self, node: LabNode, event: Input | None = None) -> list[Effect]:
         """Feed a node an input, carry out its effects until there are no more, and return them."""
@@ -106,7 +106,7 @@ class LabCluster:
                 all_effects += effects
         except InvariantViolation as error:  # a real node would crash on this error too
             self.judge.record(error, node)
-            self.crash(node, f"stops, because its check '{error.rule}' failed")
+            self.crash(node, f"stops, because its check '{error.rule}' failed", LabEventKind.STOPPED)
         return all_effects
 
     def _perform_effect(self, node: LabNode, effect: Effect) -> None:

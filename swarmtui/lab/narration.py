@@ -21,6 +21,7 @@ class LabEventKind(enum.Enum):
     LOST = enum.auto()
     ACTION = enum.auto()
     FAULT = enum.auto()
+    STOPPED = enum.auto()  # a node stopped itself, because one of its own checks failed
     ELECTED = enum.auto()
     ANSWER = enum.auto()
 

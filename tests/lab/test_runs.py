@@ -328,3 +328,10 @@ def test_no_hint_of_a_challenge_is_cut_off(size):
         for number, hint in enumerate(challenge.hints, 1):
             words = " ".join(screen_lines(run, *size, hint=number)).replace("│", " ").split()
             assert hint in " ".join(words)
+
+
+def test_the_caption_says_why_nodes_are_down_after_a_violation():
+    run = played("timeout n1; timeout n3; settle", without="vote-once")
+    assert "both won the election" in caption(run)
+    assert "n1, n2 and n3 noticed the damage and stopped." in caption(run)
+    assert "noticed" not in caption(played("crash n1"))

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from swarmtui.console.drawing.caption import caption_frame, wrap_paragraph
 from swarmtui.console.drawing.ink import PLAIN, Line, Span
+from swarmtui.explain.explanation import join_names
 from swarmtui.lab.challenges import Challenge
+from swarmtui.lab.narration import LabEventKind
 from swarmtui.lab.rules import RULES
 from swarmtui.lab.run import LabRun, Played
 from swarmtui.lab.screen.view import Block, LabView
@@ -107,8 +109,15 @@ def _latest_result(view: LabView, width: int) -> list[Line]:
         return wrap_paragraph(view.notice, width, "warn")
     for violation in run.violations:
         if run.violating_move(violation) > view.highlight_start:
-            return wrap_paragraph(violation.detail, width, "bad")
+            return wrap_paragraph(f"{violation.detail} {_describe_stops(view)}", width, "bad")
     return wrap_paragraph(run.played[-1].sentence, width, "strong") if run.played and not view.is_paging else []
+
+
+def _describe_stops(view: LabView) -> str:
+    """Name the nodes that have just stopped by themselves, or return ""."""
+    events = (event for played in view.run.played[view.highlight_start :] for event in played.events)
+    names = {event.node for event in events if event.kind is LabEventKind.STOPPED}
+    return f"{join_names(names)} noticed the damage and stopped." if names else ""
 
 
 def _compare_runs(run: LabRun, earlier_result: Played, width: int) -> list[Line]:

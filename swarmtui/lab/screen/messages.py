@@ -17,6 +17,7 @@ from swarmtui.raft.messages import AnyMessage
 EVENT_STYLES = {
     LabEventKind.ACTION: ("●", PLAIN),
     LabEventKind.FAULT: ("✗", "warn"),
+    LabEventKind.STOPPED: ("✗", "warn"),
     LabEventKind.ELECTED: ("◆", "leader"),
     LabEventKind.ANSWER: ("●", "strong"),
 }
