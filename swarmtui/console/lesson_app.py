@@ -186,6 +186,8 @@ class LessonApp(ConsoleApp):
     async def _run_steps_and_turn_page(self, steps: list[LessonStep]) -> None:
         try:
             for step in steps:
+                if step.commands:
+                    self.panel.mark_results_as_old()
                 await self._play(step)
             self._turn_page()
         except (CommandFailed, TrioStopped) as error:

@@ -50,7 +50,7 @@ class Autoplay:
             return Cue.WAIT
         if page.is_last and not page.is_failure:
             return Cue.REWIND
-        if now - self._since < max(PAGE_MIN_S, len(page.text) / CHARACTERS_PER_S):
+        if now - self._since < max(PAGE_MIN_S, len(page.question + page.text) / CHARACTERS_PER_S):
             return Cue.WAIT
         return Cue.RESTART if page.is_failure else Cue.TURN
 

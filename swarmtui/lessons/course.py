@@ -28,6 +28,7 @@ class Page:
     filter: str = ""  # the pane's filter
     commands: str = ""  # the commands that run when the page is turned, with placeholders filled in
     next_command: str = ""  # on the last page, the command that continues the course
+    question: str = ""  # the question of an earlier page that `verdict` answers
 
     @property
     def is_failure(self) -> bool:
@@ -99,6 +100,7 @@ class Course:
         lesson = self.lesson
         prediction = self.lesson.prediction
         yield Page("start", lesson.goal, lesson.notes, lesson.steps[0].pane)
+        question = fill_placeholders(prediction.question, self._variables)  # as asked, before the values change
         turn = yield Page("predict", prediction.question, prompt="your prediction", next_step=lesson.steps[0])
         predicted = turn.typed
         for number, (step, next_step) in enumerate(zip_longest(lesson.steps, lesson.steps[1:]), 1):
@@ -113,7 +115,7 @@ class Course:
                 yield _with_verdict(result, turn.typed, actual, turn.typed == actual)
             elif step.then:
                 yield result
-        answer = Page("your prediction", prediction.because, step=lesson.reset)
+        answer = Page("your prediction", prediction.because, step=lesson.reset, question=question)
         yield _with_verdict(answer, predicted, prediction.answers[0], prediction.is_right(predicted))
         closing_text = (
             f"That was the {lesson.noun}. Now experiment: ← and → select a node, K kills it, X cuts the "

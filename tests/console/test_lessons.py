@@ -49,9 +49,15 @@ def test_a_lesson_is_played_to_its_end_with_keys():
             await after("escape")
             assert "next: kv put colour blue" in await after("pagedown", "K", "q", "enter")
             assert not any(call.args[0].run for call in play.call_args_list)
-            assert "n4 sent RequestVote" in await after(".", "pageup", ".", ".", ".")
+            await after(".")
+            with player.request_log.track("put", "colour", b"blue"):
+                pass
+            assert "from an earlier step" not in await after("pageup", ".", ".")
+            assert "n4 sent RequestVote" in await after(".")
+            assert "from an earlier step" in await after()
             assert "Right: 3." in await after(".", "3", "enter")
             assert 'You said "Kq"; the answer is no.' in await after(".", ".", ".")
+            assert "Can that write be lost?" in await after()
             assert "That was the lesson" in await after(".", ".", "-", "-", "+")
             assert "Continue with: swarmtui lesson run takeover" in await after()
 

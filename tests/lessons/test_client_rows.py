@@ -47,3 +47,20 @@ def test_the_newest_outcome_is_visible_whatever_the_key_and_value():
             assert shown(log).endswith("at n1: pending")
     assert shown(log).endswith("at n1: acknowledged")
     assert "\x1b" not in shown(log)
+
+
+@pytest.mark.parametrize("is_tall", [False, True])
+def test_a_result_of_an_earlier_step_is_dim_but_its_repetition_is_not(is_tall):
+    log = RequestLog()
+    for _ in range(2):
+        with log.track("get", "author") as request:
+            request.value_read = "alpha"
+    requests = list(log.requests)
+
+    def spans(old):
+        rows = client_rows(requests, NodeValues(log), ["n1"], 80, is_tall=is_tall, old=old)
+        return [span for row in rows for span in row]
+
+    assert [ink for text, ink in spans(requests[:1]) if "alpha" in text] == ["quiet", "strong"]
+    assert not any("earlier step" in text for text, _ in spans(requests[:1]))
+    assert any("earlier step" in text for text, _ in spans(requests))

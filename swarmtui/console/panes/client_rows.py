@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from swarmtui.commands.framework.request_log import LoggedRequest, RequestState
 from swarmtui.commands.teaching.node_values import NodeValues
 from swarmtui.console.drawing.caption import client_row, start_labelled_line
-from swarmtui.console.drawing.ink import Line, one_line, shorten
+from swarmtui.console.drawing.ink import Line, Pen, one_line, shorten
 
 TALL_ROWS = 3
 KEY_LETTERS_MAX = 16
@@ -20,15 +20,35 @@ STATE_INKS = {
 
 
 def client_rows(
-    requests: Sequence[LoggedRequest], values: NodeValues, managers: Sequence[str], width: int, *, is_tall: bool
+    requests: Sequence[LoggedRequest],
+    values: NodeValues,
+    managers: Sequence[str],
+    width: int,
+    *,
+    is_tall: bool,
+    old: Sequence[LoggedRequest] = (),
 ) -> list[Line]:
-    """Draw the client. On a tall screen each request has its own row, with the reason for a failure."""
+    """Draw the client. On a tall screen each request has its own row, with the reason for a failure.
+
+    The requests in `old` had ended before the lesson's latest step, and are dim.
+    """
     if not requests:
         return []
-    rows = [_values_row(requests[-1].key, values, managers, width)]
-    lines = [_request_line(request, requests[:position]) for position, request in enumerate(requests)]
-    if not is_tall:
-        return [*rows, client_row(lines, width)]
+    old_ids = {id(request) for request in old}  # a repeated request equals the earlier one
+    lines = []
+    for position, request in enumerate(requests):
+        line = _request_line(request, requests[:position])
+        if id(request) in old_ids:
+            line = tuple((text, "quiet") for text, _ in line)
+        lines.append(line)
+    rows = _tall_rows(requests, lines, width) if is_tall else [client_row(lines, width)]
+    if all(id(request) in old_ids for request in requests):
+        rows[-1] = Pen(width).write_spans(rows[-1]).write_right([("(from an earlier step) ", "quiet")]).line()
+    return [_values_row(requests[-1].key, values, managers, width), *rows]
+
+
+def _tall_rows(requests: Sequence[LoggedRequest], lines: Sequence[Line], width: int) -> list[Line]:
+    rows = []
     for position, (request, line) in enumerate(zip(requests[-TALL_ROWS:], lines[-TALL_ROWS:], strict=True)):
         pen = start_labelled_line("" if position else "client", width).write_spans(line)
         rows.append(pen.skip(2).write(one_line(request.reason), "quiet").line())

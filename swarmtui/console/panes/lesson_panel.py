@@ -7,6 +7,7 @@ from textual.app import ComposeResult
 from textual.containers import Vertical
 from textual.widgets import Input
 
+from swarmtui.commands.framework.request_log import LoggedRequest, RequestState
 from swarmtui.commands.teaching.player import Player
 from swarmtui.console.drawing.bars import KeyHint, clicked_key, key_row
 from swarmtui.console.drawing.caption import CAPTION_ROWS_MIN, caption_frame, wrap_paragraph
@@ -61,15 +62,24 @@ class LessonPanel(Vertical):
         self._course = course
         self._player = player
         self._notes = notes
+        self._old_requests: list[LoggedRequest] = []
 
     def compose(self) -> ComposeResult:
         yield from (self.text, self.answer)
+
+    def mark_results_as_old(self) -> None:
+        """Dim the client's results so far, so that they are not mistaken for those of the step that begins."""
+        requests = list(self._player.request_log.requests)
+        self._old_requests = [request for request in requests if request.state is not RequestState.PENDING]
 
     def show(self, view: View) -> None:
         if width := self.size.width:
             requests = list(self._player.request_log.requests)
             managers = [node.name for node in view.snapshot.managers]
-            client = client_rows(requests, self._player.values, managers, width, is_tall=self.app.size.height >= TALL)
+            is_tall = self.app.size.height >= TALL
+            client = client_rows(
+                requests, self._player.values, managers, width, is_tall=is_tall, old=self._old_requests
+            )
             caption = self._caption(width)
             self.styles.height = len(caption)
             last_text_row = len(caption) - 2  # the one above the frame's bottom edge
@@ -82,7 +92,8 @@ class LessonPanel(Vertical):
         lesson = self._course.lesson
         page = self._course.page
         ink = "strong" if page.prompt else ""
-        rows = wrap_paragraph(page.text, width, ink, (page.verdict, "good" if page.is_good else "warn"))
+        rows = wrap_paragraph(page.question, width, "strong")
+        rows += wrap_paragraph(page.text, width, ink, (page.verdict, "good" if page.is_good else "warn"))
         footer = self._footer()
         if line_width(footer) + FOOTER_MARGIN > width and not self.is_busy:
             rows = rows + wrap_paragraph(page.commands, width, "key", ("runs:", "quiet"))
