@@ -25,6 +25,8 @@ from swarmtui.sim.scheduling.run import Scheduling
 HEALING_TIMEOUTS = 40  # time allowed for recovery, in election timeouts, but at least `HEALING_S`
 HEALING_S = 10.0
 REPLACING_S = 10.0  # extra time for each member that must be replaced
+CHUNK_S = 0.01  # extra time for each chunk of a snapshot, which may be as small as 100 bytes
+TRANSFERS = 2  # the log may be compacted during the first transfer of a snapshot
 STEADY_TIMEOUTS = 3  # how long a recovered cluster is watched, in election timeouts
 MESSAGES_PER_HEARTBEAT = 2  # a request and a reply per follower
 OTHER_MESSAGES_MAX = 20  # other messages allowed while the cluster is watched
@@ -73,6 +75,7 @@ class Healing:
         lost_count = sum(1 for node in cluster.nodes.values() if node.lost)
         began = cluster.now
         deadline = began + max(HEALING_S, HEALING_TIMEOUTS * timeout_s) + REPLACING_S * lost_count
+        deadline += TRANSFERS * CHUNK_S * self._chunks_of_largest_snapshot()
         target_index = 0  # the index of the test entry that all members must apply; 0 until it is proposed
         term = 0
         while cluster.now < deadline:
@@ -93,6 +96,10 @@ class Healing:
         raise InvariantViolation(
             "a healed cluster recovers", within_s=deadline - began, members=self._describe_members()
         )
+
+    def _chunks_of_largest_snapshot(self) -> int:
+        sizes = (mark.size_bytes for node in self.cluster.nodes.values() for mark in node.disk.snapshots)
+        return max(sizes, default=0) // self.cluster.parameters.options.snapshot_chunk_bytes
 
     def _describe_members(self) -> str:
         leader = self.cluster.leader
