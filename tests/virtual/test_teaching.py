@@ -3,6 +3,7 @@
 import pytest
 
 from swarmtui.client.cluster import connect_to
+from swarmtui.client.discovery import CLUSTER_VARIABLE
 from swarmtui.interpreter.captured_run import run_captured
 from tests.virtual.world import World, simulated
 
@@ -73,3 +74,12 @@ async def test_a_late_answer_is_not_called_a_lost_quorum(world: World):
             await world.must(f"link --yes {pair} delay={delay}")
         await world.must("kv put writes work")
     assert "stale: the majority's answer was late, 3 of 3" in (await world.run("explain")).error
+
+
+@simulated
+async def test_explain_waits_for_a_slow_node_that_status_hears_from(world: World):
+    await world.must("up -d --managers 1 --workers 1")
+    await world.must("link --yes n1 n2 delay=400ms")
+    text = await world.must("explain n1", environment={CLUSTER_VARIABLE: str(world.task_credentials("n2"))})
+    assert "leader" in text
+    assert "not responding" not in text

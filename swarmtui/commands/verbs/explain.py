@@ -27,11 +27,13 @@ from swarmtui.explain.facts import Facts, ReportedRaftState
 from swarmtui.explain.nodes import explain_node
 from swarmtui.explain.services import explain_service
 from swarmtui.explain.tasks import explain_task
+from swarmtui.health.status import ClusterStatus
 from swarmtui.objects.events import Event
 from swarmtui.wire.node_calls import LogRange, NodeReport
 
 WIDTH = 74  # characters; fits the console's output page at 80 columns
 RESPONSE_TIMEOUT_S = 2.0
+HALTED_STATES = ("down", "stopped", "paused")
 DIGITS_MAX = 18  # a log index or term has 64 bits
 
 Explainer = Callable[[Facts], Explanation]
@@ -108,16 +110,19 @@ async def _gather_facts(context: Context) -> tuple[Facts, TargetView]:
             return TableSnapshot(0, stale=True)
 
     async def fetch_report(name: str) -> None:
-        if (answer := await cluster.report(name)) is not None:
+        if (answer := await cluster.report(name, RESPONSE_TIMEOUT_S)) is not None:
             reports.append(answer)
 
-    async def fetch_reports_and_events() -> list[Event]:
+    async def ask_nodes() -> tuple[ClusterStatus, list[Event]]:
+        """The status tells a slow node from a silent one, so it decides which reports to wait for."""
+        status = await cluster.status()
         async with trio.open_nursery() as nursery:
-            for node in cluster.manifest.nodes:
-                nursery.start_soon(fetch_report, node.name)
-        return [event async for event in cluster.events(since=0.0, follow=False)]
+            for node in status.nodes:
+                if node.state not in (*HALTED_STATES, "unknown"):
+                    nursery.start_soon(fetch_report, node.name)
+        return status, [event async for event in cluster.events(since=0.0, follow=False)]
 
-    (status, tables), events = await gather(lambda: gather(cluster.status, fetch_tables), fetch_reports_and_events)
+    (status, events), tables = await gather(ask_nodes, fetch_tables)
     view = TargetView(status, tables.nodes, tables.services, tables.tasks, tables.stale)
     names = node_names(view)
     raft_states = {
@@ -144,7 +149,7 @@ async def _gather_facts(context: Context) -> tuple[Facts, TargetView]:
         events=events,
         pace=newest_report.pace if newest_report else 1.0,
         raft_states=raft_states,
-        halted={node.name for node in status.nodes if node.state in ("down", "stopped", "paused")},
+        halted={node.name for node in status.nodes if node.state in HALTED_STATES},
         voters=voters,
         leader=status.leader if status.leader and status.leader in raft_states else "",
     )
