@@ -187,3 +187,17 @@ async def test_a_split_vote_is_named_while_it_lasts(world: World):
             await world.must(command)
         snapshot = await console.until("a split", lambda snapshot: "split" in snapshot.banner.parts[0])
         assert snapshot.banner.parts[0] == f"n1 killed → split vote in term {snapshot.leadership.term}: n2 n3"
+
+
+@simulated
+async def test_a_close_election_is_no_split_vote_after_its_winner_dies(world: World):
+    await start(world)
+    async with watching(world) as console:
+        for command in ("pace stop", "kill n1", "start n1", "timeout n2 n3"):
+            await world.must(command)
+        await world.until(lambda: world.leader, 5, "a winner")
+        winner = world.leader
+        await console.until("the win", lambda snapshot: snapshot.leadership.name == winner)
+        await world.must(f"kill {winner}")
+        snapshot = await console.until("the kill", lambda snapshot: f"{winner} killed →" in snapshot.banner.parts[0])
+        assert "split" not in snapshot.banner.parts[0]

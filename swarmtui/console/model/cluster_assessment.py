@@ -257,10 +257,14 @@ class ClusterAssessment:
     def split_candidates(self) -> list[str]:
         """The candidates of the newest term, if they have split the votes so that none of them can win it."""
         term = self.leadership.term
-        living = [self.nodes[name] for name in self.voters if name in self.nodes and name not in self.dead_nodes]
-        marks = [node.mark for node in living if node.mark is not None]
-        votes = Counter(self.names.get(node_of(mark.vote), "") for mark in marks if mark.term == term and mark.vote)
-        undecided = len(living) - votes.total()
+        votes: Counter[str] = Counter()
+        undecided = 0
+        for name in self.nodes.keys() & self.voters:
+            mark = self.nodes[name].mark
+            if mark is not None and mark.term == term and mark.vote:  # a vote still counts after its voter has died
+                votes[self.names.get(node_of(mark.vote), "")] += 1
+            elif name not in self.dead_nodes:
+                undecided += 1
         if len(votes) < 2 or max(votes.values()) + undecided >= majority(len(self.voters)):
             return []
         return [name for name in self.nodes if name in votes]
