@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 import signal
 from pathlib import Path
 
@@ -47,7 +48,8 @@ async def test_a_shells_command_is_stopped_gracefully(program: str, tmp_path: Pa
 
 async def test_a_shells_orphans_are_killed_after_the_grace_period(tmp_path: Path, sleepers: Sleepers) -> None:
     async with executor(tmp_path) as runner:
-        deaf = f"sh -c \"trap '' TERM; echo up; {sleepers.sleeper().replace(chr(39), chr(92) + chr(34))}\"; true"
+        script = f"trap '' TERM; echo up; {sleepers.sleeper()}"
+        deaf = f"sh -c {shlex.quote(script)}; true"
         workload = await runner.prepare(shell(deaf, grace_s=0.3), {})
         await workload.start()
         await until(lambda: "up" in stored_output(tmp_path) and sleepers.pids(), "it to run")
