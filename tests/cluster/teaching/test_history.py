@@ -77,14 +77,14 @@ def test_the_journals_let_a_later_console_go_back_to_a_failure(cluster: RealClus
 def test_a_recording_is_replayed_without_its_cluster(cluster: RealCluster, ending: int) -> None:
     cluster.up(FILE)
     file = cluster.directory / "a.rec"
-    at_fault = ("replay", "a.rec", "--at", "fault kill n3")
+    at_fault = ("replay", "a.rec", "--at", "n3 is killed")
     words = [sys.executable, "-m", "swarmtui", "record", "a.rec"]
     with subprocess.Popen(words, cwd=cluster.directory, env=cluster.environment) as recorder:
         try:
             wait_for(lambda: "HEALTHY" in cluster.run("replay", "a.rec", expect=None).stdout, "a picture")
             cluster.run("service", "update", "-d", "--env-add", "TOKEN=hunter2", "web")
             cluster.run("kill", "--yes", "n3")
-            wait_for(lambda: "kill n3" in cluster.run("replay", "a.rec", "--events").stdout, "the fault")
+            wait_for(lambda: "n3 is killed" in cluster.run("replay", "a.rec", "--events").stdout, "the fault")
             wait_for(lambda: "✗ n3" in cluster.run(*at_fault).stdout, "the killed node")
         finally:
             recorder.send_signal(ending)
