@@ -31,7 +31,7 @@ LEADER_WAIT_MIN_S = 1.0  # even a short timeout outlasts a quick election
 
 def leader_timeout_s(timeout_s: float) -> float:
     """Return how long a lock with this timeout waits for a leader."""
-    if timeout_s <= 0:  # this is no time limit: it asks not to queue behind a holder
+    if timeout_s <= 0:  # 0 only asks not to queue behind a holder
         return ELECTION_TIMEOUT_S
     return max(timeout_s, LEADER_WAIT_MIN_S)
 
@@ -60,7 +60,7 @@ class Contender:
         return version
 
     async def _give_up_in_outage(self) -> None:
-        """Raise if no leader answers after the deadline. A cluster that is only slow still gets to answer."""
+        """Raise if no leader answers in time. A cluster that is only slow still gets to answer."""
         await trio.sleep_until(self._leader_deadline)
         error = await wait_for_outage(self._state.connections)
         self.has_met_outage = True

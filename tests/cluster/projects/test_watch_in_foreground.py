@@ -1,4 +1,4 @@
-"""`up --watch --foreground` shows output and exits while it restarts services, as Compose's `up --watch` does."""
+"""`up --watch --foreground` shows output and exits while it restarts services."""
 
 from __future__ import annotations
 
