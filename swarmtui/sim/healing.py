@@ -14,6 +14,7 @@ import attrs
 from swarmtui.raft.changes import AddVoter, Change, Remove
 from swarmtui.raft.configuration import Configuration
 from swarmtui.raft.errors import InvariantViolation
+from swarmtui.raft.progress import ProgressState
 from swarmtui.sim.checkers.history import OperationEnding, OperationKind
 from swarmtui.sim.clients.kv import Clients
 from swarmtui.sim.faults.generator import Faults
@@ -25,7 +26,7 @@ from swarmtui.sim.scheduling.run import Scheduling
 HEALING_TIMEOUTS = 40  # time allowed for recovery, in election timeouts, but at least `HEALING_S`
 HEALING_S = 10.0
 REPLACING_S = 10.0  # extra time for each member that must be replaced
-CHUNK_S = 0.01  # extra time for each chunk of a snapshot, which may be as small as 100 bytes
+CHUNK_S = 0.01  # extra time, while a snapshot is sent, for each of its chunks, which may be as small as 100 bytes
 TRANSFERS = 2  # the log may be compacted during the first transfer of a snapshot
 STEADY_TIMEOUTS = 3  # how long a recovered cluster is watched, in election timeouts
 MESSAGES_PER_HEARTBEAT = 2  # a request and a reply per follower
@@ -75,11 +76,14 @@ class Healing:
         lost_count = sum(1 for node in cluster.nodes.values() if node.lost)
         began = cluster.now
         deadline = began + max(HEALING_S, HEALING_TIMEOUTS * timeout_s) + REPLACING_S * lost_count
-        deadline += TRANSFERS * CHUNK_S * self._chunks_of_largest_snapshot()
+        deadline_with_transfers = deadline + TRANSFERS * CHUNK_S * self._chunks_of_largest_snapshot()
+        step_s = timeout_s / 4
         target_index = 0  # the index of the test entry that all members must apply; 0 until it is proposed
         term = 0
         while cluster.now < deadline:
-            cluster.run_until(cluster.now + timeout_s / 4)
+            cluster.run_until(cluster.now + step_s)
+            if self._is_sending_snapshot():
+                deadline = min(deadline + step_s, deadline_with_transfers)
             leader = cluster.leader
             if leader is None or leader.core is None or self._replace_lost_member(leader):
                 continue
@@ -96,6 +100,12 @@ class Healing:
         raise InvariantViolation(
             "a healed cluster recovers", within_s=deadline - began, members=self._describe_members()
         )
+
+    def _is_sending_snapshot(self) -> bool:
+        leader = self.cluster.leader
+        if leader is None or leader.core is None:
+            return False
+        return any(peer.state is ProgressState.SNAPSHOT for peer in leader.core.progress.values())
 
     def _chunks_of_largest_snapshot(self) -> int:
         sizes = (mark.size_bytes for node in self.cluster.nodes.values() for mark in node.disk.snapshots)
