@@ -130,9 +130,8 @@ def test_no_child_outlives_a_killed_client(sshd):
     wait_until(lambda: have_ended(children), "docker and ssh to exit")
 
 
+@pytest.mark.skipif(not shutil.which("openssl"), reason="openssl is not installed")
 async def test_a_tls_context_verifies_the_server_and_reconnects(fake_swarm, tmp_path):
-    if not shutil.which("openssl"):
-        pytest.skip("openssl is not installed")
     for name in ("server", "client"):
         run(
             *("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes"),

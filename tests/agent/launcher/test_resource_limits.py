@@ -28,7 +28,11 @@ pytestmark = pytest.mark.cluster
 MB = 1024**2
 CLUSTER = f"limits{os.getpid()}"
 OUT_OF_MEMORY = "out of memory (limit 64 MB)"
-by_cgroup = pytest.mark.parametrize("link", ["cgroup"], indirect=True)
+needs_cgroups = pytest.mark.skipif(
+    cgroups.WATCHING in cgroups.enforcement_methods().values(), reason="this user may make no cgroups here"
+)
+CGROUP = pytest.param("cgroup", marks=needs_cgroups)
+by_cgroup = pytest.mark.parametrize("link", [CGROUP], indirect=True)
 by_polling = pytest.mark.parametrize("link", ["watching"], indirect=True)
 
 
@@ -41,12 +45,10 @@ def existing_cgroups() -> list[Path]:
     return [path for _, parent in parents for path in Path(parent).glob(f"swarmtui.{CLUSTER}.*")]
 
 
-@pytest.fixture(params=["cgroup", "watching"])
+@pytest.fixture(params=[CGROUP, "watching"])
 async def link(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[LauncherLink]:
     if request.param == "watching":
         monkeypatch.setenv(cgroups.SWITCH, "off")
-    elif cgroups.WATCHING in cgroups.enforcement_methods().values():
-        pytest.skip("this user may make no cgroups here")
     async with running_launcher(lambda: kill_marked(CLUSTER)) as link:
         yield link
     assert existing_cgroups() == [], "they go with the node"

@@ -11,7 +11,7 @@ from swarmtui.commands.framework.output import Line, Note
 from swarmtui.objects.records import Service, Task, TaskStatus
 from swarmtui.objects.specs import EndpointSpec, PortConfig, ServiceSpec
 from swarmtui.objects.states import PublishMode, TaskState
-from tests.support.ports import free_port
+from tests.support.ports import free_port, needs_ipv6
 
 
 async def listen(address: str = "127.0.0.1") -> tuple[trio.SocketListener, int]:
@@ -26,12 +26,9 @@ async def silence_notes(port: int, *published: PortConfig, state: TaskState = Ta
     return [str(one) for one in await silent_tasks([(service, [task])], is_port_listening)]
 
 
-@pytest.mark.parametrize("address", ["127.0.0.1", "::1"])
+@pytest.mark.parametrize("address", ["127.0.0.1", pytest.param("::1", marks=needs_ipv6)])
 async def test_a_task_counts_as_silent_until_it_accepts_connections(address: str) -> None:
-    try:
-        listener, port = await listen(address)
-    except OSError:
-        pytest.skip(f"this machine has no {address}")
+    listener, port = await listen(address)
     own, auto = PortConfig(port, port), PortConfig(8080)
     async with listener:
         assert await silence_notes(port, own) == await silence_notes(port, auto) == []

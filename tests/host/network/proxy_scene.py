@@ -25,6 +25,7 @@ from swarmtui.platforms import connections
 from swarmtui.wire.host_calls import FaultReport
 from tests.host.published import CLUSTER_ID, PublishedService, published_service
 from tests.objects.traffic_samples import sides
+from tests.support.tiers import linux_only
 from tests.support.waiting import until
 
 CALLER = Path(__file__).with_name("caller.py")
@@ -115,12 +116,15 @@ class Scene:
         assert [data for _, data in self.received] == list(texts)
 
 
-@pytest.fixture(params=["sock_diag", pytest.param("psutil", marks=[pytest.mark.slow] * (sys.platform == "linux"))])
+@pytest.fixture(
+    params=[
+        pytest.param("sock_diag", marks=linux_only("sock_diag")),
+        pytest.param("psutil", marks=[pytest.mark.slow] * (sys.platform == "linux")),
+    ]
+)
 async def scene(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[Scene]:
     if request.param == "psutil":
         monkeypatch.setattr(connections, "_has_sock_diag", lambda: False)
-    elif sys.platform != "linux":
-        pytest.skip("sock_diag is Linux's")
     else:
         assert connections._has_sock_diag()
     # With a limit of 1,024 files, one port would get only 128 connections, although 200 fit.
