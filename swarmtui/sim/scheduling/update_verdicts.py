@@ -146,6 +146,8 @@ def _assigned_slots(store: Store, service: Service, since_index: int) -> set[Slo
             continue
         slot = (service.id, 0, node.id)
         has_task = slot in newest and newest[slot].desired_state <= TaskState.RUNNING
+        if has_task and node.status.state is NodeState.UNKNOWN and newest[slot].status.state is TaskState.PENDING:
+            continue  # the task cannot be assigned until its node registers
         # Skip a recently changed node that has no task: it may have come back after the leader judged the update.
         if has_task or node.version <= since_index:
             slots.add(slot)
