@@ -26,7 +26,9 @@ def connect(cluster):
 def ask(cluster, word="hello"):
     with connect(cluster) as connection:
         connection.sendall(word.encode() + b"\\n")
-        assert connection.makefile().readline().strip() == word
+        # Wait until both sides have closed, or a cut that follows could hold an end-of-file and count as a hit.
+        connection.shutdown(socket.SHUT_WR)
+        assert connection.makefile().read().strip() == word
 
 @pytest.fixture
 def cluster(swarmtui_cluster, request):
