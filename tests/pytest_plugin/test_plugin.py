@@ -26,7 +26,7 @@ def connect(cluster):
 def ask(cluster, word="hello"):
     with connect(cluster) as connection:
         connection.sendall(word.encode() + b"\\n")
-        # Wait until both sides have closed, or a cut that follows could hold an end-of-file and count as a hit.
+        # Wait until both sides have closed, or a cut that follows could count this connection as affected.
         connection.shutdown(socket.SHUT_WR)
         assert connection.makefile().read().strip() == word
 

@@ -2,7 +2,7 @@
 
 Each verdict is compared with what the programs actually did (`programs.Execution`), not with what agents reported.
 
-- An update completes only if every slot has run the new version healthily for the monitor period.
+- An update completes only if every slot that has a node has run the new version healthily for the monitor period.
 - It pauses or rolls back only if the version is bad, or its restart policy does not replace lost tasks.
 - Starting or restarting a service begins no update. A completed update is never rolled back automatically.
 - Once the faults are healed, every update has a verdict, and any service still set to a bad version is paused.
@@ -94,6 +94,7 @@ class UpdateVerdicts:
             if is_deployed_version and execution.healthy_s >= MONITOR_S:
                 proven_slots.add(slot_key(task))
         unproven_slots = _assigned_slots(store, service, deployment.index) - proven_slots
+        unproven_slots -= self._never_placed_slots(store, service)
         require(
             bool(proven_slots) and not unproven_slots,
             "completed means that every slot has run the version healthily for the monitor period",
@@ -101,6 +102,13 @@ class UpdateVerdicts:
             program=task_program(deployment.spec),
             unproven=sorted(unproven_slots),
         )
+
+    def _never_placed_slots(self, store: Store, service: Service) -> set[SlotKey]:
+        """Return the slots that have never run a task, and still wait for their node to register."""
+        unknown_node_ids = {node.id for node in store.all(Node) if node.status.state is NodeState.UNKNOWN}
+        pending_tasks = [task for task in store.tasks(service_id=service.id) if task.status.state is TaskState.PENDING]
+        waiting_slots = {slot_key(task) for task in pending_tasks if task.node_id in unknown_node_ids}
+        return waiting_slots - {slot_key(execution.task) for execution in self.scheduling.executions}
 
     def why_not_converged(self, store: Store) -> str:
         """Return what is still awaited after recovery, such as "s1: a verdict", or "" if nothing is."""
@@ -146,8 +154,6 @@ def _assigned_slots(store: Store, service: Service, since_index: int) -> set[Slo
             continue
         slot = (service.id, 0, node.id)
         has_task = slot in newest and newest[slot].desired_state <= TaskState.RUNNING
-        if has_task and node.status.state is NodeState.UNKNOWN and newest[slot].status.state is TaskState.PENDING:
-            continue  # the task cannot be assigned until its node registers
         # Skip a recently changed node that has no task: it may have come back after the leader judged the update.
         if has_task or node.version <= since_index:
             slots.add(slot)
