@@ -22,11 +22,11 @@ from tests.system.docs.commands_page import PAGE, page
 ROOT = Path(__file__).parents[3]
 PAGES = [ROOT / "README.md", ROOT / "tests/README.md", *sorted((ROOT / "docs").rglob("*.md"))]
 KEYS = {
-    "[cluster]": cluster_file.CLUSTER_KEYS,
-    "[raft]": cluster_file.RAFT_KEYS,
-    "[nodes.NAME]": cluster_nodes.NODE_KEYS,
-    "[services.NAME]": set(compose_keys.SERVICE_KEYS) - set(CONTAINER_KEYS),
-    "[services.NAME.deploy]": compose_keys.DEPLOY_KEYS,
+    ("cluster-file.md", "`[cluster]`"): cluster_file.CLUSTER_KEYS,
+    ("cluster-file.md", "`[raft]`"): cluster_file.RAFT_KEYS,
+    ("cluster-file.md", "`[nodes.NAME]`"): cluster_nodes.NODE_KEYS,
+    ("services.md", "Keys"): set(compose_keys.SERVICE_KEYS) - set(CONTAINER_KEYS),
+    ("services.md", "`deploy`"): compose_keys.DEPLOY_KEYS,
 }
 
 
@@ -39,11 +39,11 @@ def test_the_commands_index_is_up_to_date() -> None:
     assert written == index.render_index(REGISTRY, GROUPS), "write it anew: python -m tests.system.docs.commands_page"
 
 
-@pytest.mark.parametrize("table", KEYS)
-def test_the_manual_lists_exactly_the_cluster_file_keys(table: str) -> None:
-    sections = re.split(r"^## ", (ROOT / "docs/reference/cluster-file.md").read_text(), flags=re.MULTILINE)
-    (section,) = [text for text in sections if text.startswith(f"`{table}`\n")]
-    assert set(re.findall(r"^\| `(\w+)` \|", section, flags=re.MULTILINE)) == set(KEYS[table])
+@pytest.mark.parametrize(("file", "heading"), KEYS)
+def test_the_manual_lists_exactly_the_cluster_file_keys(file: str, heading: str) -> None:
+    sections = re.split(r"^## ", (ROOT / "docs/reference" / file).read_text(), flags=re.MULTILINE)
+    (section,) = [text for text in sections if text.startswith(f"{heading}\n")]
+    assert set(re.findall(r"^\| `(\w+)` \|", section, flags=re.MULTILINE)) == set(KEYS[file, heading])
 
 
 @pytest.mark.parametrize(
@@ -55,7 +55,7 @@ def test_the_manual_lists_exactly_the_cluster_file_keys(table: str) -> None:
     ],
 )
 def test_the_manual_lists_exactly_the_keys_of_each_nested_service_table(table: str, keys: tuple[str, ...]) -> None:
-    text = (ROOT / "docs/reference/cluster-file.md").read_text()
+    text = (ROOT / "docs/reference/services.md").read_text()
     rows = text.split(f"| key of `{table}` | default | type | example |\n")[1].split("\n\n")[0].splitlines()
     assert {key for row in rows for key in re.findall(r"`(\w+)`", row.split("|")[1])} == set(keys)
 

@@ -46,7 +46,7 @@ def test_a_kind_has_a_row_an_example_and_a_status_word(kind: FaultKind):
     assert len(traits.glyph) == 1
     assert traits.ended_by in (KEYS_BY_COMMAND if traits.is_power else ("undo",))
     assert sum(other.word == traits.word for other in FAULT_KINDS.values()) == 1, "give it a word of its own"
-    [status_words] = [line for line in (MANUAL / "reference/console.md").read_text().splitlines() if "`fault`" in line]
+    [status_words] = [line for line in (MANUAL / "reference/health.md").read_text().splitlines() if "`fault`" in line]
     assert f"{traits.word}`" in status_words, "list its word under Status words"
 
 
