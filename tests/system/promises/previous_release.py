@@ -28,7 +28,7 @@ from tests.system.promises.history import NO_HISTORY, unpack_commit
 
 LIST = Path(__file__).with_suffix(".toml")
 REASONS = ("wording", "internal-import", "ended-refusal", "corrected-result")
-TESTS = Path("tests/cluster")  # in the previous release
+TESTS = Path("tests/system/cluster")  # in the previous release
 WORKERS = 2
 RUN_LIMIT_S = 2 * 3600
 

@@ -25,7 +25,7 @@ the file `broken` exists.
 
 VERSION_0_10 (commit 7274f3d9, still format 2): the same project and history as VERSION_0_9.
 
-VERSION_0_11 (commit d72eef31, still format 2): the same again.
+VERSION_0_11 (commit d72eef31) and VERSION_0_12 (commit 9ba4e1a6), still format 2: the same again.
 """
 
 from __future__ import annotations
@@ -100,6 +100,7 @@ VERSION_0_8 = StoredCluster("version-0.8.0", "wharf", LAST_PORT + 5)
 VERSION_0_9 = StoredCluster("version-0.9.0", "quay", LAST_PORT + 6)
 VERSION_0_10 = StoredCluster("version-0.10.0", "pier", LAST_PORT + 7)
 VERSION_0_11 = StoredCluster("version-0.11.0", "jetty", LAST_PORT + 8)
+VERSION_0_12 = StoredCluster("version-0.12.0", "berth", LAST_PORT + 9)
 
 
 def expected(real: RealCluster, name: str) -> Any:

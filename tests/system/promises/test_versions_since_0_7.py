@@ -15,6 +15,7 @@ from tests.system.promises.released import (
     VERSION_0_9,
     VERSION_0_10,
     VERSION_0_11,
+    VERSION_0_12,
     StoredCluster,
     assert_has_the_stored_state,
 )
@@ -38,6 +39,7 @@ RELEASES = {
     "0.9.0": Release(VERSION_0_9, db_starts=3, mail_runs=2, election="n3 leader of term 5"),
     "0.10.0": Release(VERSION_0_10, db_starts=3, mail_runs=2, election="n3 leader of term 6"),
     "0.11.0": Release(VERSION_0_11, db_starts=3, mail_runs=2, election="n3 leader of term 5"),
+    "0.12.0": Release(VERSION_0_12, db_starts=3, mail_runs=2, election="n3 leader of term 4"),
 }
 
 
