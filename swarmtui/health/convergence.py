@@ -48,6 +48,7 @@ class Convergence(Struct, frozen=True):
     is_restart: bool = False  # the update is a rolling restart, which stops at the first failed slot
     lost_in_restart: bool = False  # whether a restart of its node ended one of the tasks that failed
     why_no_node: str = ""  # why a global service has no slots
+    needs_node: bool = False  # it has no slots although it publishes a port, so its callers fail
     accounts: Sequence[SlotAccount] = ()
 
     @property
@@ -78,8 +79,15 @@ class Convergence(Struct, frozen=True):
 
     @property
     def no_node_note(self) -> str:
-        """Why a global service has no tasks, or "". This is not a trouble, since it is a way to turn a service off."""
-        return f"{self.service} has no tasks: {self.why_no_node}" if self.why_no_node else ""
+        """Why a global service without a port has no tasks, or "". That is no trouble, but a way to turn it off."""
+        if not self.why_no_node or self.needs_node:
+            return ""
+        return f"{self.service} has no tasks: {self.why_no_node}"
+
+    @property
+    def has_done_its_work(self) -> bool:
+        """Whether every task has completed. Docker pauses an update even then, if a one-shot exits quickly."""
+        return self.ended >= self.wanted > 0 and not self.failures
 
     @property
     def failure_summary(self) -> str:
@@ -152,6 +160,7 @@ def compute_convergence(
         is_restart=is_plain_restart(service),
         lost_in_restart=any(slot.final is not None and died_with_its_node(slot.final) for slot in failed_slots),
         why_no_node=why_no_node,
+        needs_node=bool(why_no_node and service.spec.endpoint_spec.ports),
         accounts=accounts,
     )
 

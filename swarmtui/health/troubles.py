@@ -16,7 +16,7 @@ from swarmtui.objects import older_wording
 from swarmtui.objects.addresses import SERVER_NAME, slot_ports
 from swarmtui.objects.causes import why_unhealthy
 from swarmtui.objects.health import is_paused, is_unhealthy
-from swarmtui.objects.records import Service, Task
+from swarmtui.objects.records import Service, Task, UpdateStatus
 from swarmtui.objects.slots.account import SlotAccount
 from swarmtui.objects.slots.crash_loops import failure_hint, find_crash_loop, list_exits
 from swarmtui.objects.states import RestartCondition
@@ -77,8 +77,8 @@ def diagnose_service(service: Service, tasks: Sequence[Task], convergence: Conve
     name = service.name
     if service.stopped:
         return None
-    update = current_update(service)
-    if update is not None and update.state.is_paused and not service.wants_none and not _has_done_its_work(convergence):
+    update = unfinished_update(service, convergence)
+    if update is not None and update.state.is_paused:
         return paused_update_trouble(service, update.message, convergence)
     loop = find_crash_loop(convergence.accounts, now) if convergence.wanted else None
     if loop is not None and loop.last.failed:
@@ -104,9 +104,14 @@ def diagnose_service(service: Service, tasks: Sequence[Task], convergence: Conve
     return None
 
 
-def _has_done_its_work(convergence: Convergence) -> bool:
-    """Whether every task has completed. Docker pauses an update even then, if a one-shot exits quickly."""
-    return convergence.ended >= convergence.wanted > 0 and not convergence.failures
+def unfinished_update(service: Service, convergence: Convergence) -> UpdateStatus | None:
+    """Return the running or paused update, unless it has nothing left to do."""
+    update = current_update(service)
+    if update is None or service.wants_none:
+        return None
+    if update.state.is_paused and convergence.has_done_its_work:
+        return None
+    return update
 
 
 def _find_unhealthy_task(slots: Iterable[SlotAccount]) -> Task | None:
@@ -183,6 +188,14 @@ def exited_server_trouble(service: Service, convergence: Convergence) -> Trouble
         return None
     detail = f"exited with code 0 and will not be restarted, but {why_needed}"
     return Trouble(name, TroubleKind.EXITED, detail, f"see: swarmtui logs {name}", Wording.DID)
+
+
+def no_node_trouble(convergence: Convergence) -> Trouble | None:
+    """Return a trouble if a global service publishes a port, and no node may run it."""
+    if not convergence.needs_node:
+        return None
+    detail = f"has no tasks: {convergence.why_no_node}"
+    return Trouble(convergence.service, TroubleKind.STUCK, detail, "see: swarmtui node ls", Wording.DID)
 
 
 def worst_first(troubles: Iterable[Trouble]) -> tuple[Trouble, ...]:

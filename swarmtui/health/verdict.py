@@ -13,7 +13,14 @@ from msgspec import Struct
 
 from swarmtui.health.convergence import Convergence, compute_convergence
 from swarmtui.health.ports import port_troubles
-from swarmtui.health.troubles import Trouble, TroubleKind, diagnose_service, exited_server_trouble, worst_first
+from swarmtui.health.troubles import (
+    Trouble,
+    TroubleKind,
+    diagnose_service,
+    exited_server_trouble,
+    no_node_trouble,
+    worst_first,
+)
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.slots.account import SlotAccount
 from swarmtui.wire.host_calls import HostReport
@@ -101,7 +108,11 @@ def find_troubles(verdicts: Sequence[ServiceVerdict], host: HostReport | None, n
     """Return the troubles of all services, worst first. Those of their ports need the `host`."""
     troubles = []
     for verdict in verdicts:
-        if trouble := verdict.trouble(now) or exited_server_trouble(verdict.service, verdict.convergence):
+        convergence = verdict.convergence
+        trouble = (
+            verdict.trouble(now) or exited_server_trouble(verdict.service, convergence) or no_node_trouble(convergence)
+        )
+        if trouble is not None:
             troubles.append(trouble)
         if host is not None:
             troubles += port_troubles(host, verdict.service)

@@ -97,6 +97,27 @@ def test_the_table_and_the_cards_show_where_a_task_went(console, fake_swarm, siz
     console(scene, size=size)
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize(("end", "headline"), [("complete", "HEALTHY"), ("failed", "solo UPDATE PAUSED")])
+def test_a_migrations_paused_update_is_shown_only_if_it_failed(console, fake_swarm, end, headline):
+    service = fake_swarm.find("services", "solo")
+    service["Spec"]["TaskTemplate"]["RestartPolicy"] = {"Condition": "none"}
+    (task,) = fake_swarm.tasks_of("solo")
+    task["Spec"]["RestartPolicy"] = {"Condition": "none"}
+
+    async def scene(screen):
+        service["UpdateStatus"] = {"State": "updating"}
+        await screen.shows("solo UPDATING")
+        with fake_swarm.changed:
+            fake_swarm.set_task(task, end)
+            task["DesiredState"] = "shutdown"
+            service["UpdateStatus"] = {"State": "paused"}
+        text = await screen.shows(headline)
+        assert ("update paused" in text) is (end == "failed")
+
+    console(scene)
+
+
 def test_a_task_is_lost_at_the_time_when_its_node_went_down():
     node = Node(id="id4", spec=NodeSpec("n4"), status=NodeStatus(NodeState.DOWN), updated_at=50.0)
     assessment = SwarmAssessment({}, [node], SimpleNamespace(managers=()), 60.0)

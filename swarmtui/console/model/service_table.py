@@ -69,7 +69,7 @@ class _ServiceEntry:
     @cached_property
     def task_rows(self) -> tuple[TaskRow, ...]:
         inks = {self.service.id: self.ink} if self.service else {}
-        generations = task_generations(self.service, self.tasks, self.context.nodes) if self.service else {}
+        generations = task_generations(self._verdict) if self.service else {}
         failures = slot_failures(self._verdict.slots) if self.service else {}
         return task_rows(
             self.tasks, inks, self.context.names, self.context.outages, self.paths, self.waits, generations, failures
@@ -102,7 +102,7 @@ class _ServiceEntry:
         completed = 0 if service.is_job else completed_slot_count(service, tasks)
         replicas = Replicas(service.name, running, wanted, completed, service.is_job)
         working = (task for task in self.task_rows if task.is_running and not task.is_unproven)
-        update = update_progress(service, (task.generation for task in working), wanted)
+        update = update_progress(self._verdict, (task.generation for task in working), wanted)
         row = service_row(service, replicas, list(self.task_rows), self.ink, update)
         if row.state is ServiceState.UPDATING:
             row = _add_failing_check_to_row(row, tasks)

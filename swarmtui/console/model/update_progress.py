@@ -7,14 +7,12 @@ from collections.abc import Iterable
 
 from msgspec import Struct
 
+from swarmtui.health.troubles import unfinished_update
+from swarmtui.health.verdict import ServiceVerdict
 from swarmtui.objects.matching import matches_spec
-from swarmtui.objects.records import Node, Service, Task
+from swarmtui.objects.records import Service
 from swarmtui.objects.states import UpdateState
-from swarmtui.objects.updates import (
-    current_update,
-    is_automatic_rollback,
-    update_failure,
-)
+from swarmtui.objects.updates import is_automatic_rollback, update_failure
 
 WORDS = {  # in full, and for a narrow column
     UpdateState.UPDATING: ("updating", "update"),
@@ -64,15 +62,16 @@ def wanted_generation(state: UpdateState) -> Generation:
     return Generation.OLD if state.is_rollback else Generation.NEW
 
 
-def task_generations(service: Service, tasks: Iterable[Task], nodes: Iterable[Node]) -> dict[str, Generation]:
+def task_generations(verdict: ServiceVerdict) -> dict[str, Generation]:
     """Return the generation of each task by its ID, or {} if there is no update."""
-    status = current_update(service)
+    service = verdict.service
+    status = unfinished_update(service, verdict.convergence)
     if status is None:
         return {}
-    nodes_by_id = {node.id: node for node in nodes}
+    nodes_by_id = {node.id: node for node in verdict.nodes}
     uses_task_age = not status.state.is_rollback and _changes_only_hidden_values(service)
     generations = {}
-    for task in tasks:
+    for task in verdict.tasks:
         matches_current_spec = matches_spec(task, service, nodes_by_id.get(task.node_id))
         # The specs cannot be told apart, so a task from before the update is taken to have the replaced one.
         if uses_task_age and task.spec_version <= status.since:
@@ -90,10 +89,10 @@ def _changes_only_hidden_values(service: Service) -> bool:
     return is_hidden and service.previous_spec is not None and service.previous_spec.task_template == template
 
 
-def update_progress(service: Service, running: Iterable[Generation], total: int) -> UpdateProgress | None:
+def update_progress(verdict: ServiceVerdict, running: Iterable[Generation], total: int) -> UpdateProgress | None:
     """Return the progress of the running or paused update, if any, given the generations of the running tasks."""
-    status = current_update(service)
-    if status is None or service.wants_none:
+    status = unfinished_update(verdict.service, verdict.convergence)
+    if status is None:
         return None
     cause = ""
     if status.state.is_paused or is_automatic_rollback(status):
