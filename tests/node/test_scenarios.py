@@ -1,4 +1,4 @@
-"""Scenarios of docs/internals/raft-tests.md that involve the node's pending requests and events."""
+"""Scenarios of tests/raft/README.md that involve the node's pending requests and events."""
 
 import attrs
 import trio

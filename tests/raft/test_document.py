@@ -13,7 +13,7 @@ from tests.raft.script import scripts
 from tests.system.mutations.__main__ import load
 
 ROOT = Path(__file__).parents[2]
-PAGE = "".join((ROOT / "docs/internals" / name).read_text() for name in ("raft.md", "raft-tests.md"))
+PAGE = "".join((ROOT / name).read_text() for name in ("docs/internals/raft.md", "tests/raft/README.md"))
 SCENARIOS = [f"S{number:02}" for number in range(1, 61)]
 BUGS = [f"B{number:02}" for number in range(1, 35)]
 

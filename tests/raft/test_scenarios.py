@@ -1,4 +1,4 @@
-"""The scenarios of docs/internals/raft-tests.md that are easier to write in Python than as golden scripts."""
+"""The scenarios of tests/raft/README.md that are easier to write in Python than as golden scripts."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Scenarios S53 to S57 of docs/internals/raft-tests.md, and other disk faults.
+"""Scenarios S53 to S57 of tests/raft/README.md, and other disk faults.
 
 fault                                           outcome
 a write or sync fails once (S53)                the process never writes again

@@ -1,4 +1,4 @@
-"""The store's scenarios in docs/internals/raft-tests.md: retried requests and expired sessions."""
+"""The store's scenarios in tests/raft/README.md: retried requests and expired sessions."""
 
 from __future__ import annotations
 

@@ -73,9 +73,10 @@ async def run_docker_status(context: Context, arguments: Arguments) -> None:
 COMMANDS: tuple[Command, ...] = (
     Command(
         name=("status",),
-        summary="Show quorum, fault tolerance and the leader",
-        detail="Also lists the nodes. Works without a quorum, and still exits with 0. In scripts, use `--format "
-        "'{{.healthy}}'` or `'{{.quorum.held}}'`, which print true or false.",
+        summary="Show the cluster's health and list its problems",
+        detail="With several managers, it also shows the leader and how many may fail. Works without a quorum, and "
+        "exits with 0 whatever it finds. In scripts, use `--format '{{.healthy}}'` or `'{{.quorum.held}}'`, which "
+        "print true or false.",
         run=run_status,
         on_docker=run_docker_status,
         brief=True,

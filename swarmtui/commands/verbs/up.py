@@ -39,7 +39,9 @@ COMMANDS: tuple[Command, ...] = (
         summary="Start the project in this directory and open the console",
         detail="The project is a cluster.toml, a Compose file or a Procfile. If there is none, "
         "the built-in default cluster starts. With --managers or --workers and no file, an empty cluster is created "
-        "in this directory. With -d, or without a terminal, the command returns once everything is healthy.",
+        "in this directory. With -d, or without a terminal, the command returns once every task is ready: it has "
+        "passed its health check or, without one, has run for a second. A port that does not answer is reported, "
+        "but does not fail the command.",
         parameters=(
             positional(
                 "names",
@@ -85,7 +87,7 @@ COMMANDS: tuple[Command, ...] = (
                 repeated=True,
                 reader=parse_scale,
             ),
-            flag("-d --detach", "Return once the cluster is healthy instead of opening the console"),
+            flag("-d --detach", "Return once the tasks are ready instead of opening the console"),
             flag("--wait", "Same as --detach"),
             flag("-w --watch", "Keep running and restart services when their files change; see watch"),
             flag(
@@ -112,8 +114,8 @@ COMMANDS: tuple[Command, ...] = (
             NO_COLOR,
             option(
                 "--wait-timeout",
-                f"Fail after this long without progress (default: {WAIT_TIMEOUT_S:g}s, plus the time that "
-                "health checks and one-shot dependencies need)",
+                f"Fail after this long without progress (default: {WAIT_TIMEOUT_S:g}s, plus the time for "
+                "health checks and for dependencies that must complete)",
                 metavar="DURATION",
                 reader=parse_seconds,
             ),

@@ -5,7 +5,7 @@ python -m tests.system.docs.commands_page        regenerates them
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 
 from swarmtui.commands import index
@@ -14,19 +14,15 @@ from swarmtui.commands.registry import GROUPS, REGISTRY
 from swarmtui.interpreter.help_text import PROGRAM, SECTIONS, usage
 
 PAGE = Path(__file__).parents[3] / "docs/reference/commands.md"
+SHARED_OPTIONS_MIN = 3  # with this many options of an earlier command, a command refers to that one
+
+Row = tuple[str, str]  # a parameter's syntax and its help
 
 HEAD = """# Commands
 
 `swarmtui COMMAND --help` shows the same information in the terminal. Most commands also work in the console after `:`.
 
-Every command accepts these options:
-
-- `--cluster NAME|DIR` selects the cluster. The default is `$SWARMTUI_CLUSTER`, then the cluster of this directory or \
-a parent, then `demo`.
-- `--format table|json|plain|TEMPLATE` selects the output format. A template is text with `{{.Field}}` tags. `json` \
-prints one object per line for
-  lists (nothing for an empty list), one object for `status` and `kv get`, and an array for `inspect`.
-
+[Global options, environment variables and the keys of `--filter`](options.md) have their own page.
 Put `--` before a value that starts with a dash: `swarmtui kv put offset -- -5`.
 
 | Exit code | Meaning |
@@ -52,14 +48,6 @@ Two terms have two meanings each:
 - `up --watch` watches source files, like the `watch` command. `console --watch` is an alias for `console --read-only`.
 - A *Compose profile* (`--profile`) enables optional services. A *timing profile* (`up --timing`) sets the cluster's \
 heartbeats and timeouts.
-
-To complete commands, options and the names in your cluster with the Tab key:
-
-```sh
-swarmtui completion bash >> ~/.bashrc
-swarmtui completion zsh >> ~/.zshrc
-swarmtui completion fish > ~/.config/fish/completions/swarmtui.fish
-```
 """
 
 
@@ -71,22 +59,35 @@ def _lines() -> Iterator[str]:
     yield "\n| Purpose | Commands |\n|---|---|\n"
     for title, words in SECTIONS.items():
         yield f"| [{title}](#{title.lower().replace(' ', '-')}) | {', '.join(f'`{word}`' for word in words)} |\n"
+    shown_rows: dict[str, list[Row]] = {}  # by command
     for title, words in SECTIONS.items():
         yield f"## {title}\n"
-        for word in words:
-            for name, command in REGISTRY.items():
-                if name[0] == word:
-                    yield from _described(command)
+        commands = [command for word in words for name, command in REGISTRY.items() if name[0] == word]
+        for command in commands:
+            shown_rows[command.words] = _rows(command, shown_rows)
+            yield from _described(command, shown_rows[command.words])
 
 
-def _described(command: Command) -> Iterator[str]:
+def _rows(command: Command, shown_rows: Mapping[str, Sequence[Row]]) -> list[Row]:
+    """Return the command's table. One row stands for the options that an earlier command has already described."""
+    parameters = {(f"`{_words(one)}`", one.help): one for one in command.parameters if one.help}
+    options = [row for row, parameter in parameters.items() if parameter.flags]
+    shared_by_command = {words: [row for row in options if row in rows] for words, rows in shown_rows.items()}
+    earlier, shared = max(shared_by_command.items(), key=lambda item: len(item[1]), default=("", []))
+    if len(shared) < SHARED_OPTIONS_MIN:
+        return list(parameters)
+    own_rows = [row for row in parameters if row not in shared]
+    flags = ", ".join(f"`{max(parameters[row].flags, key=len)}`" for row in shared)
+    return [*own_rows, (flags, f"As for [`{earlier}`](#{earlier.replace(' ', '-')})")]
+
+
+def _described(command: Command, rows: Sequence[Row]) -> Iterator[str]:
     yield f"### {command.words}\n"
     yield f"\n`{usage(command)}`\n\n{_sentence(command.summary)}"
     yield f" {' '.join(command.detail.split())}\n" if command.detail else "\n"
-    rows = [(_words(parameter), parameter.help) for parameter in command.parameters if parameter.help]
     if rows:
         yield "\n| | |\n|---|---|\n"
-        yield from (f"| `{_cell(words)}` | {_cell(text)} |\n" for words, text in rows)
+        yield from (f"| {_cell(words)} | {_cell(text)} |\n" for words, text in rows)
     if command.undo:
         yield f"\nUndo: `{command.undo}`\n"
     if command.examples:

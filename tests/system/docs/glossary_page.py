@@ -13,11 +13,25 @@ HEAD = """# Glossary
 
 [Concepts](../getting-started/concepts.md) explains how these fit together.
 In the console, `?` shows the words of the current screen."""
+# The manual uses these words, but neither the console's help nor a lesson defines them.
+MANUAL_WORDS = {
+    "cluster": "the nodes that share one log, with their services and keys",
+    "project": "the services of a Compose file, Procfile or `cluster.toml`",
+    "stack": "a named group of services, deployed to a running cluster",
+    "job": "a service whose tasks are meant to finish",
+    "spec": "a service's settings; each change makes a new version of the service",
+    "healthy": "a task that passes its health check; a cluster with [no known problem](health.md)",
+    "fault": "a failure that you cause on purpose, such as a kill or a partition",
+    "host process": "the parent of the nodes, which forwards ports and injects faults",
+    "published port": "a port of this machine that leads to a service",
+    "forwarded port": "a published port whose connections the host process passes on to the tasks",
+}
 SECTIONS = {
     "Services": SERVICE_WORDS,
     "The swarm": SWARM_WORDS,
     "Raft": RAFT_WORDS,
-    "In the lessons and the manual": COURSE_WORDS,
+    "In the lessons": COURSE_WORDS,
+    "In the manual": MANUAL_WORDS,
 }
 
 

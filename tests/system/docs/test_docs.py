@@ -56,7 +56,7 @@ def test_the_manual_lists_exactly_the_cluster_file_keys(file: str, heading: str)
 )
 def test_the_manual_lists_exactly_the_keys_of_each_nested_service_table(table: str, keys: tuple[str, ...]) -> None:
     text = (ROOT / "docs/reference/services.md").read_text()
-    rows = text.split(f"| key of `{table}` | default | type | example |\n")[1].split("\n\n")[0].splitlines()
+    rows = text.split(f"| key of `{table}` | default | meaning |\n")[1].split("\n\n")[0].splitlines()
     assert {key for row in rows for key in re.findall(r"`(\w+)`", row.split("|")[1])} == set(keys)
 
 

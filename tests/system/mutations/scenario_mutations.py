@@ -1,4 +1,4 @@
-"""The bugs that the scenarios of docs/internals/raft-tests.md guard against. Each fails the tests of its own number."""
+"""The bugs that the scenarios of tests/raft/README.md guard against. Each fails the tests of its own number."""
 
 from __future__ import annotations
 

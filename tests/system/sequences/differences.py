@@ -103,7 +103,7 @@ def _nothing(call: Call) -> None:
 
 
 DIFFERENCES = (
-    Difference(COMMANDS, "returns once everything is healthy", _wait_for_health),
+    Difference(COMMANDS, "returns once the tasks are ready", _wait_for_health),
     Difference(COMMANDS, "A service that you stopped stays stopped", _leave_stopped),
     Difference(COMMANDS, "can leave old replicas running", _nothing),
     Difference(COMMANDS, "The next `up` keeps this number", _keep_scale),

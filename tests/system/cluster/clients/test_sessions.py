@@ -1,6 +1,6 @@
 """A resent request is applied only once, across leader failures, snapshots and a power failure.
 
-These are S51 and S52 of docs/internals/raft-tests.md.
+These are S51 and S52 of tests/raft/README.md.
 """
 
 import os

@@ -71,7 +71,7 @@ class Shell:
 def test_the_workshops_commands_do_what_it_says(cluster: RealCluster, engine: OwnEngine) -> None:
     import_busybox(engine)
     cluster.environment |= {"DOCKER_HOST": engine.address, "DOCKER_CONFIG": str(cluster.directory), "no_proxy": "*"}
-    text = (ROOT / "docs/guides/workshop.md").read_text().replace("8080", str(free_port())).replace("\\\n", "")
+    text = (ROOT / "docs/guides/swarm-workshop.md").read_text().replace("8080", str(free_port())).replace("\\\n", "")
     shell, checked = Shell(cluster), 0
     for line in "".join(re.findall(r"```sh\n(.*?)```", text, re.DOTALL)).splitlines():
         step = re.fullmatch(r"(.*?)(?:  # (prints|fails): (.*))?", line).groups("")
