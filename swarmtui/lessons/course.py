@@ -7,7 +7,8 @@ from itertools import zip_longest
 
 import attrs
 
-from swarmtui.lessons.lesson import PANES, Exercise, Lesson, LessonStep, Messages, is_same_answer
+from swarmtui.lessons.answers import is_same_answer
+from swarmtui.lessons.lesson import PANES, Exercise, Lesson, LessonStep, Messages
 from swarmtui.lessons.syllabus import command_for
 from swarmtui.lessons.variables import NONE, Variables, fill_placeholders
 

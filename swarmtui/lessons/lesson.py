@@ -6,15 +6,12 @@ import enum
 
 import attrs
 
+from swarmtui.lessons.answers import is_same_answer
 from swarmtui.lessons.variables import NONE, LessonCondition, Variables, fill_placeholders
 from swarmtui.project.cluster_file import ClusterFile
 
 PANES = ("raft", "services", "tasks", "output", "events")  # in the console's order, numbered from 1
 WITHIN_S = 30.0
-NUMBER_WORDS = (
-    "zero", "one", "two", "three", "four", "five", "six", "seven", "eight", "nine", "ten",
-    "eleven", "twelve", "thirteen", "fourteen", "fifteen", "sixteen", "seventeen", "eighteen", "nineteen", "twenty",
-)  # fmt: skip
 
 
 class MessageTopic(enum.StrEnum):
@@ -131,15 +128,6 @@ class Prediction:
 
     def is_right(self, typed: str) -> bool:
         return any(is_same_answer(typed, answer) for answer in self.answers)
-
-
-def is_same_answer(typed: str, answer: str) -> bool:
-    return _normalize_answer(typed) == _normalize_answer(answer)
-
-
-def _normalize_answer(text: str) -> str:
-    word = text.strip(" .!").casefold()
-    return str(NUMBER_WORDS.index(word)) if word in NUMBER_WORDS else word
 
 
 @attrs.frozen(kw_only=True)
