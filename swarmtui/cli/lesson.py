@@ -17,7 +17,7 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.docker_text import counted
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.follow_ups import OpenLesson
-from swarmtui.commands.framework.output import Line
+from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.framework.request_log import RequestLog
 from swarmtui.commands.teaching.catalogue import find_lesson, load_tour
 from swarmtui.commands.teaching.own_cluster import lesson_cluster, with_fast_timings
@@ -27,7 +27,8 @@ from swarmtui.interpreter.captured_run import run_captured
 from swarmtui.interpreter.exit_codes import DONE
 from swarmtui.interpreter.grammar import UsageProblem, parse
 from swarmtui.lessons.course import Course, Turn
-from swarmtui.lessons.lesson import Lesson
+from swarmtui.lessons.lesson import Lesson, LessonStep
+from swarmtui.lessons.mistakes import find_mistakes
 
 if TYPE_CHECKING:
     from swarmtui.console.share.presenter import Share
@@ -39,6 +40,9 @@ def open_lesson(context: Context, request: OpenLesson, share: Share | None) -> i
         lesson = load_tour(check_command)
     else:
         lesson = find_lesson(request.lesson, context.place.working_directory, check_command)
+    if request.only_validates or request.check:
+        for mistake in find_mistakes(lesson):
+            context.out.show(Note(f"warning: {request.lesson}: {mistake}"))
     if request.only_validates:
         steps = counted(len(lesson.steps), "step")
         advice = f"test it with: swarmtui lesson run --check {request.lesson}"
@@ -138,11 +142,21 @@ async def check_lesson(context: Context, directory: Path, lesson: Lesson, player
             parts = (f"{page.place}:", page.verdict, page.text)
             context.out.show(Line(" ".join(part for part in parts if part)))
             for step in page.steps:
-                try:
-                    await Referee(player).play(step, cluster, plays_solution=True)
-                    if step.read and step.read not in player.variables:
-                        raise CommandFailed(f"there is no {step.read} to read")
-                except (CommandFailed, RuleBroken) as error:
-                    raise CommandFailed(f"{lesson.name}: line {step.line}: {error}") from None
+                await _check_step(context, lesson, step, player, cluster)
             course.turn_page(Turn(player.variables))
         nursery.cancel_scope.cancel()
+
+
+async def _check_step(context: Context, lesson: Lesson, step: LessonStep, player: Player, cluster: Cluster) -> None:
+    place = f"{lesson.name}: line {step.line}"
+    referee = Referee(player)
+    try:
+        await referee.play(step, cluster, plays_solution=True)
+        if step.read and step.read not in player.variables:
+            raise CommandFailed(f"there is no {step.read} to read")
+    except (CommandFailed, RuleBroken) as error:
+        raise CommandFailed(f"{place}: {error}") from None
+    finally:
+        if referee.needed_no_solution:
+            advice = "add a goal that only the solution reaches, or let the setup wait for its effect"
+            context.out.show(Note(f"warning: {place}: all goals hold before the student acts; {advice}"))

@@ -251,7 +251,8 @@ class _LessonReader:
                     moves += [LessonStep(text=wait.text, until=wait.conditions) for wait in self._read_statements(item)]
                 else:
                     moves.append(LessonStep(run=(self._read_command(as_scalar_text(item)),)))
-            return tuple(moves)
+            line = line_of(self._lines, table.at(key))
+            return tuple(attrs.evolve(move, line=line) for move in moves)
 
         return table.read(key, read, ())
 

@@ -27,8 +27,9 @@ OUTCOME = "client.outcome"
 ERROR = "client.error"
 FAILED_VISITS = "visits.failed"
 DISCARDED = "raft.discarded"
+ALIVE = "raft.alive"
 CHANGED_ZONES = "zones.changed"
-RAFT_VARIABLES = ("raft.voters", "raft.quorum", "raft.up", "raft.follower", "raft.zones", DISCARDED)
+RAFT_VARIABLES = ("raft.voters", "raft.quorum", "raft.up", "raft.follower", "raft.zones", ALIVE, DISCARDED)
 CLUSTER_VARIABLES = (
     "leader",
     "leaders",
@@ -44,7 +45,10 @@ CLUSTER_VARIABLES = (
 )
 LOG_VARIABLES = ("term", "first", "last", "commit", "snapshot")
 NODE_VARIABLES = ("role", "heard", "match", *LOG_VARIABLES, "status", "tasks", "transfers")
-SERVICE_VARIABLES = ("running", "updated", "failed", "update", "version", "replicas", "index")
+SERVICE_VARIABLES = ("running", "updated", "failed", "update", "version", "replicas", "index", "nodes", "constraints")
+_TEXT_VARIABLES = ("leader", "raft.follower", "raft.zones", OUTCOME, ERROR)
+_TEXT_ATTRIBUTES = (".role", ".status", ".update", ".version", ".constraints")
+_CONJUNCTION = re.compile(r"(?: and | or | ?&& ?| ?\|\| ?|, )(?=[\w./-]+ ?(?:==|!=|<|>))", re.IGNORECASE)
 PLACEHOLDER = re.compile(r"(?<![${])\{([A-Za-z][\w./-]*)\}")  # excludes ${VARIABLE} and {{.Template}}
 _COMPARISONS = {"<": operator.lt, "<=": operator.le, ">": operator.gt, ">=": operator.ge}
 _SIGN_WORDS = {"==": "", "!=": "other than ", "<": "below ", "<=": "at most ", ">": "above ", ">=": "at least "}
@@ -59,6 +63,7 @@ _ATTRIBUTE_WORDS = {
     "snapshot": "snapshot index",
     "update": "update",
     "updated": "number of new tasks",
+    "nodes": "number of nodes",
     "failed": "number of failed tasks",
 }
 
@@ -73,6 +78,13 @@ def variable_names(cluster: ClusterFile) -> list[str]:
         *(f"{node.name}.{variable}" for node in cluster.nodes for variable in NODE_VARIABLES),
         *(f"{service}.{variable}" for service in cluster.services for variable in SERVICE_VARIABLES),
     ]
+
+
+def is_number(variable: str) -> bool:
+    """Whether a variable's value is a whole number whenever it has one."""
+    if variable.startswith((KV_PREFIX, "zone.")):
+        return False
+    return variable not in _TEXT_VARIABLES and not variable.endswith(_TEXT_ATTRIBUTES)
 
 
 def collect_variables(
@@ -110,6 +122,8 @@ def collect_variables(
             variables[f"{record.name}.version"] = version_label(record.spec.task_template)
             variables[f"{record.name}.update"] = record.update_status.state if record.update_status else NONE
             variables[f"{record.name}.index"] = record.version
+            variables[f"{record.name}.nodes"] = len({task.node_id for task in service_tasks if _is_running(task)})
+            variables[f"{record.name}.constraints"] = _constraints_text(record)
             if isinstance(record.mode, ReplicatedMode):
                 variables[f"{record.name}.replicas"] = record.mode.replicas
     return {name: str(value) for name, value in variables.items()}
@@ -136,11 +150,32 @@ def _leader_variables(leader: NodeReport, reports: Sequence[NodeReport], zones: 
 
 
 def _count_running(tasks: Iterable[Task]) -> int:
-    return sum(task.status.state is task.desired_state is TaskState.RUNNING for task in tasks)
+    return sum(map(_is_running, tasks))
+
+
+def _is_running(task: Task) -> bool:
+    return task.status.state is task.desired_state is TaskState.RUNNING
+
+
+def _constraints_text(service: Service) -> str:
+    """Return the constraints in a form that does not depend on their order or spacing."""
+    constraints = {constraint.replace(" ", "") for constraint in service.spec.task_template.placement.constraints}
+    return " ".join(sorted(constraints)) or NONE
 
 
 def fill_placeholders(text: str, variables: Variables) -> str:
     return PLACEHOLDER.sub(lambda match: variables.get(match[1], NONE), text)
+
+
+def advice_on_joined_conditions(text: str) -> str:
+    """If the text joins comparisons with a word such as `and`, say what to write instead. Otherwise return ""."""
+    conjunctions = [word.strip().lower() for word in _CONJUNCTION.findall(text)]
+    if not conjunctions:
+        return ""
+    if "or" in conjunctions or "||" in conjunctions:
+        return 'a condition has no "or"; write one comparison that covers both cases, as with != or >='
+    listed = ", ".join(f'"{part}"' for part in _CONJUNCTION.split(text))
+    return f'a condition has no "{conjunctions[0]}"; write a list: [{listed}]'
 
 
 @attrs.frozen
@@ -160,8 +195,12 @@ class LessonCondition:
                 f'invalid condition {text!r}: expected a variable, one of == != < <= > >=, and a value: "term > 2"'
             )
         if words[1] in _COMPARISONS and not PLACEHOLDER.sub("0", words[2]).isdecimal():
-            raise ValueError(f"{words[1]} compares numbers; for a variable write {{{words[2]}}}")
+            advice = advice_on_joined_conditions(text)
+            raise ValueError(advice or f"{words[1]} compares numbers; for a variable write {{{words[2]}}}")
         return cls(*words)
+
+    def __str__(self) -> str:
+        return f"{self.variable} {self.sign} {self.value}"
 
     def holds(self, variables: Variables) -> bool:
         """Whether the condition is true. With no leader, `leader == none` is true, but `leader != n1` is false."""

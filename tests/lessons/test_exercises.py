@@ -7,6 +7,7 @@ import trio.testing
 
 from swarmtui.commands.teaching.catalogue import find_lesson
 from swarmtui.lessons.syllabus import ORDER
+from tests.lessons.samples import exercise_with
 from tests.lessons.virtual_lesson import OPEN, SOLVED, virtual_lesson
 from tests.system.virtual.world import World, simulated
 
@@ -14,6 +15,7 @@ pytestmark = pytest.mark.slow
 
 JOIN = "swarm join --role manager"
 DROP_CONSTRAINT = "service update --detach --constraint-rm node.labels.disk==ssd web"
+LIFT_LIMIT = "service update --detach --replicas-max-per-node 0 web"
 NO_WRITES = 'still open: "Writes work"'
 HANDOVER = "No leader hands over"
 # An exercise, its case, and one student's attempts: the commands, and a part of the verdict on them.
@@ -58,8 +60,15 @@ SITTINGS = [
     ("power-cuts", 0, [(["drain n2 n3 n1"], "No request fails")]),
     ("power-cuts", 0, [(["service scale --detach web=2", "kill n1"], SOLVED)]),
     ("missing-task", 0, [([], OPEN), (["heal"], OPEN), (["service scale --detach web=2"], "Do not scale web down")]),
-    # The two tasks that run are kept, as only their constraint changes.
-    ("missing-task", 1, [([], OPEN), (["heal"], OPEN), ([DROP_CONSTRAINT, "swarm join"], SOLVED)]),
+    # These bring a third task, but leave the cause in place.
+    ("missing-task", 0, [([DROP_CONSTRAINT], OPEN)]),
+    ("missing-task", 0, [([LIFT_LIMIT, "wait"], OPEN)]),
+    (
+        "missing-task",
+        1,
+        [([LIFT_LIMIT, "wait"], OPEN), (["activate n3"], OPEN), (["service rebalance web"], SOLVED)],
+    ),
+    ("missing-task", 1, [([], OPEN), (["heal"], OPEN), (["swarm join --label disk=ssd"], OPEN)]),
     (
         "missing-task",
         2,
@@ -115,6 +124,7 @@ async def test_the_solution_passes(world: World, name, case):
     async with virtual_lesson(world, name, case) as sitting:
         for step in sitting.lesson.steps:
             await sitting.referee.play(step, sitting.cluster, plays_solution=True)
+            assert not sitting.referee.needed_no_solution
         assert sitting.referee.results == dict.fromkeys(step.exercise.trials, True)
 
 
@@ -125,6 +135,29 @@ async def test_each_attempt_gets_its_verdict(world: World, name, case, attempts)
         sitting.begin(sitting.lesson.steps[0])
         for commands, verdict in attempts:
             assert verdict in await sitting.verdict_on(commands), commands
+
+
+@simulated
+async def test_a_student_who_only_drains_is_told_about_docker_and_needs_a_second_replica_to_go_on(world: World):
+    async with virtual_lesson(world, "power-cuts") as sitting:
+        first, second, _ = sitting.lesson.steps
+        sitting.begin(first)
+        assert await sitting.verdict_on(["drain n1"]) == SOLVED
+        assert "not enough on Docker" in first.then
+        sitting.begin(second)
+        assert "web runs on two nodes" in await sitting.verdict_on(["start n1", "activate n1", "drain n2"])
+        assert await sitting.verdict_on(["service scale web=2"]) == SOLVED
+
+
+@pytest.mark.parametrize("loss", ["kill n1 n2 n3", "pause n2 n3"])
+@simulated
+async def test_a_rule_on_living_voters_survives_an_election_and_breaks_with_the_majority(world: World, loss):
+    path = world.root / "mine.toml"
+    path.write_text(exercise_with('rules.Majority = "raft.alive >= 2"'))
+    async with virtual_lesson(world, str(path)) as sitting:
+        sitting.begin(sitting.lesson.steps[0])
+        assert await sitting.verdict_on(["kill n1", "wait", "start n1"]) == OPEN
+        assert await sitting.verdict_on([loss]) == "Majority"
 
 
 @simulated

@@ -60,6 +60,7 @@ def test_the_examples_in_the_teaching_guide_are_valid():
         ('run = "ask --stale n9 a"', "no node n9"),
         ('until = "leader is n2"', "invalid condition"),
         ('until = "n1.last > commit"', "write {commit}"),
+        ('until = "term > 2 and commit > 3"', 'write a list: ["term > 2", "commit > 3"]'),
         ('until = "n1.trem > 2"', "did you mean n1.term"),
         ('then = "{n9.term}"', "no such node"),
         ('remember = { term = "term" }', "is already defined"),

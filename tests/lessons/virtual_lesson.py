@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 import time
 from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager
@@ -91,7 +92,7 @@ async def virtual_lesson(world: World, name: str, case: int = 0) -> AsyncIterato
         return True
 
     lesson = find_lesson(name, Path()).variants()[case]
-    world.programs |= dict.fromkeys(("test", "python", "python3"), _web)
+    world.programs |= dict.fromkeys(("test", "python", Path(sys.executable).name), _web)
     machine = VirtualMachine(world, world.environment)
     place = Place(None, world.project, world.environment)
     context = Context(out=CollectedOutput(), place=place, machine=machine, wall=time.time)

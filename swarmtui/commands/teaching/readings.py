@@ -10,13 +10,13 @@ import trio
 
 from swarmtui.client import Cluster
 from swarmtui.client.errors import ClientError
-from swarmtui.lessons.variables import CHANGED_ZONES, DISCARDED, NONE, Variables, collect_variables, zone_of
+from swarmtui.lessons.variables import ALIVE, CHANGED_ZONES, DISCARDED, NONE, Variables, collect_variables, zone_of
 from swarmtui.objects.events import Event
 from swarmtui.objects.events.data import RaftRole, ReasonCode, Truncation, new_role, reason_code
 from swarmtui.objects.fault_kinds import FaultKind
 from swarmtui.objects.records import AnyRecord, Node
 from swarmtui.util.exception_groups import open_unwrapping_nursery
-from swarmtui.wire.host_calls import FaultReport
+from swarmtui.wire.host_calls import FaultReport, NodePower, Power
 from swarmtui.wire.node_calls import Consistency, ListRecords, NodeReport, Observe, Records
 from swarmtui.wire.rpc import CallFailed
 
@@ -29,6 +29,7 @@ class Readings:
 
     def __init__(self) -> None:
         self.faults: Sequence[FaultReport] = ()
+        self._voters: set[str] = set()  # the names in the configuration of the last leader that was seen
         self._records: Records | None = None
         self._last_events: dict[tuple[str, float], int] = {}  # by the node's name and the start of its process
         self._counted_at: dict[str, object] = {}  # each node's state when its events were last counted
@@ -40,15 +41,25 @@ class Readings:
         self._first_zones: dict[str, str] = {}  # by the node's ID
 
     async def read(self, cluster: Cluster) -> Variables:
-        self.faults = (await cluster.host.report()).faults
+        host = await cluster.host.report()
+        self.faults = host.faults
         reports = await self._manager_reports(cluster)
         records = await self._newest_records(cluster, reports)
         return {
             **collect_variables(reports, records, self.faults),
             **{f"{node.name}.transfers": str(self._transfers[node.name]) for node in cluster.manifest.nodes},
+            ALIVE: str(self._count_living_voters(reports, host.nodes)),
             DISCARDED: str(self._discarded),
             CHANGED_ZONES: str(self._count_changed_zones(records)),
         }
+
+    def _count_living_voters(self, reports: Sequence[NodeReport], nodes: Sequence[NodePower]) -> int:
+        """Count by the host's processes, so that neither an election nor a slow response lowers the number."""
+        leaders = [report for report in reports if report.holds_quorum]
+        if leaders:
+            newest = max(leaders, key=lambda report: report.term)
+            self._voters = {name for _, name in newest.voters}
+        return sum(node.name in self._voters and node.power == Power.RUNNING for node in nodes)
 
     async def _newest_records(self, cluster: Cluster, reports: Sequence[NodeReport]) -> Sequence[AnyRecord]:
         newest = max(reports, key=lambda report: report.applied, default=None)

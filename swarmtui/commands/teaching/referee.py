@@ -36,12 +36,14 @@ class Referee:
     """Plays a lesson's steps, and judges those that are exercises.
 
     `feedback` says why the last test failed. `results` has the outcome of each trial that it ran.
+    `needed_no_solution` says that an exercise was solved before its solution was played.
     """
 
     def __init__(self, player: Player) -> None:
         self.is_testing = False
         self.feedback = ""
         self.results: dict[Trial, bool] = {}
+        self.needed_no_solution = False
         self._player = player
 
     def request_test(self) -> None:
@@ -60,6 +62,7 @@ class Referee:
         self._player.rules = exercise.rules
         try:
             if plays_solution:
+                self.needed_no_solution = await self._is_solved_already(exercise, cluster)
                 for move in exercise.solution:
                     await self._player.play(move, cluster)
                 await self._test(exercise, cluster, step.within_s, step.within_s)
@@ -71,6 +74,12 @@ class Referee:
             raise CommandFailed(str(error)) from None
         finally:
             self._player.rules = ()
+
+    async def _is_solved_already(self, exercise: Exercise, cluster: Cluster) -> bool:
+        if exercise.trials:  # its goals may hold from the start, because the trials decide
+            return False
+        variables = await self._player.poll(cluster)
+        return all(goal.holds(variables) for goal in exercise.goals)
 
     async def _test_on_request(self, exercise: Exercise, cluster: Cluster, within_s: float) -> None:
         open_goal = None

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from swarmtui.commands.teaching.catalogue import packaged_lessons
-from tests.lessons.samples import BEGINNING
+from tests.lessons.samples import BEGINNING, exercise_with
 
 pytestmark = pytest.mark.cluster
 
@@ -21,11 +21,24 @@ PLAYED_ON_VIRTUAL_CLUSTER = ("spare-managers", "missing-task", "dead-manager", "
     ],
 )
 def test_a_lesson_passes_its_check_and_leaves_nothing(cluster, name):
-    said = cluster.run("lesson", "run", "--check", name).stdout
+    result = cluster.run("lesson", "run", "--check", name)
+    assert "warning" not in result.stderr
+    said = result.stdout
     assert said.endswith(f"{name}: passed\n")
     assert not list(cluster.directory.glob("state/*/lessons-done"))
     assert "none" not in said
     assert not list(cluster.directory.glob("state/*/lessons/*"))
+
+
+@pytest.mark.slow
+def test_mistakes_and_goals_that_hold_from_the_start_get_warnings_and_still_pass(cluster):
+    text = exercise_with("").replace("kv.done == yes", "n2.status != dead")
+    (cluster.directory / "mine.toml").write_text(text)
+    mistake = 'warning: mine.toml: line 5: "n2.status != dead"'
+    assert mistake in cluster.run("lesson", "check", "mine.toml").stderr
+    said = cluster.run("lesson", "run", "--check", "mine.toml").stderr
+    assert mistake in said
+    assert "warning: mine: line 5: all goals hold before the student acts" in said
 
 
 @pytest.mark.soak
