@@ -39,7 +39,7 @@ async def _record(
     manifest: Manifest, link: ClusterLink | SwarmLink, request: MakeRecording | MakeDockerRecording, out: Output
 ) -> None:
     model = Model(manifest)
-    clock = Clock()
+    clock = Clock(link.swarm.now) if isinstance(link, SwarmLink) else Clock()
     recorder = Recorder(model)
 
     def observe(observation: Observation) -> None:

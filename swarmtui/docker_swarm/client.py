@@ -168,10 +168,15 @@ class DockerSwarm:
         """Return unredacted JSON for comparisons. It must never be displayed."""
         return await self._read(path, query)
 
+    async def inspect_container(self, context: str, container_id: str, shape: type[msgspec.Struct]) -> Any:
+        """Return the fields that `shape` declares, unredacted. Only the context of the container's node has them."""
+        engine = next(engine for engine in self._failover.engines if engine.context == context)
+        return await engine.request_json("GET", f"/containers/{container_id}/json", shape=shape)
+
     async def nodes(self) -> tuple[Node, ...]:
         builder = SnapshotBuilder()
         await self.read_nodes(builder)
-        return builder.build(self.cluster).nodes
+        return builder.build(self.cluster, self.now()).nodes
 
     async def network_names(self, targets: Collection[str]) -> Mapping[str, str]:
         """Map each network ID or name to its name. An unknown network maps to itself."""
@@ -195,7 +200,7 @@ class DockerSwarm:
         if tasks:
             service_ids = None if tasks is True else tasks
             await self.refresh_tasks(builder, service_ids)
-        return builder.build(self.cluster)
+        return builder.build(self.cluster, self.now())
 
     async def read_nodes(self, builder: SnapshotBuilder) -> bool:
         """Read the nodes into the builder, and return whether anything changed."""

@@ -43,6 +43,7 @@ STREAM_REUSE_S = 5.0  # a connection that was idle for longer may have died, whi
 # The /swarm route is not allowed, because it returns the join tokens.
 _ROUTE = re.compile(
     r"/(_ping|version|info|events|nodes|services|tasks|networks|secrets|configs|images|distribution)(/(?!\.\.?(/|$))[^/]+)*"
+    r"|/containers/[0-9a-f]+/json"
 )
 _RPC_PREFIX = re.compile(r"rpc error: code = \w+ desc = ")
 _NO_LEADER = re.compile(
@@ -110,9 +111,10 @@ class SwarmEngine:
 
     async def fetch_cluster(self, *, skips_queue: bool = False) -> JsonFields:
         """Refresh `info`, and return `Swarm.Cluster` of /info. Raises unless this is a manager that has a leader."""
+        asked_at = time.time()
         async with self._exchange("GET", "/info", skips_queue=skips_queue) as response:
             info = JsonFields(redacted(await self._read_json(response)))
-        self.info = read_engine_info(info, time.time())
+        self.info = read_engine_info(info, asked_at, time.time(), self.info.clock_ahead_s)
         require_manager(self.context, self.info, info["Swarm"])
         if not self.info.cluster_id:
             raise self._no_leader_error()

@@ -22,7 +22,8 @@ class EngineInfo(Struct, frozen=True):
     clock_ahead_s: float = 0.0  # of this machine's clock
 
 
-def read_engine_info(info: JsonFields, now: float) -> EngineInfo:
+def read_engine_info(info: JsonFields, asked_at: float, answered_at: float, assumed_ahead_s: float) -> EngineInfo:
+    """Convert /info. The times are by this machine's clock, and `assumed_ahead_s` is the last `clock_ahead_s`."""
     swarm = info["Swarm"]
     managers = swarm.object_list("RemoteManagers")
     return EngineInfo(
@@ -31,8 +32,20 @@ def read_engine_info(info: JsonFields, now: float) -> EngineInfo:
         is_manager=swarm.get("ControlAvailable", False),
         cluster_id=swarm["Cluster"].text("ID"),
         manager_hosts={manager.text("NodeID"): manager.text("Addr").rpartition(":")[0] for manager in managers},
-        clock_ahead_s=(info.time("SystemTime") or now) - now,
+        clock_ahead_s=_clock_ahead_s(info.time("SystemTime"), asked_at, answered_at, assumed_ahead_s),
     )
+
+
+def _clock_ahead_s(engine_time: float, asked_at: float, answered_at: float, assumed_s: float) -> float:
+    """Correct the assumed difference between the clocks only as far as the response proves it wrong.
+
+    The engine read its clock at some moment during the request, which can take 20 s without a leader.
+    """
+    if not engine_time:
+        return assumed_s
+    least_s = engine_time - answered_at
+    most_s = engine_time - asked_at
+    return min(max(assumed_s, least_s), most_s)
 
 
 def are_in_different_swarms(first: EngineInfo, second: EngineInfo) -> bool:

@@ -133,7 +133,7 @@ class SwarmPoller:
             self._active_until |= dict.fromkeys(changed_ids, now + timing.active_s)
         if not swarm.is_verified:
             await self._timed_request("info", swarm.verify())
-        return builder.build(swarm.cluster)
+        return builder.build(swarm.cluster, swarm.now())
 
     async def _timed_request(self, name: str, request: Awaitable[T], is_typical: bool = True) -> T:
         """Await a request, and diagnose it if it is overdue. Without a leader, Docker takes 20 s to return an error.

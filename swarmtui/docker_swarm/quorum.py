@@ -45,10 +45,6 @@ class SwarmQuorum:
         return self.reachable >= self.majority
 
     @property
-    def failures_tolerated(self) -> int:
-        return max(0, self.reachable - self.majority)
-
-    @property
     def leader(self) -> SwarmManager | None:
         return next((manager for manager in self.managers if manager.is_leader), None)
 

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import zlib
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from functools import lru_cache
 
 import attrs
@@ -33,8 +33,9 @@ from swarmtui.objects.records import (
     TaskStatus,
     UpdateStatus,
 )
+from swarmtui.objects.slots.lifecycle import creation_order, ended_by_itself
 from swarmtui.objects.specs import EndpointSpec, GlobalMode, ReplicatedJobMode, ServiceSpec, TaskSpec
-from swarmtui.objects.states import NodeRole, NodeState, TaskState, UpdateState
+from swarmtui.objects.states import NodeRole, NodeState, RestartCondition, TaskState, UpdateState
 
 DOCKER_RESTART_DELAY_S = 5.0
 NAME_ID_LENGTH = 6
@@ -173,14 +174,14 @@ def _has_passed_monitor(service: Service, tasks: Sequence[Task], now: float) -> 
     if not all(task.status.state is TaskState.RUNNING and matches_spec(task, service) for task in desired_tasks):
         return False
     changed_at = max([service.updated_at, *(task.status.timestamp for task in desired_tasks)])
-    # Take the absolute value, because the swarm's clock may be ahead of this machine's.
+    # Take the absolute value, because a task's time is by its node's clock, which may be ahead of the manager's.
     return abs(now - changed_at) >= service.spec.rollback_config.monitor_ns / SECOND_NS
 
 
 def read_task(task: JsonFields, service: Service) -> Task:
     spec, checksum = _read_template_and_checksum(task["Spec"])
     created_at = task.time("CreatedAt")
-    status = _task_status(task["Status"], created_at)
+    status = _task_status(task["Status"])
     desired = read_task_state(task.text("DesiredState"))
     if desired is TaskState.COMPLETE and not status.state.is_terminal:
         desired = TaskState.RUNNING  # a job's task; our code would read COMPLETE as "should stop"
@@ -203,6 +204,42 @@ def read_task(task: JsonFields, service: Service) -> Task:
         status=status,
         desired_state=desired,
     )
+
+
+def with_healthy_times(tasks: Collection[Task]) -> list[Task]:
+    """Return one service's tasks in the same order, with an estimate of how long each one that has exited was healthy.
+
+    Docker records only when a task was created and when it ended. With 0, even rare failures would count as a crash
+    loop. A task keeps an estimate that it already has, because Docker may have deleted its predecessor since.
+    """
+    estimated = {}
+    latest_by_slot: dict[int | str, Task] = {}
+    for task in sorted(tasks, key=creation_order):
+        slot = task.slot or task.node_id
+        if task.status.exit_code is not None and not task.status.healthy_s:
+            healthy_s = max(0.0, task.status.timestamp - _earliest_start(task, latest_by_slot.get(slot)))
+            estimated[task.id] = attrs.evolve(task, status=attrs.evolve(task.status, healthy_s=healthy_s))
+        latest_by_slot[slot] = task
+    return [estimated.get(task.id, task) for task in tasks]
+
+
+def _earliest_start(task: Task, previous: Task | None) -> float:
+    """Docker creates a replacement as soon as a task has ended, and holds it for the restart delay."""
+    if previous is None or not _is_restart_of(task, previous):
+        return task.created_at
+    delay_ns = task.spec.restart_policy.delay_ns
+    delay_s = DOCKER_RESTART_DELAY_S if delay_ns is None else delay_ns / SECOND_NS
+    return task.created_at + delay_s
+
+
+def _is_restart_of(task: Task, previous: Task) -> bool:
+    """Whether the restart policy created the task, rather than an update or a job's next run."""
+    if task.service_spec_version != previous.service_spec_version or task.job_iteration != previous.job_iteration:
+        return False
+    condition = task.spec.restart_policy.condition
+    if previous.status.state is TaskState.COMPLETE:
+        return condition is RestartCondition.ANY
+    return ended_by_itself(previous) and condition is not RestartCondition.NONE
 
 
 def _spec_with_assigned_ports(service: JsonFields, name: str) -> ServiceSpec:
@@ -239,19 +276,16 @@ def _update_status(status: JsonFields) -> UpdateStatus | None:
     return UpdateStatus(state, status.time("StartedAt"), status.time("CompletedAt"), status.text("Message"))
 
 
-def _task_status(status: JsonFields, created_at: float) -> TaskStatus:
+def _task_status(status: JsonFields) -> TaskStatus:
     """Convert a task's status, without the PID, which belongs to another machine."""
     state = read_task_state(status.text("State"))
-    timestamp = status.time("Timestamp")
     has_exited = state.is_terminal and bool(status["ContainerStatus"].text("ContainerID"))
     return TaskStatus(
         state=state,
-        timestamp=timestamp,
+        timestamp=status.time("Timestamp"),
         message=status.text("Message"),
         error=status.text("Err"),
         exit_code=status["ContainerStatus"].get("ExitCode", 0) if has_exited else None,
-        # Estimate the healthy time as the task's lifetime. With 0, even rare failures would count as a crash loop.
-        healthy_s=max(0.0, timestamp - created_at) if has_exited else 0.0,
         ports=read_ports(status["PortStatus"]),
         container_id=status["ContainerStatus"].text("ContainerID"),
     )

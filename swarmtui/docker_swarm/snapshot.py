@@ -7,7 +7,6 @@ ones are decoded. An unchanged record stays the same Python object, which makes 
 from __future__ import annotations
 
 import re
-import time
 from collections.abc import Collection, Mapping, Sequence
 
 import attrs
@@ -20,6 +19,7 @@ from swarmtui.docker_swarm.records import (
     read_node,
     read_service,
     read_task,
+    with_healthy_times,
     with_job_result,
     with_rollback_result,
     with_unique_names,
@@ -36,7 +36,7 @@ Listing = Sequence[msgspec.Raw]
 
 @attrs.frozen
 class Snapshot:
-    """The swarm at `time`, by this machine's clock. All records are redacted."""
+    """The swarm at `time`, by the manager's clock. All records are redacted."""
 
     time: float
     cluster: Cluster
@@ -106,6 +106,9 @@ class SnapshotBuilder:
             if number % TASKS_PER_CHECKPOINT == 0:
                 await trio.lowlevel.checkpoint()
         changed_ids = {id for id, tasks in new_tasks.items() if tasks.keys() != self._tasks[id].keys()}
+        for id in changed_ids:
+            tasks = new_tasks[id]
+            new_tasks[id] = dict(zip(tasks, with_healthy_times(tasks.values()), strict=True))
         self._tasks.update(new_tasks)
         return changed_ids
 
@@ -113,9 +116,8 @@ class SnapshotBuilder:
         """Return those of the IDs that were in the latest listing of services."""
         return self._tasks.keys() & service_ids
 
-    def build(self, cluster: Cluster) -> Snapshot:
+    def build(self, cluster: Cluster, now: float) -> Snapshot:
         services = sorted(self._services.values(), key=lambda service: service.name)
-        now = time.time()
         return Snapshot(
             time=now,
             cluster=cluster,

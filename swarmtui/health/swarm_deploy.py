@@ -1,14 +1,14 @@
 """Says when a deploy to a Docker swarm stops waiting for a service, from the verdicts of successive polls.
 
-Docker's clock may differ from ours, and Docker does not record whether a task was ever healthy. So this goes by what
-the polls have seen, and by the caller's clock.
+Docker stops a task that fails its health check, and calls it complete if it then exits with 0. Only its container tells
+such a dead server from a finished migration. Where that cannot be read, this goes by what the polls have seen.
 """
 
 from __future__ import annotations
 
 import math
 from collections import Counter
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 
 from swarmtui.health.readiness import CHANGE, why_not_ready
 from swarmtui.health.slot_progress import SlotMark, SlotProgress
@@ -43,12 +43,25 @@ class DeployedService:
         self._last_exit_at = -math.inf
         self._last_error = ""
         self._running_polls = Counter[str]()  # by task ID
+        self._unstarted_at: dict[str, float] = {}  # the last poll that saw each task before its start
+        self._ended_at: dict[str, float] = {}  # the first poll that saw it ended
+        self._inspected_ids: set[str] = set()
+        self._check_failures: dict[str, bool] = {}
         self._live_tasks: set[tuple[str, TaskState, TaskState]] | None = None
         self._unchanged_since = 0.0
 
     def restart_timers(self) -> None:
         """Restart the timers after an outage, because time without a leader says nothing about the service."""
         self._live_tasks = None
+
+    def tasks_to_inspect(self, verdict: ServiceVerdict) -> list[Task]:
+        """Return the tasks that may be dead servers, and whose containers have not been asked yet."""
+        return [task for task in _exited_servers(verdict) if task.id not in self._inspected_ids]
+
+    def record_inspection(self, tasks: Collection[Task], check_failures: Mapping[str, bool]) -> None:
+        """Record whether each task failed its check. `check_failures` lacks those whose containers were not read."""
+        self._inspected_ids.update(task.id for task in tasks)
+        self._check_failures.update(check_failures)
 
     def observe(self, verdict: ServiceVerdict, now: float, others_healthy_at: float = -math.inf) -> SlotProgress:
         """Record a poll. The mark is RUNNING if the service is ready, and FAILED if it cannot recover.
@@ -60,21 +73,21 @@ class DeployedService:
         if live_tasks != self._live_tasks:
             self._live_tasks = live_tasks
             self._unchanged_since = now
-        self._running_polls.update(task.id for task in verdict.tasks if is_running(task))
+        self._record_states(verdict, now)
         self._record_exits(verdict, now)
         mark, reason = self._decide(verdict, now - self._unchanged_since, others_healthy_at)
         if mark is SlotMark.RUNNING and self.healthy_at is None:
             self.healthy_at = now
         return SlotProgress(self.name, mark, "; ".join(filter(None, (_describe_counts(verdict), reason))))
 
-    def was_healthy(self, task: Task) -> bool:
-        """Whether an ended task passed its health check, or has none."""
-        check = enabled_health_check(task.spec.container_spec)
-        if check is None:
-            return True
-        if task.id in self._earlier_exit_ids:  # no poll saw it, but Docker would not have let it live this long
-            return task.status.healthy_s > health_timing(check).time_to_unhealthy_s + START_AND_STOP_S
-        return self._running_polls[task.id] > 1  # a task that exits with 0 while starting is "running" for a moment
+    def _record_states(self, verdict: ServiceVerdict, now: float) -> None:
+        for task in verdict.tasks:
+            if task.status.state < TaskState.STARTING:
+                self._unstarted_at[task.id] = now
+            elif is_running(task):
+                self._running_polls[task.id] += 1
+            elif has_ended(task):
+                self._ended_at.setdefault(task.id, now)
 
     def _record_exits(self, verdict: ServiceVerdict, now: float) -> None:
         slots = {task_exit.task_id: slot.name for slot in verdict.slots for task_exit in slot.exits}
@@ -103,19 +116,46 @@ class DeployedService:
         if is_ready and unchanged_s >= _steady_period_s(service):
             if state is UpdateState.UPDATING:
                 return SlotMark.MOVING, "update in progress"
-            if self._is_dead_server(verdict):
-                return SlotMark.FAILED, "it has ended for good, and was never seen to pass its health check"
+            if reason := self._why_server_is_dead(verdict):
+                return SlotMark.FAILED, reason
             return SlotMark.RUNNING, ""
         if max(self._exit_counts.values(), default=0) >= EXITS_MIN and self._last_exit_at > others_healthy_at:
             return SlotMark.FAILED, f"keeps failing{error}"
         activity = "verifying" if is_ready else activity or "waiting for Docker"
         return SlotMark.MOVING, f"{activity}; last exit{error}" if error else activity
 
-    def _is_dead_server(self, verdict: ServiceVerdict) -> bool:
-        """Docker stops a task that fails its health check. If that exits with 0, Docker calls it complete."""
-        if not verdict.has_completed or not exited_server_trouble(verdict.service, verdict.convergence):
+    def _why_server_is_dead(self, verdict: ServiceVerdict) -> str:
+        tasks = _exited_servers(verdict)
+        if any(self._check_failures.get(task.id) for task in tasks):
+            return "Docker has stopped it for failing its health check, and will not restart it"
+        if tasks and all(map(self._has_likely_failed_check, tasks)):
+            return "it has ended for good, and was never seen to pass its health check"
+        return ""
+
+    def _has_likely_failed_check(self, task: Task) -> bool:
+        if task.id in self._check_failures:
+            return self._check_failures[task.id]
+        check = enabled_health_check(task.spec.container_spec)
+        if check is None:
             return False
-        return not any(map(self.was_healthy, verdict.completed_tasks))
+        timing = health_timing(check)
+        if self._longest_run_s(task) < timing.shortest_time_to_unhealthy_s:
+            return False
+        if task.id in self._earlier_exit_ids:  # no poll saw it, but Docker would not let a failing task live longer
+            return task.status.healthy_s <= timing.time_to_unhealthy_s + START_AND_STOP_S
+        return self._running_polls[task.id] <= 1  # a task that exits with 0 while starting is "running" for a moment
+
+    def _longest_run_s(self, task: Task) -> float:
+        """Return how long an ended task ran at most. Docker's own times include the pull of the image."""
+        between_polls_s = self._ended_at[task.id] - self._unstarted_at.get(task.id, -math.inf)
+        return min(task.status.healthy_s, between_polls_s)
+
+
+def _exited_servers(verdict: ServiceVerdict) -> list[Task]:
+    """Return the tasks of a service with a published port, if all have exited with code 0 for good."""
+    if verdict.has_completed and exited_server_trouble(verdict.service, verdict.convergence):
+        return verdict.completed_tasks
+    return []
 
 
 def _why_update_failed(verdict: ServiceVerdict) -> str:

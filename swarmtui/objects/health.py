@@ -49,6 +49,12 @@ class HealthTiming(Struct, frozen=True):
         retries_s = self.retries * (self.interval_s + self.timeout_s)
         return self.start_period_s + retries_s + self.start_interval_s + self.timeout_s
 
+    @property
+    def shortest_time_to_unhealthy_s(self) -> float:
+        """The shortest time in which Docker declares a starting task unhealthy."""
+        first_counted_check_s = self.start_period_s or self.interval_s
+        return first_counted_check_s + (self.retries - 1) * self.interval_s
+
 
 def health_timing(health: HealthConfig) -> HealthTiming:
     """Return the check's timing in seconds, with the default for each field that is 0."""

@@ -28,7 +28,7 @@ import attrs
 import msgspec
 import pytest
 
-from tests.docker_swarm.fake_state import FakeState, Json
+from tests.docker_swarm.fake_state import FakeState, Json, now
 
 NO_LEADER = (
     "rpc error: code = Unknown desc = The swarm does not have a leader. "
@@ -68,6 +68,7 @@ class FakeSwarmEngine(FakeState):
         self.address, self.environment = f"unix://{self.socket}", {"DOCKER_CONFIG": str(self.config)}
         self.api_version = "1.41"
         self.swarm_info: Json = {}
+        self.clock_ahead_s = 0.0  # of the time in /info
         self.intercept: Callable[[Request], tuple[int, Any] | None] = lambda _: None
         self.requests: list[Request] = []
         self.connections: set[socket.socket] = set()
@@ -114,7 +115,8 @@ class FakeSwarmEngine(FakeState):
             case "GET", "version":
                 return 200, {"Version": "20.10.24", "ApiVersion": self.api_version}
             case "GET", "info":
-                return 200, {"Name": "n1", "ServerVersion": "20.10.24", "Swarm": self._info() | self.swarm_info}
+                machine = {"Name": "n1", "ServerVersion": "20.10.24", "SystemTime": now(self.clock_ahead_s)}
+                return 200, machine | {"Swarm": self._info() | self.swarm_info}
             case "GET", "events" if "until" in request.query:
                 since, until = (float(request.query.get(name, 0)) * 1e9 for name in ("since", "until"))
                 return 200, _json_lines([event for event in self.events if since <= event["timeNano"] <= until])

@@ -15,8 +15,8 @@ from swarmtui.objects.stacks import STACK_LABEL
 Json = dict[str, Any]
 
 
-def now() -> str:
-    return datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%S.%f000Z")
+def now(ahead_s: float = 0.0) -> str:
+    return datetime.fromtimestamp(time.time() + ahead_s, UTC).strftime("%Y-%m-%dT%H:%M:%S.%f000Z")
 
 
 class FakeState:
@@ -162,6 +162,24 @@ class FakeState:
             if state in ("failed", "rejected", "shutdown"):
                 task["DesiredState"] = "shutdown"
             self._touch(task)
+
+    def add_crashes(self, name: str, run_s: float, delay_s: int, ended_in_s: float) -> None:
+        """Give the service's only task three predecessors that crashed, and let it wait for the restart delay.
+
+        The last crash is `ended_in_s` from now. As in Docker, each task is created when the one before it ends.
+        """
+        with self.changed:
+            (waiting,) = self.tasks_of(name)
+            for template in (waiting["Spec"], self.find("services", name)["Spec"]["TaskTemplate"]):
+                template["RestartPolicy"] = {"Delay": delay_s * 10**9}
+            waiting |= {"CreatedAt": now(ended_in_s), "DesiredState": "ready"}
+            waiting["Status"] = {"State": "ready", "Timestamp": now(ended_in_s)}
+            for lifetime_s in (delay_s + run_s, delay_s + run_s, run_s):
+                task = waiting | self._new(CreatedAt=now(ended_in_s - lifetime_s))
+                self.set_task(task, "failed", "task: non-zero exit (1)")
+                task["Status"]["Timestamp"] = now(ended_in_s)
+                self.tasks[task["ID"]] = task
+                ended_in_s -= lifetime_s
 
     def log(self, task: Json | str, text: str, stream: int = 1, end: str = "\n") -> None:
         with self.changed:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import time
+
 import msgspec
 import pytest
 import trio
@@ -14,6 +16,7 @@ from swarmtui.docker_swarm.errors import NoSwarmLeader
 from swarmtui.docker_swarm.snapshot import SnapshotBuilder
 from swarmtui.health.slot_progress import SlotMark
 from swarmtui.health.swarm_deploy import STEADY_MAX_S, STUCK_S, DeployedService
+from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Cluster
 
 
@@ -24,7 +27,7 @@ def service_json(mode=None, ports=(), **template):
 
 
 ON_FAILURE = {"Condition": "on-failure"}
-CHECKED = {"Healthcheck": {"Test": ["CMD", "true"]}}
+CHECKED = {"Healthcheck": {"Test": ["CMD", "true"], "Interval": 5 * SECOND_NS}}
 PORTS = [{"PublishedPort": 8080, "TargetPort": 80}]
 WEB = service_json()
 ONE_SHOT = service_json(RestartPolicy={"Condition": "none"})
@@ -64,7 +67,7 @@ def verdict(service, tasks):
     builder.set_nodes(listing(NODES))
     builder.set_services(listing([service]))
     trio.run(builder.set_tasks, listing(tasks))
-    snapshot = builder.build(Cluster(id="c", name="far"))
+    snapshot = builder.build(Cluster(id="c", name="far"), time.time())
     return judge_deployed_service(snapshot.services[0], snapshot, {task["ID"] for task in tasks if task["is_current"]})
 
 
@@ -167,3 +170,54 @@ def test_a_server_that_ended_before_the_deploy_was_healthy_if_it_outlived_its_ch
     ended = verdict(SERVER, [task("a", "complete", "shutdown", day=day)])
     health.observe(ended, 0)
     assert health.observe(ended, STUCK_S).mark is mark
+
+
+def final_mark(health, ended, at=0):
+    health.observe(ended, at)
+    return health.observe(ended, at + STUCK_S).mark
+
+
+@pytest.mark.parametrize("earlier_exit_ids", [(), ("a",)])
+@pytest.mark.parametrize(
+    ("timing", "mark"),
+    [
+        ({}, SlotMark.RUNNING),
+        ({"Interval": 11 * SECOND_NS}, SlotMark.RUNNING),
+        ({"Interval": 10 * SECOND_NS}, SlotMark.FAILED),
+        ({"Interval": 11 * SECOND_NS, "Retries": 2}, SlotMark.FAILED),
+        ({"Interval": SECOND_NS, "StartPeriod": 29 * SECOND_NS}, SlotMark.RUNNING),
+        ({"Interval": SECOND_NS, "StartPeriod": 28 * SECOND_NS}, SlotMark.FAILED),
+    ],
+)
+def test_a_task_that_ran_for_30_s_has_completed_if_its_check_cannot_fail_so_soon(timing, mark, earlier_exit_ids):
+    container = {"Healthcheck": {"Test": ["CMD", "true"]} | timing}
+    service = service_json(ports=PORTS, RestartPolicy=ON_FAILURE, ContainerSpec=container)
+    assert final_mark(DeployedService("web", earlier_exit_ids), verdict(service, [COMPLETE])) is mark
+
+
+@pytest.mark.parametrize(("state", "mark"), [("preparing", SlotMark.RUNNING), ("starting", SlotMark.FAILED)])
+def test_no_check_can_fail_while_the_image_is_pulled(state, mark):
+    health = DeployedService("web", ())
+    for now in (0, 28):
+        health.observe(verdict(SERVER, [task("a", state)]), now)
+    assert final_mark(health, verdict(SERVER, [COMPLETE]), at=30) is mark
+
+
+@pytest.mark.parametrize(
+    ("container", "check_failures", "mark"),
+    [
+        (CHECKED, {"a": False}, SlotMark.RUNNING),
+        (CHECKED, {}, SlotMark.FAILED),
+        ({}, {"a": True}, SlotMark.FAILED),  # the check is the image's
+        ({}, {}, SlotMark.RUNNING),
+    ],
+)
+def test_a_container_that_can_be_read_decides_for_both_replicas(container, check_failures, mark):
+    service = service_json({"Replicated": {"Replicas": 2}}, PORTS, RestartPolicy=ON_FAILURE, ContainerSpec=container)
+    ended = verdict(service, [COMPLETE, task("b", "complete", "shutdown", slot=2)])
+    health = DeployedService("web", ())
+    tasks = health.tasks_to_inspect(ended)
+    assert len(tasks) == 2
+    health.record_inspection(tasks, check_failures)
+    assert not health.tasks_to_inspect(ended)
+    assert final_mark(health, ended) is mark

@@ -73,7 +73,7 @@ async def test_the_fake_engine_responds_like_docker(one_node_swarm):
 async def test_updates_failures_and_jobs_become_events(one_node_swarm):
     real = one_node_swarm
     async with observing(real.context, TIMING) as seen:
-        assert (seen[0].snapshot.quorum.leader.name, seen[0].snapshot.quorum.failures_tolerated) == ("n1", 0)
+        assert (seen[0].snapshot.quorum.leader.name, seen[0].snapshot.quorum.reachable) == ("n1", 1)
         real.create_service(
             "web", "--env", "KEY=hunter2", "--update-monitor", "1ms", "--cap-add", "NET_ADMIN", "--host", "db:192.0.2.9"
         )

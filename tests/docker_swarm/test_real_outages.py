@@ -35,7 +35,7 @@ async def test_polling_and_logs_survive_a_dead_worker_a_killed_leader_and_a_lost
         async with observing("n2", PollTiming()) as seen:
             lines = seen.follow(id)
             start = (await seen.next(lambda update: running(update) == 4)).snapshot
-            assert (start.quorum.leader.name, start.quorum.failures_tolerated) == ("n1", 1)
+            assert (start.quorum.leader.name, start.quorum.reachable) == ("n1", 3)
             real.docker("context", "use", "n4")
 
             await trio.to_thread.run_sync(worker.kill)
@@ -50,7 +50,7 @@ async def test_polling_and_logs_survive_a_dead_worker_a_killed_leader_and_a_lost
             await seen.state(PollState.NO_LEADER)
             print(f"stale after {trio.current_time() - killed_at:.1f} s")
             assert (await seen.event("is the leader")).snapshot.quorum.leader.name in ("n2", "n3")
-            await seen.next(lambda update: update.snapshot.quorum.failures_tolerated == 0)
+            await seen.next(lambda update: update.snapshot.quorum.reachable == 2)
 
             await trio.to_thread.run_sync(third.kill)
             stale = await seen.next(lambda update: "has no leader" in update.reason)

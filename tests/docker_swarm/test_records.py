@@ -1,10 +1,13 @@
 """Converting Engine JSON to specs, records and the quorum."""
 
+import time
 from datetime import UTC, datetime, timedelta
 
 import msgspec
 import pytest
 
+from swarmtui.docker_swarm.engine_info import read_engine_info
+from swarmtui.docker_swarm.fields import JsonFields
 from swarmtui.docker_swarm.snapshot import SnapshotBuilder
 from swarmtui.docker_swarm.specs import read_service_spec
 from swarmtui.objects.counting import down_nodes, recorded_replica_counts
@@ -24,7 +27,7 @@ async def snapshot_of(state):
     builder.set_nodes(nodes)
     builder.set_services(services)
     await builder.set_tasks(tasks)
-    return builder.build(Cluster(id="c", name="prod"))
+    return builder.build(Cluster(id="c", name="prod"), time.time())
 
 
 def places(value):
@@ -103,10 +106,10 @@ async def test_job_progress_counts_completed_tasks(mode):
 async def test_the_quorum_counts_only_reachable_managers():
     state = FakeState()
     state.add_node("w1")
-    assert (await snapshot_of(state)).quorum.failures_tolerated == 1
+    assert (await snapshot_of(state)).quorum.reachable == 3
     state.kill_node("n1")
     quorum = (await snapshot_of(state)).quorum
-    assert (quorum.total, quorum.reachable, quorum.majority, quorum.failures_tolerated) == (3, 2, 2, 0)
+    assert (quorum.total, quorum.reachable, quorum.majority) == (3, 2, 2)
     assert quorum.leader.name == "n2"
     assert quorum.is_held
 
@@ -154,3 +157,32 @@ async def test_the_label_of_a_version_does_not_depend_on_hidden_values_or_their_
     first, other_value, other_name = (version_of(service.spec.task_template) for service in services)
     assert first.label == other_value.label != other_name.label
     assert first != other_value
+
+
+@pytest.mark.parametrize(
+    ("previous_state", "changes", "healthy_s"),
+    [
+        ("failed", {}, 2),
+        ("complete", {}, 2),
+        ("shutdown", {}, 7),
+        ("failed", {"Slot": 2}, 7),
+        ("failed", {"Spec": {"ForceUpdate": 1}}, 7),
+    ],
+)
+async def test_only_a_restart_has_waited_for_the_restart_delay(previous_state, changes, healthy_s):
+    state = FakeState()
+    state.add_service("web")
+    (previous,) = state.tasks_of("web")
+    state.set_task(previous, previous_state)
+    status = previous["Status"] | {"State": "failed", "Timestamp": "2100-01-01T00:00:07Z"}
+    state.tasks["next"] = previous | {"ID": "next", "CreatedAt": "2100-01-01T00:00:00Z", "Status": status} | changes
+    assert (await snapshot_of(state)).tasks[-1].status.healthy_s == healthy_s
+
+
+@pytest.mark.parametrize(
+    ("asked_at", "answered_at", "assumed_s", "ahead_s"),
+    [(999, 1020, 0, 0), (699, 700, 0, 300), (1300, 1301, 0, -300), (699, 720, 300, 300), (999, 1000, 300, 1)],
+)
+def test_a_slow_response_is_not_taken_for_a_difference_of_the_clocks(asked_at, answered_at, assumed_s, ahead_s):
+    info = JsonFields({"SystemTime": datetime.fromtimestamp(1000, UTC).isoformat()})
+    assert read_engine_info(info, asked_at, answered_at, assumed_s).clock_ahead_s == ahead_s

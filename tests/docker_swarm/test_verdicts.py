@@ -4,7 +4,7 @@ import pytest
 
 from tests.docker_swarm.projects import Project, box
 from tests.docker_swarm.real_swarm import real_swarm, wait_until
-from tests.support.real_engine.container_engine import why_unavailable
+from tests.support.real_engine.container_engine import IMAGE, why_unavailable
 
 pytestmark = [
     pytest.mark.cluster,
@@ -78,3 +78,46 @@ def test_a_dead_worker_is_reported_until_it_is_drained(tmp_path):
         assert "stack app is deployed, but not healthy (n2 DOWN)" in project.deploy()
         swarm.docker("node", "update", "--availability=drain", "n2")
         assert checked_headline(project) == "HEALTHY"
+
+
+def test_migrations_that_inherit_a_port_and_a_check_fail_no_deploy_and_cause_no_warning(tmp_path, one_node_swarm):
+    project = Project(tmp_path, one_node_swarm)
+    inherited = {"ports": [{"target": 80, "mode": "host"}]}
+    seed = server("sleep 2", check="true") | inherited
+    for release in (1, 2):
+        migrate = server(f"echo {release}", check="false") | inherited
+        migrate["healthcheck"]["interval"] = "30s"
+        project.write({"migrate": migrate, "seed": seed})
+        project.deploy("--resolve-image=never")
+    assert "paused update" not in project.deploy("--resolve-image=never", "--dry-run")
+
+
+def test_an_update_to_an_image_whose_own_check_fails_is_a_failure(tmp_path, one_node_swarm):
+    check = "HEALTHCHECK --interval=300ms CMD echo check-output; false"
+    container = one_node_swarm.docker("create", IMAGE, "true")
+    one_node_swarm.docker("commit", "--change", check, container, "checked:1")
+    one_node_swarm.docker("rm", container)
+    project = Project(tmp_path, one_node_swarm)
+    web = server() | {"environment": {"WORD": "hunter2"}}
+    del web["healthcheck"]
+    project.write({"web": web})
+    project.deploy("--resolve-image=never")
+    project.write({"web": web | {"image": "checked:1"}})
+    said = project.deploy("--resolve-image=never", expect=1)
+    assert "stopped it for failing its health check" in said
+    assert "hunter2" not in said
+    assert "check-output" not in said
+    assert "resumes the paused update of app_web" in project.deploy("--resolve-image=never", "--dry-run")
+
+
+@pytest.mark.soak
+@pytest.mark.timeout(300)
+def test_a_container_on_a_worker_is_read_only_through_a_named_context(tmp_path):
+    with real_swarm(managers=1, workers=1) as swarm:
+        swarm.docker("node", "update", "--availability=drain", "n1")
+        with_worker = Project(tmp_path, swarm, "n1,n2")
+        with_worker.write({"web": server(check="false")})
+        assert "stopped it for failing its health check" in with_worker.deploy(expect=1)
+        assert "never seen to pass" in Project(tmp_path, swarm).deploy(expect=1)
+        swarm.nodes[1].docker("container", "prune", "--force")
+        assert "never seen to pass" in with_worker.deploy(expect=1)

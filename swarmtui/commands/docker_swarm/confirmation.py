@@ -5,8 +5,7 @@ If no question is asked, its warnings are printed instead.
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Mapping, Sequence
-from typing import Any
+from collections.abc import Awaitable, Callable, Sequence
 
 from swarmtui.commands.docker_swarm.reader import read_view
 from swarmtui.commands.framework.command import YES, Arguments, Context, QuorumEffect
@@ -91,12 +90,3 @@ def describe_stopped_services(effect: PredictedEffect) -> str:
     Task counts are omitted: they may change while the user decides, and `confirm` would then ask again.
     """
     return f"this stops every running task of {', '.join(effect.last_replicas)}" if effect.last_replicas else ""
-
-
-def is_paused(service: Mapping[str, Any]) -> bool:
-    """Whether the service's last update or rollback is paused. Any write resumes it, even one that changes nothing."""
-    return (service.get("UpdateStatus") or {}).get("State") in ("paused", "rollback_paused")
-
-
-def describe_resumed_update(name: str) -> str:
-    return f"this resumes the paused update of {name}, which can then not be rolled back"

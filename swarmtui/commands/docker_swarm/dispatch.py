@@ -17,7 +17,7 @@ from swarmtui.docker_swarm.client import connect
 from swarmtui.util.errors import ExpectedError
 from swarmtui.util.exception_groups import primary_error
 
-WORKS_WITHOUT_LEADER = (("status",), ("events",))
+HANDLES_NO_LEADER = (("status",), ("events",), ("exec",))
 DOCKER_CLI_COMMANDS = {
     "service create",
     "node rm",
@@ -63,7 +63,7 @@ async def run_on_docker(command: Command, context: Context, arguments: Arguments
         async with AsyncExitStack() as stack:
             if command.needs is Needs.CLUSTER:
                 write = target.may_write and not is_dry_run
-                allow_no_leader = command.name in WORKS_WITHOUT_LEADER
+                allow_no_leader = command.name in HANDLES_NO_LEADER
                 swarm = context.connected_swarm or await stack.enter_async_context(
                     connect(target.context, write=write, allow_no_leader=allow_no_leader)
                 )
@@ -74,6 +74,7 @@ async def run_on_docker(command: Command, context: Context, arguments: Arguments
                     docker_context,
                     connected_swarm=swarm,
                     swarm_reader=SwarmReader(swarm),
+                    wall=swarm.now,  # it is compared with Docker's timestamps
                     interrupted=command.interrupted,
                 )
             await command.on_docker(docker_context, arguments)

@@ -9,16 +9,12 @@ from collections.abc import Sequence
 
 import attrs
 
-from swarmtui.commands.docker_swarm.confirmation import (
-    confirm,
-    describe_resumed_update,
-    is_paused,
-    make_effects_callback,
-)
+from swarmtui.commands.docker_swarm.confirmation import confirm, make_effects_callback
 from swarmtui.commands.docker_swarm.deploy.images import find_login
 from swarmtui.commands.docker_swarm.docker_cli import docker_command_line, run_docker
 from swarmtui.commands.docker_swarm.moves import rollback_warnings
 from swarmtui.commands.docker_swarm.patching import with_labels, write_change
+from swarmtui.commands.docker_swarm.paused_updates import is_paused, resumed_update_warnings
 from swarmtui.commands.docker_swarm.reader import read_view
 from swarmtui.commands.docker_swarm.waiting import wait_until_converged
 from swarmtui.commands.framework.command import Arguments, Context
@@ -57,7 +53,7 @@ async def scale(context: Context, arguments: Arguments) -> None:
             context,
             arguments,
             f"scale {', '.join(steps)}",
-            warnings=_side_effect_warnings(needed_changes),
+            warnings=await _side_effect_warnings(context, needed_changes),
             effects=make_effects_callback(scale_effect, arguments),
         )
     scaled: list[str] = []
@@ -84,7 +80,7 @@ async def restart(context: Context, arguments: Arguments) -> None:
             raise CommandFailed(f"only services can be restarted on a Docker swarm; {target.name} is a {target.kind}")
         changes[target.name] = _with_forced_update(await _begin_change(context, target.service))
     details = ["every task is replaced in a rolling update"]
-    warnings = _side_effect_warnings(list(changes.values()))
+    warnings = await _side_effect_warnings(context, list(changes.values()))
     await confirm(context, arguments, f"restart {', '.join(changes)}", details, warnings=warnings)
 
     async def restart_service(name: str) -> None:
@@ -145,7 +141,7 @@ async def update(context: Context, arguments: Arguments) -> None:
             arguments,
             f"update {service.name}",
             details,
-            warnings=_side_effect_warnings([change]),
+            warnings=await _side_effect_warnings(context, [change]),
             effects=make_effects_callback(update_effect, arguments),
         )
         if cli_options:
@@ -209,11 +205,9 @@ def _with_forced_update(change: SwarmChange) -> SwarmChange:
     return change.with_values({FORCE_UPDATE: (change.old_value(FORCE_UPDATE) or 0) + 1})
 
 
-def _side_effect_warnings(changes: Sequence[SwarmChange]) -> list[str]:
-    lines = []
+async def _side_effect_warnings(context: Context, changes: Sequence[SwarmChange]) -> list[str]:
+    lines = await resumed_update_warnings(context.swarm, (change.seen for change in changes))
     for change in changes:
-        if is_paused(change.seen):
-            lines.append(describe_resumed_update(change.name))
         if any(mode.endswith("Job") for mode in change.old_value(("Mode",))):
             lines.append(f"this runs the job {change.name} again")
     return lines

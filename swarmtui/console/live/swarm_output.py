@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 from collections import Counter, deque
 from collections.abc import Collection
 
@@ -77,7 +76,7 @@ class SwarmOutput:
         if isinstance(line, SwarmLogLine):
             self._queue(line)
             return
-        notice = OutputLine(time.time(), "stderr", line.text)
+        notice = OutputLine(self._swarm.now(), "stderr", line.text)
         self._sink(OutputSeen(NO_NODE, OutputLines(NOTICE_TASK_ID, (notice,))))
 
     def _queue(self, line: SwarmLogLine) -> None:

@@ -13,6 +13,7 @@ from collections.abc import Iterable, Sequence
 
 from msgspec import Struct
 
+from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import FailureStreak, Service
 from swarmtui.objects.slots.account import SlotAccount
 from swarmtui.objects.slots.exits import STREAK_ENDS_AFTER_S, TaskExit
@@ -20,7 +21,7 @@ from swarmtui.objects.slots.lifecycle import is_running
 from swarmtui.objects.states import TaskState
 
 WINDOW_S = STREAK_ENDS_AFTER_S
-QUIET_S = 60.0  # a crash loop ends after this long without an exit; must exceed any restart delay
+QUIET_S = 60.0  # a crash loop ends after this long without an exit, unless the restart delay is long
 EXITS_MIN = 3
 RECOVERED_AFTER_S = 10.0  # the shortest run that ends a crash loop
 
@@ -94,9 +95,15 @@ def recent_crash_loop(slot: SlotAccount, now: float) -> CrashLoop | None:
     if healthy_between_crashes_s > WINDOW_S:
         return None
     age_s = now - crashes[-1].at  # negative if the clock was set back
-    if not -WINDOW_S <= age_s <= QUIET_S:
+    if not -WINDOW_S <= age_s <= _quiet_s(slot):
         return None
     return CrashLoop.of(slot, streak, crashes[-1])
+
+
+def _quiet_s(slot: SlotAccount) -> float:
+    """Return the time without an exit that ends a crash loop. The next task must have had time to start and crash."""
+    delay_ns = slot.attempts[-1].spec.restart_policy.delay_ns or 0
+    return max(QUIET_S, delay_ns / SECOND_NS + WINDOW_S)
 
 
 def _latest_crashes(slot: SlotAccount) -> list[TaskExit]:
@@ -108,7 +115,7 @@ def crash_loop_ends_at(slot: SlotAccount) -> float | None:
     crashes = _latest_crashes(slot)
     if not crashes or recent_crash_loop(slot, crashes[-1].at) is None:
         return None
-    return min(crashes[-1].at + QUIET_S, _recovers_at(slot))
+    return min(crashes[-1].at + _quiet_s(slot), _recovers_at(slot))
 
 
 def _recovers_at(slot: SlotAccount) -> float:

@@ -1,8 +1,13 @@
 """`exec` on a Docker swarm: which context gets the session, and what the docker command is given."""
 
+import re
+
 import pytest
 
 from tests.commands.docker_swarm.shell import Shell
+from tests.docker_swarm.projects import Project
+from tests.docker_swarm.real_swarm import real_swarm, wait_until
+from tests.support.real_engine.container_engine import why_unavailable
 from tests.support.waiting import wait_for
 from tests.system.cluster.real_cluster import RealCluster
 
@@ -39,6 +44,34 @@ def test_a_task_that_cannot_be_entered_gets_the_reason(fake_swarm, fake_nodes, m
     assert "there is no response from n4, so try again later, or add a context for n4" in error
     assert "no response" not in Shell("n1,n3", monkeypatch)("--write exec web.4 env", expect=1).err
     assert "idle is not running; see: swarmtui --docker n1,n4 ps" in shell("--write exec idle env", expect=1).err
+
+
+def test_without_a_leader_the_docker_commands_of_the_responding_contexts_are_named(fake_nodes, monkeypatch):
+    fake_nodes[0].lose_leader()
+    fake_nodes[1].disconnect()
+    error = Shell("n1,n2,n4", monkeypatch)("--write exec web.2 env", expect=4).err
+    assert re.findall("docker --context .*", error) == [
+        "docker --context n1 ps --filter name=web",
+        "docker --context n4 ps --filter name=web",
+        "docker --context CONTEXT exec -it CONTAINER sh",
+    ]
+
+
+@pytest.mark.soak
+@pytest.mark.timeout(300)
+@pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable())
+def test_the_named_commands_work_on_a_real_swarm_without_a_quorum(tmp_path):
+    with real_swarm(managers=2) as swarm:
+        swarm.create_service("web", "--constraint=node.hostname==n1", "--env=WORD=hello")
+        wait_for(lambda: swarm.running_tasks("web"), "its task")
+        swarm.nodes[1].kill()
+        wait_until(lambda: swarm.nodes[0].run("node", "ls").returncode, "the leader to step down")
+        project = Project(tmp_path, swarm)
+        error = project.run(*project.options, "exec", "web.1", "sh", expect=4).stderr
+        listing, entering = re.findall("docker --context n1 (.*)", error)
+        container = swarm.docker(*listing.split(), "--quiet")
+        without_terminal = entering.replace("-it CONTAINER", f"-i {container}")
+        assert swarm.docker(*without_terminal.split(), stdin=b"echo $WORD") == "hello"
 
 
 def test_a_real_command_gets_its_options_and_passes_on_its_exit_code(one_node_swarm, tmp_path):

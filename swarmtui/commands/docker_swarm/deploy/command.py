@@ -11,13 +11,7 @@ from typing import Any
 
 import attrs
 
-from swarmtui.commands.docker_swarm.confirmation import (
-    confirm,
-    describe_resumed_update,
-    format_announcement,
-    is_paused,
-    needs_confirmation,
-)
+from swarmtui.commands.docker_swarm.confirmation import confirm, format_announcement, needs_confirmation
 from swarmtui.commands.docker_swarm.deploy.checks import (
     check_ignored_restrictions,
     check_networks,
@@ -51,6 +45,7 @@ from swarmtui.commands.docker_swarm.deploy.secrets import (
 )
 from swarmtui.commands.docker_swarm.deploy.wait import StackWatch
 from swarmtui.commands.docker_swarm.docker_cli import run_docker
+from swarmtui.commands.docker_swarm.paused_updates import resumed_update_warnings
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.errors import CommandFailed, Reworded, WrongUsage
 from swarmtui.commands.framework.output import Document, Failure, Line, Note
@@ -167,6 +162,7 @@ async def _prepare_deploy(
                 preview, deployed, diffs = await compare()
             plan.warnings += _docker_warnings(preview)
             check_specs(plan, preview, version_numbers(swarm.api_version))
+            plan.warnings += await resumed_update_warnings(swarm, deployed.services.values())
             report = _build_report(context, project, plan, preview, deployed, diffs)
             check_volume_subpaths(plan, preview.specs, report.services)
             check_networks(plan, preview.created)
@@ -245,9 +241,6 @@ def _build_report(
             plan.warnings.append(
                 f"{diff.name}: Docker Engine {context.swarm.info.version} is too old for {fields}, and ignores it"
             )
-    plan.warnings += [
-        describe_resumed_update(name) for name, service in deployed.services.items() if is_paused(service)
-    ]
     plan.warnings += [text for spec in specs for text in placement_warnings(spec, deployed.nodes.values())]
     plan.warnings += [text for spec in specs for text in moved_volume_warnings(spec, deployed)]
     changes = [*(f"create {kind} {name}" for kind, name in sorted(preview.created)), *plan.changes]

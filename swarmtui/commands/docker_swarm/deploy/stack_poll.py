@@ -22,13 +22,14 @@ async def poll_stack(swarm: DockerSwarm, stack: str, names: Collection[str]) -> 
     builder = SnapshotBuilder()
     await swarm.read_nodes(builder)
     await swarm.read_services(builder, with_counts=False)
-    service_ids = {service.id for service in builder.build(swarm.cluster).services if service.name in names}
+    all_services = builder.build(swarm.cluster, swarm.now()).services
+    service_ids = {service.id for service in all_services if service.name in names}
     await swarm.refresh_tasks(builder, service_ids)
     query = {"label": [f"{STACK_LABEL}={stack}"], "_up-to-date": ["true"]}
     current_ids = {task["ID"] for task in await swarm.get("/tasks", {"filters": json.dumps(query)})}
     # Read the services again, so that a rollback is noticed: it makes old tasks look up to date.
     await swarm.read_services(builder, with_counts=False)
-    snapshot = builder.build(swarm.cluster)
+    snapshot = builder.build(swarm.cluster, swarm.now())
     services = (service for service in snapshot.services if service.id in service_ids)
     return snapshot, [judge_deployed_service(service, snapshot, current_ids) for service in services]
 

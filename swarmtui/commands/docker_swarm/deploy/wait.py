@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import math
-import time
 from collections.abc import Collection, Sequence
 from contextlib import suppress
 
@@ -18,6 +17,7 @@ from swarmtui.commands.framework.output import Failure, Line, Note, Output
 from swarmtui.commands.query.problems import describe_stack, result_fields
 from swarmtui.docker_swarm.client import DockerSwarm, filters
 from swarmtui.docker_swarm.errors import SwarmError
+from swarmtui.docker_swarm.health_checks import read_check_failures
 from swarmtui.docker_swarm.records import read_task_state
 from swarmtui.health.problems import Problem
 from swarmtui.health.slot_progress import SlotMark, SlotProgress
@@ -87,14 +87,16 @@ class StackWatch:
         if task is None:
             return
         if cause := self._exits.describe_health_check(task):
-            self._out.show(Failure(cause))
+            check_failures = await read_check_failures(self._swarm, [task])
+            if check_failures.get(task.id, True):
+                self._out.show(Failure(cause))
         for line in await describe_last_output(self._swarm, task, self._credentials):
             self._out.show(Note(line))
 
     async def _wait_for_recoveries(self, services: Sequence[DeployedService]) -> None:
         """Let a service that crashed until the others were healthy run for long enough to count as recovered."""
         with trio.move_on_after(RECOVERED_AFTER_S), suppress(SwarmError):
-            while any(find_crash_loop(verdict.slots, time.time()) for verdict in self._verdicts):
+            while any(find_crash_loop(verdict.slots, self._swarm.now()) for verdict in self._verdicts):
                 await trio.sleep(POLL_S)
                 await self._poll_services(services)
 
@@ -127,6 +129,7 @@ class StackWatch:
 
     async def _poll_services(self, services: Sequence[DeployedService]) -> list[SlotProgress]:
         snapshot, self._verdicts = await poll_stack(self._swarm, self._stack, {service.name for service in services})
+        polled_at = trio.current_time()
         self._exits.observe(snapshot.tasks)
         _, self._problems = judge_swarm(self._swarm, snapshot, self._verdicts)
         verdicts = {verdict.service.name: verdict for verdict in self._verdicts}
@@ -138,7 +141,10 @@ class StackWatch:
                 continue
             if has_new_leader:  # it has not heard from every node yet
                 service.restart_timers()
-            states.append(service.observe(verdicts[service.name], trio.current_time(), _last_healthy_at(services)))
+            verdict = verdicts[service.name]
+            if tasks := service.tasks_to_inspect(verdict):
+                service.record_inspection(tasks, await read_check_failures(self._swarm, tasks))
+            states.append(service.observe(verdict, polled_at, _last_healthy_at(services)))
         return states
 
 

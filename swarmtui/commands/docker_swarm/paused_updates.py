@@ -1,0 +1,36 @@
+"""Warns that a change to a service on a Docker swarm resumes its paused update."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from typing import Any
+
+from swarmtui.docker_swarm.client import DockerSwarm
+from swarmtui.docker_swarm.health_checks import read_check_failures
+from swarmtui.health.verdict import ServiceVerdict, judge_services
+
+
+def is_paused(service: Mapping[str, Any]) -> bool:
+    """Whether the service's last update or rollback is paused. Any write resumes it, even one that changes nothing."""
+    return (service.get("UpdateStatus") or {}).get("State") in ("paused", "rollback_paused")
+
+
+async def resumed_update_warnings(swarm: DockerSwarm, services: Iterable[Mapping[str, Any]]) -> list[str]:
+    """Return a warning for each service, given as Docker's JSON, whose update is paused because it has failed."""
+    paused_ids = {service["ID"] for service in services if is_paused(service)}
+    if not paused_ids:
+        return []
+    snapshot = await swarm.snapshot(tasks=paused_ids)
+    paused_services = (service for service in snapshot.services if service.id in paused_ids)
+    return [
+        f"this resumes the paused update of {verdict.service.name}, which can then not be rolled back"
+        for verdict in judge_services(paused_services, snapshot.tasks, snapshot.nodes)
+        if not await _has_succeeded(swarm, verdict)
+    ]
+
+
+async def _has_succeeded(swarm: DockerSwarm, verdict: ServiceVerdict) -> bool:
+    if not verdict.convergence.has_done_its_work:
+        return False
+    check_failures = await read_check_failures(swarm, verdict.completed_tasks)
+    return not any(check_failures.values())
