@@ -6,6 +6,7 @@ import errno
 import os
 import socket
 import sys
+from collections.abc import Collection
 
 CONNECT_TIMEOUT_S = 0.05  # a local port accepts or refuses at once
 
@@ -16,7 +17,7 @@ def check_before_bind(host: str, port: int) -> None:
     With SO_REUSEADDR, macOS lets a socket bind 127.0.0.1 beside another program's listener on 0.0.0.0, and the new
     socket takes over that program's local traffic. Linux refuses such a bind.
     """
-    if sys.platform != "linux" and port and accepts_connections(host, port):
+    if sys.platform != "linux" and port and _accepts_connections(host, port):
         raise OSError(errno.EADDRINUSE, os.strerror(errno.EADDRINUSE))
 
 
@@ -53,7 +54,26 @@ def is_unclaimed(host: str, port: int, *, claim: bool = False) -> bool:
     return True
 
 
-def accepts_connections(host: str, port: int) -> bool:
+def has_listener(port: int, hosts: Collection[str] = ("127.0.0.1", "::1")) -> bool:
+    """Whether a program of any user listens on this TCP port at one of these local IP addresses.
+
+    Linux lists its sockets, so the program notices nothing. macOS shows other users' only to root, so it needs a
+    connection.
+    """
+    if sys.platform == "linux":
+        from swarmtui.platforms.listeners import linux_listeners  # it imports psutil
+
+        bound = {listener.address for listener in linux_listeners() if listener.port == port}
+        return any(_covers(address, host) or _covers(host, address) for address in bound for host in hosts)
+    else:  # noqa: RET505
+        return any(_accepts_connections(host, port) for host in hosts)
+
+
+def _covers(bound: str, host: str) -> bool:
+    return bound in (host, "::") or (bound == "0.0.0.0" and ":" not in host)
+
+
+def _accepts_connections(host: str, port: int) -> bool:
     try:
         socket.create_connection((host, port), CONNECT_TIMEOUT_S).close()
     except OSError:

@@ -37,7 +37,7 @@ from swarmtui.engine.labels import CLUSTER, NODE, TASK
 from swarmtui.engine.removal import remove_containers
 from swarmtui.objects.notations import merge_env
 from swarmtui.objects.specs import PortConfig, ServiceSpec
-from swarmtui.platforms.ports import accepts_connections, bind_error
+from swarmtui.platforms.ports import bind_error, has_listener
 from swarmtui.util import loopback
 
 
@@ -98,7 +98,7 @@ def _can_publish(port: PortConfig) -> bool:
     host = port.address or loopback.IPV4
     error = bind_error(host, port.published_port, port.protocol)
     if error == errno.EACCES and port.protocol == "tcp":  # the engine may be able to bind this privileged port
-        return not accepts_connections(host, port.published_port)
+        return not has_listener(port.published_port, [host])
     return not error
 
 
