@@ -214,6 +214,6 @@ class BridgePorts:
             if not connection.relay.is_cut:
                 break
             await connection.relay.wait_open()
-        async with await trio.open_tcp_stream(address, port) as backend:
+        async with await loopback.dial(address, port) as backend:
             self._proxy.arrivals.mark_routed(connection.relay.client)
             await connection.relay.run(backend)

@@ -13,6 +13,7 @@
    selinux        letting containers read a file
    keepalive      detecting a connection whose packets are dropped
    silence        ignoring the packets of a connection
+   send_queue     whether a connection's data has been delivered
    linux_calls    system calls for the optimizations that only Linux has
 
 The launcher imports `processes` and `parenthood`, so on Linux they must need only the standard library.

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import socket
 from collections.abc import Iterable
+from contextlib import suppress
 
 import trio
 
@@ -17,10 +18,25 @@ async def connect(port: int, addresses: Iterable[str] = ADDRESSES) -> trio.Socke
     """Connect to the first address that accepts, or return None."""
     for address in addresses:
         try:
-            return await trio.open_tcp_stream(address, port)
+            return await dial(address, port)
         except OSError:
             continue
     return None
+
+
+async def dial(address: str, port: int) -> trio.SocketStream:
+    """Connect to an IP address. Raises OSError only if no program can have accepted the connection.
+
+    A local program can accept, reply and reset before `connect` returns. Its reply can then still be read.
+    """
+    connection = trio.socket.socket(socket.AF_INET6 if ":" in address else socket.AF_INET)
+    try:
+        with suppress(ConnectionResetError, BrokenPipeError):
+            await connection.connect((address, port))
+    except BaseException:
+        connection.close()
+        raise
+    return trio.SocketStream(connection)
 
 
 def addresses_to_dial(bound: str) -> tuple[str, ...]:

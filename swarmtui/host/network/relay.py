@@ -2,6 +2,8 @@
 
 No byte is dropped or reordered: data held during a cut is delivered when the cut ends, and an end-of-file or a reset
 follows the data before it. Memory is bounded: a relay that cannot deliver stops reading, which blocks the sender.
+
+Once a side has reset its connection, data for it is discarded. What it has sent before is still delivered.
 """
 
 from __future__ import annotations
@@ -18,12 +20,15 @@ import trio
 from msgspec import Struct, field
 
 from swarmtui.objects.traffic import Conditions, Delay
+from swarmtui.platforms.send_queue import has_undelivered_data, is_connected
 from swarmtui.platforms.silence import may_have_ignored_data, set_packets_ignored
 from swarmtui.util.notifier import Notifier
 
 CHUNK_BYTES = 64 * 1024
 QUEUE_BYTES_MAX = 1024 * 1024  # in one direction; like TCP's window, it limits the throughput under a delay
 CHUNK_OVERHEAD_BYTES = 256  # so that a queue of tiny chunks is bounded too
+LAST_DATA_S = 5.0  # how long a reset waits for the other side to take the data before it
+LAST_DATA_POLL_S = 0.005
 
 BROKEN = (trio.BrokenResourceError, trio.ClosedResourceError, OSError)
 UNAFFECTED = Conditions()
@@ -45,7 +50,10 @@ class _Direction(Struct):
     target: trio.SocketStream
     queue: deque[_Chunk] = field(default_factory=deque)
     queued_bytes: int = 0
-    read_bytes: int = 0
+    is_read: bool = False  # whether the source has been read to its end
+
+    def is_delivered(self) -> bool:
+        return self.is_read and not self.queue and not has_undelivered_data(self.target.socket)
 
 
 class ByteRelay:
@@ -64,6 +72,7 @@ class ByteRelay:
         watches_client: bool = False,
     ) -> None:
         self.client = client
+        self.replied = trio.Event()  # set once the backend has sent data
         self._on_delay = on_delay
         self._watches_client = watches_client
         self._backend: trio.SocketStream | None = None
@@ -73,6 +82,9 @@ class ByteRelay:
         self._is_waiting = False  # whether data, an end-of-file or a reset waits for the end of the current cut
         self._is_ended_normally = False  # whether the backend has sent its end-of-file, or the client has left
         self._first_to_end: trio.SocketStream | None = None
+        self._is_resetting = False  # whether one side is gone, so that the other will get a reset
+        # The kernel reports a reset only once. If a write or the dial got it, a read finds a false end-of-file.
+        self._reset_streams: set[trio.SocketStream] = set()
         self._changed = Notifier()  # notified when the conditions change or a queue shrinks
 
     @property
@@ -96,10 +108,7 @@ class ByteRelay:
     @property
     def was_hung_up_on(self) -> bool:
         """Whether the backend closed the connection before the client did, and without sending anything."""
-        if not self._directions:
-            return False
-        inbound, _ = self._directions
-        return self._first_to_end is self._backend and not inbound.read_bytes
+        return self.has_backend and self._first_to_end is self._backend and not self.replied.is_set()
 
     def holds_data(self) -> bool:
         """Whether a cut holds back data, or the opening of the connection."""
@@ -149,43 +158,82 @@ class ByteRelay:
         self._backend = backend
         if self.is_cut:
             self._set_packets_ignored(True)
+        if not is_connected(backend.socket):
+            self._reset_streams.add(backend)
         inbound = _Direction(backend, self.client)
         outbound = _Direction(self.client, backend)
         self._directions = (inbound, outbound)
-        async with trio.open_nursery() as deliveries, trio.open_nursery() as readers:
-            readers.start_soon(self._read, inbound, deliveries, readers.cancel_scope)
-            await self._read(outbound, deliveries, readers.cancel_scope)
-        if readers.cancel_scope.cancel_called:  # one side has reset its connection
-            self.reset_on_close()
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(self._read, inbound, nursery)
+            await self._read(outbound, nursery)
         await self.wait_open()
 
-    async def _read(self, direction: _Direction, deliveries: trio.Nursery, reading: trio.CancelScope) -> None:
+    async def _read(self, direction: _Direction, nursery: trio.Nursery) -> None:
         """Read one direction until its end. Data is passed on at once, or queued while a fault applies."""
-        try:
-            while True:
-                failing = direction.source  # the stream to blame if the next step raises
-                data = await direction.source.receive_some(CHUNK_BYTES)
-                direction.read_bytes += len(data)
-                failing = direction.target
-                if self._is_affected or direction.queue:
-                    if not direction.queue:
-                        deliveries.start_soon(self._deliver, direction, reading)
-                    await self._enqueue(direction, data)
-                else:
-                    await _send(direction.target, data)
-                if not data:
-                    self._first_to_end = self._first_to_end or direction.source
-                    self._is_ended_normally |= direction.source is self._backend
-                    return
-        except BROKEN:
-            self._stop_reading(reading, failing)
+        while (data := await self._receive(direction.source)) is not None:
+            if self._is_affected or direction.queue:
+                if not direction.queue:
+                    nursery.start_soon(self._deliver, direction, nursery)
+                await self._enqueue(direction, data)
+            else:
+                await self._send(direction.target, data, nursery)
+            if not data:
+                self._first_to_end = self._first_to_end or direction.source
+                self._is_ended_normally |= direction.source is self._backend
+                break
+        direction.is_read = True
+        if data is None:
+            self._begin_reset(direction.source, nursery)
 
-    def _stop_reading(self, reading: trio.CancelScope, failed: trio.SocketStream) -> None:
-        """Stop both readers because the stream `failed` broke. If the client breaks first, that is a normal end."""
-        self._first_to_end = self._first_to_end or failed
-        if failed is self.client and not reading.cancel_called:
-            self._is_ended_normally = True
-        reading.cancel()
+    async def _receive(self, stream: trio.SocketStream) -> bytes | None:
+        """Return the next data, which is empty for an end-of-file, or None for a reset."""
+        try:
+            data = await stream.receive_some(CHUNK_BYTES)
+        except BROKEN:
+            return None
+        if not data and stream in self._reset_streams:
+            return None
+        if data and stream is self._backend:
+            self.replied.set()
+        return data
+
+    async def _send(self, stream: trio.SocketStream, data: bytes, nursery: trio.Nursery) -> None:
+        """Send data, or an end-of-file if it is empty. If that side is gone, discard it."""
+        try:
+            if data:
+                await _write_all(stream, data)
+            else:
+                await stream.send_eof()
+        except (ConnectionResetError, TimeoutError):  # after a real end-of-file, the error is a broken pipe instead
+            self._reset_streams.add(stream)
+            self._begin_reset(stream, nursery)
+        except BROKEN:
+            self._begin_reset(stream, nursery)
+
+    def _begin_reset(self, gone: trio.SocketStream, nursery: trio.Nursery) -> None:
+        """Begin to end the relay because one side is gone. If the client goes first, that is a normal end."""
+        if self._is_resetting:
+            return
+        self._is_resetting = True
+        self._first_to_end = self._first_to_end or gone
+        self._is_ended_normally |= gone is self.client
+        self.reset_on_close()
+        inbound, outbound = self._directions
+        nursery.start_soon(self._end_after, outbound if gone is self.client else inbound, nursery.cancel_scope)
+
+    async def _end_after(self, direction: _Direction, relaying: trio.CancelScope) -> None:
+        """End the relay once this direction is delivered. The time that a fault holds its data is not limited."""
+        deadline = trio.current_time() + LAST_DATA_S
+        while not direction.is_delivered() and trio.current_time() < deadline:
+            if self.is_cut:
+                await self.wait_open()
+            elif self._is_affected and direction.queue:
+                await self._changed.wait()
+            else:
+                await trio.sleep(LAST_DATA_POLL_S)  # the kernel has no event for an empty send queue
+                continue
+            deadline = trio.current_time() + LAST_DATA_S
+        relaying.cancel()
 
     async def _enqueue(self, direction: _Direction, data: bytes) -> None:
         """Queue data, and then wait while there is a cut or the queue is full, so that nothing more is read."""
@@ -194,7 +242,7 @@ class ByteRelay:
         while self.is_cut or direction.queued_bytes >= QUEUE_BYTES_MAX:
             await self._changed.wait()
 
-    async def _deliver(self, direction: _Direction, reading: trio.CancelScope) -> None:
+    async def _deliver(self, direction: _Direction, nursery: trio.Nursery) -> None:
         """Send the queued chunks as they become due, until the queue is empty."""
         is_outbound = direction.source is self.client
         while direction.queue:
@@ -207,11 +255,7 @@ class ByteRelay:
                 with trio.move_on_at(due_at):
                     await self._changed.wait()
                 continue
-            try:
-                await _send(direction.target, chunk.data)
-            except BROKEN:
-                self._stop_reading(reading, direction.target)
-                return
+            await self._send(direction.target, chunk.data, nursery)
             direction.queue.popleft()
             direction.queued_bytes -= len(chunk.data) + CHUNK_OVERHEAD_BYTES
             self._wake()
@@ -220,14 +264,12 @@ class ByteRelay:
         self._changed.notify()
 
 
-async def _send(stream: trio.SocketStream, data: bytes) -> None:
-    """Send data, or end-of-file if it is empty. Try a direct write first, because `send_all` always yields."""
-    if not data:
-        await stream.send_eof()
-        return
-    try:
-        sent = os.write(stream.socket.fileno(), data)
-    except BlockingIOError:
-        sent = 0
-    if sent < len(data):
-        await stream.send_all(memoryview(data)[sent:])
+async def _write_all(stream: trio.SocketStream, data: bytes) -> None:
+    """Unlike `send_all`, this yields only if it must wait. That is faster, and no task runs before an error is seen."""
+    unsent = memoryview(data)
+    while unsent:
+        try:
+            sent = os.write(stream.socket.fileno(), unsent)
+            unsent = unsent[sent:]
+        except BlockingIOError:
+            await stream.socket.wait_writable()

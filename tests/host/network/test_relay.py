@@ -3,7 +3,10 @@
 from __future__ import annotations
 
 import hashlib
+import math
+import os
 import random
+import select
 import socket
 import struct
 import sys
@@ -12,9 +15,13 @@ from collections.abc import AsyncIterator
 import attrs
 import pytest
 import trio
+import trio.testing
 
-from swarmtui.host.network.relay import UNAFFECTED, ByteRelay
+from swarmtui.host.network.relay import CHUNK_BYTES, UNAFFECTED, ByteRelay
 from swarmtui.objects.traffic import Conditions, Delay
+from swarmtui.platforms.send_queue import has_undelivered_data, is_connected
+from swarmtui.util import loopback
+from tests.support.waiting import until, wait_for
 
 CUT = Conditions(is_cut=True)
 MEGABYTE = 1024 * 1024
@@ -107,6 +114,98 @@ async def test_the_servers_reset_follows_its_data(relayed: Relayed) -> None:
 async def test_the_clients_reset_reaches_the_server(relayed: Relayed) -> None:
     reset(relayed.client)
     assert await read_until_reset(relayed.server) == b""
+
+
+@linux_only
+@pytest.mark.parametrize("conditions", [UNAFFECTED, delayed(5)])
+@pytest.mark.parametrize("is_client", [False, True])
+async def test_a_reply_arrives_although_its_sender_can_no_longer_be_written_to(relayed, conditions, is_client) -> None:
+    leaving, staying = (relayed.client, relayed.server) if is_client else (relayed.server, relayed.client)
+    relayed.relay.set_conditions(conditions)
+    # Nothing here lets the relay run, so it finds the upload, a reply of several chunks and the reset together.
+    os.write(staying.socket.fileno(), b"upload")
+    reply = bytes(CHUNK_BYTES + 1)
+    os.write(leaving.socket.fileno(), reply)
+    wait_for(lambda: not has_undelivered_data(leaving.socket), "the arrival of the reply")
+    reset(leaving)
+    assert await read_until_reset(staying) == reply
+
+
+async def send_more_than_the_client_buffers(relayed: Relayed) -> bytes:
+    sent = b""
+    while not has_undelivered_data(relayed.relay.client.socket) or await is_delivered_soon(relayed.relay.client):
+        await relayed.server.send_all(bytes(CHUNK_BYTES))
+        sent += bytes(CHUNK_BYTES)
+        await until(lambda: not has_undelivered_data(relayed.server.socket))
+    return sent
+
+
+async def is_delivered_soon(stream: trio.SocketStream) -> bool:
+    with trio.move_on_after(QUIET_S):
+        return await until(lambda: not has_undelivered_data(stream.socket))
+    return False
+
+
+@linux_only
+async def test_a_reset_waits_for_a_slow_reader(relayed: Relayed) -> None:
+    sent = await send_more_than_the_client_buffers(relayed)
+    reset(relayed.server)
+    await trio.testing.wait_all_tasks_blocked()
+    await relayed.client.send_all(bytes(16 * MEGABYTE))  # it reads only after an upload that no buffer can hold
+    assert await read_until_reset(relayed.client) == sent
+
+
+@linux_only
+async def test_a_reset_does_not_wait_forever_for_a_side_that_never_reads(relayed: Relayed, monkeypatch) -> None:
+    monkeypatch.setattr("swarmtui.host.network.relay.LAST_DATA_S", QUIET_S)
+    await send_more_than_the_client_buffers(relayed)
+    reset(relayed.server)
+    await until(lambda: not is_connected(relayed.client.socket), "the reset")
+
+
+@linux_only
+async def test_the_relay_ends_once_both_sides_have_reset(relayed: Relayed, monkeypatch) -> None:
+    monkeypatch.setattr("swarmtui.host.network.relay.LAST_DATA_S", math.inf)
+    await send_more_than_the_client_buffers(relayed)
+    reset(relayed.server)
+    reset(relayed.client)
+    await until(lambda: relayed.relay.client.socket.fileno() < 0, "the end of the relay")
+
+
+async def test_a_reset_does_not_wait_for_delayed_data_that_goes_the_other_way(relayed: Relayed) -> None:
+    relayed.relay.set_conditions(Conditions(outbound=Delay(3_600_000.0)))
+    await relayed.client.send_all(b"too late")
+    assert await is_quiet(relayed.server)
+    reset(relayed.server)
+    with trio.fail_after(10):
+        assert await read_until_reset(relayed.client) == b""
+
+
+@linux_only
+async def test_a_server_that_replies_and_resets_before_the_dial_returns_has_accepted(nursery) -> None:
+    async def answer_at_once(listener: socket.socket) -> None:
+        while not select.select([listener], [], [], 0)[0]:
+            await trio.lowlevel.checkpoint()
+        with listener.accept()[0] as caller:
+            caller.send(b"too many clients")
+            caller.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        for _ in range(10):  # trio runs the two tasks in a random order
+            client, accepted = await connected_pair()
+            nursery.start_soon(answer_at_once, listener)
+            backend = await loopback.connect(listener.getsockname()[1], [loopback.IPV4])
+            assert backend is not None
+            async with accepted, backend:
+                await ByteRelay(accepted).run(backend)
+            async with client:
+                assert await read_until_reset(client) == b"too many clients"
+
+
+async def test_only_data_from_the_server_counts_as_a_reply(relayed: Relayed) -> None:
+    assert not relayed.relay.replied.is_set()
+    await relayed.server.send_all(b"welcome")
+    await relayed.relay.replied.wait()
 
 
 async def test_a_cut_holds_a_reset(relayed: Relayed) -> None:
