@@ -1,16 +1,23 @@
-"""Updates a spec or a service, retrying after concurrent changes."""
+"""Creates and changes services, and changes nodes, retrying after concurrent changes.
+
+Each function raises Refused for a change to a service that fails `checks`.
+"""
 
 from __future__ import annotations
 
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
+from pathlib import Path
 from typing import Any, Protocol, TypeVar
 
+from swarmtui.client.checks import refuse_lost_image, refuse_new_mistakes
 from swarmtui.client.elections import read_consistent
-from swarmtui.client.errors import Conflict
-from swarmtui.objects.operations import Result, Transaction, Update
+from swarmtui.client.errors import Conflict, Refused
+from swarmtui.objects.identifiers import new_id
+from swarmtui.objects.operations import Create, Result, Transaction, Update
 from swarmtui.objects.records import Node, Service
 from swarmtui.objects.spec_changes import find_conflicts
+from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.updates import apply_resume, apply_rollback
 from swarmtui.wire.node_calls import Consistency, Records
 
@@ -26,6 +33,13 @@ class ChangeCalls(Protocol):
     async def transact(self, transaction: Transaction) -> Result: ...
 
 
+async def create_service(cluster: ChangeCalls, spec: ServiceSpec) -> Service:
+    refuse_new_mistakes(spec)
+    service = Service(id=new_id(), spec=spec)
+    await cluster.transact(Transaction((Create(service),)))
+    return service
+
+
 async def change_service(
     cluster: ChangeCalls, current: Service, change: Callable[[Service], Service], *, require_same_spec: bool = False
 ) -> Service:
@@ -37,6 +51,7 @@ async def change_service(
         record = change(current)
         if record == current:
             return current
+        refuse_new_mistakes(record.spec, current.spec)
         try:
             await cluster.transact(Transaction((Update(record, version=current.version),)))
             return record
@@ -52,8 +67,17 @@ async def change_service(
     raise conflict
 
 
-async def roll_back(cluster: ChangeCalls, current: Service) -> Service:
-    """Swap the service's current and previous specs. Raises ValueError if there is no previous one."""
+async def roll_back(cluster: ChangeCalls, current: Service, directory: Path, environment: Mapping[str, str]) -> Service:
+    """Swap the service's current and previous specs. Raises Refused if there is no previous one, or it cannot run.
+
+    The cluster's `directory` and the caller's `environment` locate the container engine.
+    """
+    try:
+        rolled_back = apply_rollback(current, time.time())
+    except ValueError as error:
+        raise Refused("absent", str(error)) from None
+    if current.previous_image_id:
+        await refuse_lost_image(rolled_back, directory, environment)
     return await change_service(
         cluster, current, lambda service: apply_rollback(service, time.time()), require_same_spec=True
     )
@@ -65,6 +89,13 @@ async def resume_update(cluster: ChangeCalls, current: Service) -> None:
         # This read only supplies a current log index, up to which the failures of tasks are ignored.
         read = await read_consistent(cluster.records, current.TABLE)
         await change_service(cluster, current, lambda service: apply_resume(service, read.index))
+
+
+async def replace_record(cluster: ChangeCalls, current: Record, record: Record) -> None:
+    """Replace `current` with `record`. Raises Conflict if the spec was changed concurrently."""
+    if isinstance(current, Service):
+        refuse_new_mistakes(record.spec, current.spec)
+    await cluster.transact(Transaction((update_operation(current, record),)))
 
 
 def update_operation(current: Record, record: Record) -> Update:
@@ -91,7 +122,7 @@ async def change_spec(
             return current
         record = with_spec(current, spec)
         try:
-            await cluster.transact(Transaction((update_operation(current, record),)))
+            await replace_record(cluster, current, record)
             return record
         except Conflict as error:
             conflict = error

@@ -50,7 +50,7 @@ class Keys:
 
     async def delete(self, key: str, *, expected: int | None = None, fence: Fence | None = None) -> None:
         """Delete a key. Raises Refused if it does not exist, even with `expected`, or Conflict if it has another
-        version than `expected`. For `fence`, see `put`."""
+        version than `expected`. Unlike in `cas`, None compares nothing. For `fence`, see `put`."""
         if expected is not None:
             expected = as_version("expected", expected)
         try:

@@ -2,22 +2,31 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Callable, Mapping, Sequence
 
 import attrs
 
 from swarmtui.client.arguments import as_names, as_text
-from swarmtui.client.changes import change_service, change_spec, resume_update, roll_back, update_operation
+from swarmtui.client.changes import (
+    change_service,
+    change_spec,
+    create_service,
+    replace_record,
+    resume_update,
+    roll_back,
+)
 from swarmtui.client.errors import Refused
+from swarmtui.client.given_specs import as_spec, as_variables
 from swarmtui.client.replicated_state import ReplicatedState
 from swarmtui.client.secrets import reference_binder
 from swarmtui.client.targets import ServiceTarget, live_tasks
 from swarmtui.client.tasks import wait_until_ended
 from swarmtui.objects.addresses import published_address, slot_ports
 from swarmtui.objects.fixed_ports import why_limited_to_one_task
-from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.image_label import with_image_label
-from swarmtui.objects.operations import Create, Remove, Transaction
+from swarmtui.objects.notations import merge_env
+from swarmtui.objects.operations import Remove, Transaction
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.secret_references import service_references
 from swarmtui.objects.specs import (
@@ -49,24 +58,23 @@ class Services:
         configs: Sequence[str] = (),
         spec: ServiceSpec | None = None,
     ) -> str:
-        """Create a service from `command` and `replicas`, or from a complete `spec`, and return its ID. Does not wait
-        for the tasks. A string command is split into arguments and runs without a shell."""
+        """Create a service and return its ID, without waiting for the tasks. A string command is split into arguments
+        and runs without a shell. A `spec` overrides all other arguments, even `name`. Raises Refused if the tasks could
+        never run."""
         if spec is None:
-            env = tuple(f"{key}={value}" for key, value in (environment or {}).items())
             container = ContainerSpec(
                 args=read_program(command) if isinstance(command, str) else tuple(command),
-                env=env,
+                env=as_variables("environment", environment or {}),
                 secrets=tuple(FileReference(secret, secret) for secret in as_names("secrets", secrets)),
                 configs=tuple(FileReference(config, config) for config in as_names("configs", configs)),
             )
             template = with_image_label(TaskSpec(container))
             spec = ServiceSpec(name, task_template=template, mode=ReplicatedMode(replicas))
+        spec = as_spec("spec", spec)
         if any(service_references(spec)):
             bind = await reference_binder(self._state)
             spec = bind(spec)
-        id = new_id()
-        await self._state.transact(Transaction((Create(Service(id=id, spec=spec)),)))
-        return id
+        return (await create_service(self._state, spec)).id
 
     async def list(self) -> list[Service]:
         """Return all services, sorted by name."""
@@ -105,14 +113,34 @@ class Services:
         await wait_healthy(self._state, [as_text("each service", name) for name in services], timeout_s)
 
     async def update(
-        self, service: str, change: Callable[[ServiceSpec], ServiceSpec], *, against: Service | None = None
+        self,
+        service: str,
+        change: Callable[[ServiceSpec], ServiceSpec] | None = None,
+        *,
+        environment: Mapping[str, str] | None = None,
+        against: Service | None = None,
     ) -> None:
-        """Replace the service's spec with `change(spec)`, and resume a paused update. A default image label follows the
-        change. After a concurrent update, `change` is called again with the new spec; Conflict is raised if both set
-        the same field. With `against`, a service read earlier, any concurrent change to the spec raises Conflict."""
+        """Replace the service's spec with `change(spec)`, merge `environment` into its variables, and resume a paused
+        update. A default image label follows the change. Raises Refused if the new tasks could never run.
+
+        After a concurrent update, `change` is called again with the new spec; Conflict is raised if both set the same
+        field. With `against`, a service read earlier, any concurrent change to the spec raises Conflict."""
+        if change is None and environment is None:
+            raise TypeError("update needs change, environment or both")
+        variables = as_variables("environment", environment or {})
+        if environment and None in environment.values():
+            raise TypeError("a value of environment cannot be None; to remove a variable, pass change")
         record = against or await self.inspect(service)
         bind = await reference_binder(self._state)
-        await self._change_spec(record, lambda spec: bind(change(spec)), require_same_spec=against is not None)
+
+        def changed_spec(spec: ServiceSpec) -> ServiceSpec:
+            if change is not None:
+                spec = as_spec("the result of change", change(spec))
+            if variables:
+                spec = _with_variables(spec, variables)
+            return bind(spec)
+
+        await self._change_spec(record, changed_spec, require_same_spec=against is not None)
         await resume_update(self._state, record)
 
     async def _change_spec(
@@ -128,7 +156,7 @@ class Services:
             await change_spec(self._state, service, apply_change, with_spec)
             return
         updated = with_spec(service, apply_change(service.spec))
-        await self._state.transact(Transaction((update_operation(service, updated),)))
+        await replace_record(self._state, service, updated)
 
     async def scale(self, service: str, replicas: int) -> None:
         """Set the number of replicas. Raises Refused for a global service, or if they would share a fixed port."""
@@ -145,11 +173,8 @@ class Services:
 
     async def rollback(self, service: str) -> None:
         """Restore the previous spec, replacing tasks according to `rollback_config`. A second rollback undoes the
-        first. Raises Refused if there is no previous spec."""
-        try:
-            await roll_back(self._state, await self.inspect(service))
-        except ValueError as error:
-            raise Refused("absent", str(error)) from None
+        first. Raises Refused if there is no previous spec, or if its tasks could never run, as without their image."""
+        await roll_back(self._state, await self.inspect(service), self._state.connections.directory, os.environ)
 
     async def stop(self, service: str) -> None:
         """Stop the service's tasks until `start` is called, and wait until they have ended. The service is kept."""
@@ -176,3 +201,9 @@ class Services:
         service_record = await self.inspect(service)
         records = (await self._state.records(Task.TABLE, service_id=service_record.id)).records
         return [record for record in records if isinstance(record, Task)]
+
+
+def _with_variables(spec: ServiceSpec, variables: Sequence[str]) -> ServiceSpec:
+    task = spec.task_template
+    program = attrs.evolve(task.container_spec, env=merge_env(task.container_spec.env, variables))
+    return attrs.evolve(spec, task_template=attrs.evolve(task, container_spec=program))

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Mapping
 from contextlib import aclosing, suppress
 from pathlib import Path
 
 from swarmtui.datadir.files import read_text_or_empty
 from swarmtui.datadir.markers.exited import keeps_stopped_containers
+from swarmtui.engine.address import NoEngine, find_engine
 from swarmtui.engine.labels import CLUSTER, NODE, SERVICE
 
 ENGINE_NAME = "engine"  # a file in the node's directory that holds the engine's address
@@ -16,6 +17,14 @@ ENGINE_NAME = "engine"  # a file in the node's directory that holds the engine's
 def node_engines(directory: Path) -> list[str]:
     """Return the addresses of the engines that may hold containers of the cluster in this directory."""
     return sorted({read_text_or_empty(file) for file in directory.glob(f"nodes/*/{ENGINE_NAME}")} - {""})
+
+
+def cluster_engines(directory: Path, environment: Mapping[str, str]) -> list[str]:
+    """Return the addresses of the engines that run the cluster's containers, or else of the one that will."""
+    addresses = node_engines(directory)
+    with suppress(NoEngine):  # right after a start, no node has recorded its engine yet
+        addresses = addresses or [str(find_engine(environment))]
+    return addresses
 
 
 async def remove_node_containers(

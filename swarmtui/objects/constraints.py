@@ -16,10 +16,13 @@ from msgspec import Struct
 
 from swarmtui.objects.records import Node
 from swarmtui.objects.specs import Placement
+from swarmtui.objects.states import NodeRole
+from swarmtui.parsing.tables import typo_hint
 
 _CONSTRAINT = re.compile(r"\s*([A-Za-z][\w.\-]*)\s*(==|!=)\s*(.*?)\s*")
 _DOCKER_KEY = re.compile(r"[A-Za-z_][\w.-]+", re.ASCII)
 _DOCKER_VALUE = re.compile(r"[\w\s:.*()?+\[\]\\^$|/-]+", re.ASCII)
+_CONSTRAINT_KEYS = ("node.id", "node.hostname", "node.ip", "node.role", "node.platform.os", "node.platform.arch")
 ZONE_LABEL = "zone"
 NODE_LABELS = "node.labels."
 ENGINE_LABELS = "engine.labels."
@@ -45,6 +48,38 @@ def parse_constraint(text: str) -> Constraint | None:
         return None
     key, operator, value = match.groups()
     return Constraint(key=key, value=value, must_equal=operator == "==")
+
+
+def check_constraint(text: str) -> str:
+    """Validate a constraint such as `node.labels.zone != c`, and return it. Unlike Docker, reject unknown keys."""
+    constraint = parse_constraint(text)
+    if constraint is None or not constraint.value:
+        raise ValueError(f'invalid constraint {text!r}: expected == or !=, as in "node.labels.zone != c"')
+    key = constraint.key
+    if key.lower() not in _CONSTRAINT_KEYS and not is_label_key(key):
+        hint = typo_hint(key, [*_CONSTRAINT_KEYS, "node.labels.NAME"])
+        raise ValueError(f"invalid constraint {text!r}: unknown key {key!r}; {hint}")
+    if key.lower() == "node.role" and constraint.value.lower() not in tuple(NodeRole):
+        raise ValueError(f"invalid constraint {text!r}: node.role must be manager or worker")
+    return text
+
+
+def check_can_match(text: str) -> None:
+    """Raise ValueError if no node could ever meet the constraint.
+
+    This allows more than `check_constraint`. For example, `node.labels.gpu !=` matches the nodes that have that label.
+    """
+    constraint = parse_constraint(text)
+    if constraint is not None:
+        key = constraint.key.lower()
+        if key == "node.ip":
+            try:
+                ipaddress.ip_network(constraint.value, strict=False)
+            except ValueError:
+                raise ValueError(f"invalid constraint {text!r}: node.ip must be an address or a network") from None
+        if is_label_key(key) or (key in _CONSTRAINT_KEYS and not constraint.must_equal):
+            return
+    check_constraint(text)
 
 
 def why_docker_refuses(text: str) -> str:

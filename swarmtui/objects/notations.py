@@ -11,6 +11,7 @@ from swarmtui.objects.specs import NAME_LENGTH_MAX, PORT_MAX, REPLICAS_MAX, SERV
 from swarmtui.parsing.tables import as_integer, typo_hint
 
 _NAME = re.compile(r"[A-Za-z0-9]([A-Za-z0-9_-]*[A-Za-z0-9])?")
+_LINUX_SIGNAL = re.compile(r"CLD|POLL|PWR|STKFLT|RTMIN(\+([1-9]|1[0-5]))?|RTMAX(-([1-9]|1[0-4]))?")
 
 
 def check_name(text: str, noun: str = "name") -> str:
@@ -69,6 +70,12 @@ def check_signal(text: str | int) -> str:
     if name not in signal.Signals.__members__:
         raise ValueError(f"unknown signal {text!r}; {typo_hint(name, sorted(signal.Signals.__members__))}")
     return name
+
+
+def check_container_signal(value: str | int) -> str:
+    """Validate a container's signal name. Linux's signals are allowed even if this machine lacks them."""
+    name = str(value).strip().upper().removeprefix("SIG")
+    return f"SIG{name}" if _LINUX_SIGNAL.fullmatch(name) else check_signal(value)
 
 
 def merge_env(*layers: Iterable[str]) -> tuple[str, ...]:

@@ -16,12 +16,14 @@ from swarmtui.client.changes import change_service
 from swarmtui.objects.codec import encode
 from swarmtui.objects.operations import Create, Transaction
 from swarmtui.objects.records import Task
-from swarmtui.objects.specs import EndpointSpec, GlobalMode, PortConfig, ServiceSpec
+from swarmtui.objects.specs import ContainerSpec, EndpointSpec, GlobalMode, PortConfig, ServiceSpec, TaskSpec
 from swarmtui.objects.states import Availability
 from swarmtui.objects.updates import apply_start
 from swarmtui.wire.host_calls import CutLinks, Heal, PowerNode, SetLink, ShutDown, Undo
 from swarmtui.wire.node_calls import Records
 from tests.client.fake_swarm import connected, register_as_host
+
+SLEEP = TaskSpec(ContainerSpec(args=("sleep", "1")))
 
 
 async def test_the_readme_example_works(world):
@@ -108,14 +110,14 @@ async def test_the_default_image_label_follows_the_program_and_the_spec(cluster)
 
 
 async def test_a_global_service_cannot_be_scaled(cluster):
-    await cluster.services.create("agent", spec=ServiceSpec("agent", mode=GlobalMode()))
+    await cluster.services.create("agent", spec=ServiceSpec("agent", task_template=SLEEP, mode=GlobalMode()))
     with pytest.raises(Refused, match="agent is global"):
         await cluster.services.scale("agent", 2)
 
 
 async def test_a_service_with_a_fixed_port_cannot_be_scaled(cluster):
     fixed = EndpointSpec(ports=(PortConfig(8000, 8000),))
-    await cluster.services.create("web", spec=ServiceSpec("web", endpoint_spec=fixed))
+    await cluster.services.create("web", spec=ServiceSpec("web", task_template=SLEEP, endpoint_spec=fixed))
     with pytest.raises(Refused, match="only one task can run"):
         await cluster.services.scale("web", 2)
 

@@ -1,4 +1,4 @@
-"""Converts a posted service spec to a swarmtui spec, and checks the fields that the store does not validate."""
+"""Converts a posted service spec to a swarmtui spec, and applies the rules that only the Engine API has."""
 
 from __future__ import annotations
 
@@ -14,13 +14,21 @@ from swarmtui.commands.docker_api.networks import find_network
 from swarmtui.commands.docker_api.service_json import LOG_OPTIONS
 from swarmtui.commands.resources.cluster_networks import Network
 from swarmtui.docker_swarm.specs import read_service_spec
-from swarmtui.objects.constraints import is_label_key
+from swarmtui.objects.constraints import check_constraint, is_label_key
 from swarmtui.objects.fixed_ports import why_limited_to_one_task
 from swarmtui.objects.health import CheckKind, enabled_health_check
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.networks import BUILT_IN_NETWORKS
-from swarmtui.objects.notations import check_name, check_signal
-from swarmtui.objects.specs import EPHEMERAL_PORTS, ContainerSpec, EndpointSpec, Mount, PortConfig, ServiceSpec
+from swarmtui.objects.notations import check_name
+from swarmtui.objects.specs import (
+    EPHEMERAL_PORTS,
+    ContainerSpec,
+    EndpointSpec,
+    Mount,
+    PortConfig,
+    ServiceSpec,
+    TaskSpec,
+)
 from swarmtui.objects.stacks import stack_of
 from swarmtui.objects.states import FailureAction, MountType, PublishMode, Runtime
 from swarmtui.objects.templates import (
@@ -30,8 +38,6 @@ from swarmtui.objects.templates import (
     with_command_texts,
     with_plain_braces,
 )
-from swarmtui.project.compose.container_options import check_container_signal
-from swarmtui.project.compose.deploy import check_constraint
 
 RUNTIME_LABEL = "swarmtui.runtime"
 RESTRICTING_FIELDS = ("readonly", "capabilitydrop", "privileges", "readonlyforcerecursive")
@@ -145,20 +151,22 @@ def _with_publish_mode(port: PortConfig, is_container: bool) -> PortConfig:
     )
 
 
-def check_spec(spec: ServiceSpec, kept_mounts: Sequence[Mount] = ()) -> None:
-    """Raise ApiError if this cluster cannot run the spec.
+def check_spec(spec: ServiceSpec, stored: ServiceSpec | None = None) -> None:
+    """Raise ApiError if the spec breaks a rule of this API. `client.checks` has the rules for every change.
 
-    `kept_mounts` are the mounts that the service already has. They are not checked, because they may come from a
-    project file, which allows the relative paths that this API refuses.
+    The mounts and constraints of `stored`, the service's current spec, are not checked. They may come from a project
+    file or from Python, which allow more, such as relative paths.
     """
     task = spec.task_template
+    old_task = stored.task_template if stored else TaskSpec()
     try:
-        _check_program(task.container_spec, task.is_container)
+        _check_program(task.container_spec)
         for mount in task.container_spec.mounts:
-            if mount not in kept_mounts:
+            if mount not in old_task.container_spec.mounts:
                 _check_mount(mount, task.is_container)
         for constraint in task.placement.constraints:
-            check_constraint(constraint)
+            if constraint not in old_task.placement.constraints:
+                check_constraint(constraint)
     except ValueError as error:
         raise ApiError(str(error)) from None
     if not all(0 <= config.max_failure_ratio <= 1 for config in (spec.update_config, spec.rollback_config)):
@@ -169,24 +177,14 @@ def check_spec(spec: ServiceSpec, kept_mounts: Sequence[Mount] = ()) -> None:
         raise ApiError(f"{spec.name}: {reason}")
 
 
-def _check_program(program: ContainerSpec, is_container: bool) -> None:
-    if not is_container and not program.args:
-        raise ValueError("a process needs a command after the image name")
+def _check_program(program: ContainerSpec) -> None:
     if program.network_mode and program.networks:
         raise ValueError(f"network {program.network_mode} cannot be combined with other networks")
-    if program.stop_signal:
-        if is_container:
-            check_container_signal(program.stop_signal)
-        else:
-            check_signal(program.stop_signal)
     check = enabled_health_check(program)
     if check and check.test != (CheckKind.TCP,):
         kind, *command = check.test
         if kind not in tuple(CheckKind) or not command:
             raise ValueError("invalid Healthcheck.Test: expected NONE, or CMD or CMD-SHELL and a command")
-    hostname = program.engine_options.get("Hostname", "")
-    for text in (*program.command, *program.args, *program.env, program.dir, hostname):
-        check_template(text)
 
 
 def _check_mount(mount: Mount, is_container: bool) -> None:

@@ -17,7 +17,6 @@ from swarmtui.commands.docker_api.service_json import idle_reason, service_json,
 from swarmtui.commands.docker_api.spec_patch import patch_spec
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Note
-from swarmtui.commands.images.pins import refuse_rollback_without_image
 from swarmtui.commands.query.filters import SERVICE_FILTERS, apply_filters
 from swarmtui.commands.query.inspect_json import with_defaults
 from swarmtui.commands.query.views import TableSnapshot
@@ -103,8 +102,7 @@ async def _roll_back(context: Context, service: Service, target: str) -> Respons
         raise ApiError(f"invalid rollback {target!r}: expected previous")
     if service.previous_spec is None:
         raise ApiError(f"service {service.name} does not have a previous spec")
-    await refuse_rollback_without_image(context, service)
-    await roll_back(context.cluster, service)
+    await roll_back(context.cluster, service, context.cluster.directory, context.place.environment)
     return Response({"Warnings": None})
 
 
@@ -129,7 +127,7 @@ async def _updated_spec(
     # Convert the spec that the client was served in the same way as the posted one, so that only its changes differ.
     served, ignored_before = read_spec(spec_json(shown_spec, manifest), runtime, networks, manifest)
     spec = patch_spec(stored, served, await _choose_ports(context, posted, served.endpoint_spec.ports))
-    check_spec(spec, stored.task_template.container_spec.mounts)
+    check_spec(spec, stored)
     spec, warnings = await with_chosen_volumes(context, spec, stored, tables.services)
     warnings += _ignored_field_warnings(path for path in ignored if path not in ignored_before)
     old_warnings = _refusal_warnings(spec_json(stored, manifest))

@@ -8,9 +8,8 @@ from typing import TYPE_CHECKING
 
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.interactive.attach import TaskUnreachable
-from swarmtui.engine.address import NoEngine, find_engine
 from swarmtui.engine.labels import CLUSTER, SERVICE
-from swarmtui.engine.leftovers import node_engines
+from swarmtui.engine.leftovers import cluster_engines
 from swarmtui.objects.records import Service
 from swarmtui.objects.updates import is_rolling_back
 
@@ -30,7 +29,7 @@ async def newer_images(context: Context, services: Iterable[Service]) -> dict[st
     from swarmtui.commands.interactive.containers import connect_to_engine  # loads an HTTP client
 
     newer_ids = {}
-    for address in engine_addresses(context):
+    for address in cluster_engines(context.cluster.directory, context.place.environment):
         with suppress(TaskUnreachable):  # the tasks report an unreachable engine
             async with connect_to_engine(address) as engine:
                 images = {name: await engine.image(name) for name in set(map(_image_name, pinned))}
@@ -49,14 +48,6 @@ async def _is_pin_usable(engine: Engine, service: Service, cluster_id: str) -> b
         return True
     running = await engine.list_containers({CLUSTER: cluster_id, SERVICE: service.name}, status=("running", "paused"))
     return any(container.get("ImageID") == service.image_id for container in running)
-
-
-def engine_addresses(context: Context) -> list[str]:
-    """Return the addresses of the engines that run the cluster's containers."""
-    addresses = node_engines(context.cluster.directory)
-    with suppress(NoEngine):  # right after a start, no node has recorded its engine yet
-        addresses = addresses or [str(find_engine(context.place.environment))]
-    return addresses
 
 
 def _image_name(service: Service) -> str:

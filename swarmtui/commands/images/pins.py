@@ -3,42 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Collection
-from contextlib import aclosing, suppress
-
-import trio
+from contextlib import aclosing
 
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note
-from swarmtui.commands.images.newer_images import engine_addresses
 from swarmtui.datadir.built_images import other_builder
 from swarmtui.engine.pin_tags import is_tag_of, pin_repository
-from swarmtui.objects.image_pins import built_image, describe_lost_image
+from swarmtui.objects.image_pins import built_image
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.records import Service
 from swarmtui.objects.stacks import stack_of
-from swarmtui.objects.updates import apply_rollback
-
-CHECK_TIMEOUT_S = 5.0
-
-
-async def refuse_rollback_without_image(context: Context, service: Service) -> None:
-    """Raise CommandFailed if the previous version's image is gone, before the rollback stops a task that works."""
-    if not service.previous_image_id or service.previous_spec is None:
-        return
-    from swarmtui.engine.api import Engine, EngineAway, EngineRefused  # loads an HTTP client
-
-    rolled_back = apply_rollback(service, context.wall())
-    if not rolled_back.image_id:
-        return
-    for address in engine_addresses(context):
-        with trio.move_on_after(CHECK_TIMEOUT_S), suppress(EngineAway, EngineRefused):  # the tasks report these
-            async with aclosing(Engine(address)) as engine:
-                if await engine.image(rolled_back.image_id) is None:
-                    problem = describe_lost_image(
-                        rolled_back.spec.task_template.container_spec.image, rolled_back.image_id
-                    )
-                    raise CommandFailed(f"cannot roll back {service.name}: {problem}")
 
 
 def refuse_image_of_other_checkout(context: Context, service: Service, image_id: str) -> None:

@@ -6,7 +6,6 @@
 from __future__ import annotations
 
 import enum
-import re
 import shlex
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any, TypeVar
@@ -18,39 +17,29 @@ from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.commands.index import USE_DOCKER_COMMAND
 from swarmtui.commands.options.health import HEALTH, with_health_options
 from swarmtui.commands.options.mode import JOB, MODE, new_service_mode, with_job_options
+from swarmtui.commands.options.ports import PUBLISH, PUBLISH_ADD, PUBLISH_RM, edited_ports, parse_ports, with_ports
 from swarmtui.commands.options.scale import REPLICAS
 from swarmtui.commands.options.secrets import CREATE_FILES, UPDATE_FILES, with_secret_options
 from swarmtui.commands.options.update import POLICIES, with_update_options
 from swarmtui.docker_swarm.image_reference import is_image_reference
-from swarmtui.objects.constraints import parse_constraint, spelling_warnings
+from swarmtui.objects.constraints import check_constraint, parse_constraint, spelling_warnings
 from swarmtui.objects.fixed_ports import why_limited_to_one_task
 from swarmtui.objects.image_label import with_image_label
-from swarmtui.objects.notations import check_service_name, check_signal, merge_env, parse_port_number, parse_replicas
+from swarmtui.objects.notations import check_service_name, check_signal, merge_env, parse_replicas
 from swarmtui.objects.quantities import parse_duration_ns, parse_memory_bytes, parse_nano_cpus
-from swarmtui.objects.specs import ANY_PORT, ContainerSpec, PortConfig, ServiceSpec, TaskSpec, replicas_of
+from swarmtui.objects.specs import ContainerSpec, ServiceSpec, TaskSpec, replicas_of
 from swarmtui.objects.states import RestartCondition, Runtime
 from swarmtui.objects.templates import as_template, check_template
 from swarmtui.parsing.env_file import read_env_file
 from swarmtui.parsing.tables import as_choice
 from swarmtui.parsing.text_files import invalid_utf8_message
-from swarmtui.project.compose.deploy import check_constraint, parse_preference
+from swarmtui.project.compose.deploy import parse_preference
 from swarmtui.project.compose.modes import with_setting
-from swarmtui.project.compose.ports import parse_container_port, parse_port
 from swarmtui.project.compose.resources import parse_pids
 from swarmtui.project.compose.service import ServiceInputs
 
 Spec = ServiceSpec
 E = TypeVar("E", bound=enum.StrEnum)
-
-# Matches the ways to ask for any free published port: `0:80`, `ADDRESS::80`, `ADDRESS:0:80` and `published=0`.
-_ANY_PUBLISHED_PORT = re.compile(r"^0:|^[\w.]+:0?:|\bpublished=0\b")
-PUBLISH_RM = option(
-    "--publish-rm",
-    "Stop publishing this target port, or else this published port",
-    metavar="PORT",
-    repeated=True,
-    reader=parse_port_number,
-)
 
 
 def enum_parser(choices: type[E]) -> Callable[[str], E]:
@@ -73,50 +62,6 @@ def parse_env(text: str) -> str:
         raise ValueError(f"invalid variable {text!r}: expected KEY=VALUE")
     check_template(text)
     return text
-
-
-def parse_published(text: str) -> PortConfig:
-    """Parse a port in Docker's short form, or in its long form `published=8080,target=80,protocol=tcp,mode=ingress`."""
-    if _ANY_PUBLISHED_PORT.search(text):
-        raise ValueError(f"{text!r}: a free port is chosen only for a project's file; give a port, as in 8080:auto")
-    return parse_port(_short_form(text, is_container=False))
-
-
-def _parse_container_published(text: str) -> PortConfig:
-    return parse_container_port(_short_form(text, is_container=True))
-
-
-def _short_form(text: str, is_container: bool) -> str:
-    """Convert a port in Docker's long form to the short form. Other text is returned unchanged."""
-    if "=" not in text:
-        return text
-    fields = dict(pair.partition("=")[::2] for pair in text.split(","))
-    unknown_keys = set(fields) - {"published", "target", "protocol", "mode"}
-    required_key = "target" if is_container else "published"
-    if unknown_keys or required_key not in fields:
-        raise ValueError(f'invalid port {text!r}: expected "published=8080,target=80" or 8080:80')
-    if fields.get("mode", "ingress") != "ingress":
-        raise ValueError(f"invalid port {text!r}: only mode=ingress is supported")
-    return f"{fields.get('published', '0')}:{fields.get('target', 'auto')}/{fields.get('protocol', 'tcp')}"
-
-
-def check_published(text: str) -> str:
-    """Accept a port of a container or of a process. `_parse_ports` parses it, once the kind of task is known."""
-    try:
-        _parse_container_published(text)
-    except ValueError:
-        parse_published(text)
-    return text
-
-
-PUBLISH_ADD = option("--publish-add", "Publish a port", metavar="PORT", repeated=True, reader=check_published)
-PUBLISH = option(
-    "-p --publish",
-    "Publish a port: 8080:80; for a process also 8080:auto, and with 8000:8000 it listens on the port directly",
-    metavar="PORT",
-    repeated=True,
-    reader=check_published,
-)
 
 
 def parse_command(text: str) -> tuple[str, ...]:
@@ -197,7 +142,7 @@ UPDATE: tuple[Parameter, ...] = (
     ),
     option("--container-label-rm", "Remove a task label", metavar="KEY", repeated=True),
     option("--constraint-add", "Add a constraint", metavar="EXPR", repeated=True, reader=check_constraint),
-    option("--constraint-rm", "Remove a constraint", metavar="EXPR", repeated=True, reader=check_constraint),
+    option("--constraint-rm", "Remove a constraint", metavar="EXPR", repeated=True),
     option("--placement-pref-add", "Add a preference", metavar="PREF", repeated=True, reader=parse_preference),
     option("--placement-pref-rm", "Remove a preference", metavar="PREF", repeated=True, reader=parse_preference),
     PUBLISH_ADD,
@@ -279,7 +224,7 @@ def build_spec(
         warn(warning)
     # A constraint keeps its spelling, because the docker command removes one only by its exact text.
     placement = attrs.evolve(spec.task_template.placement, constraints=constraints, preferences=preferences)
-    spec = _with_ports(spec, _parse_ports(arguments.repeated(PUBLISH), is_container))
+    spec = with_ports(spec, parse_ports(arguments.repeated(PUBLISH), is_container))
     template = attrs.evolve(spec.task_template, placement=placement)
     return _check_fixed_port(attrs.evolve(spec, task_template=with_image_label(template)))
 
@@ -302,7 +247,7 @@ def updated_spec(spec: Spec, arguments: Arguments, inputs: ServiceInputs = NO_IN
     placement = spec.task_template.placement
     placement = attrs.evolve(
         placement,
-        constraints=_edit_list(placement.constraints, arguments, "constraint", parse_constraint),
+        constraints=_edited_constraints(placement.constraints, arguments),
         preferences=_edit_list(placement.preferences, arguments, "placement_pref"),
     )
     force_update = spec.task_template.force_update
@@ -313,7 +258,7 @@ def updated_spec(spec: Spec, arguments: Arguments, inputs: ServiceInputs = NO_IN
     )
     new_spec = attrs.evolve(spec, labels=_edit_labels(spec.labels, arguments, "label"), task_template=template)
     new_spec = _with_common_options(new_spec, arguments)
-    new_spec = _with_ports(new_spec, _edited_ports(spec, arguments))
+    new_spec = with_ports(new_spec, edited_ports(spec, arguments))
     template = with_image_label(new_spec.task_template, before=spec.task_template)
     return _check_fixed_port(attrs.evolve(new_spec, task_template=template))
 
@@ -380,47 +325,11 @@ def _with_given_options(instance: Any, arguments: Arguments, **options: str) -> 
     return attrs.evolve(instance, **changes)
 
 
-def _parse_ports(texts: Iterable[str], is_container: bool) -> tuple[PortConfig, ...]:
-    parse = _parse_container_published if is_container else parse_published
-    try:
-        return tuple(map(parse, texts))
-    except ValueError as error:
-        raise WrongUsage(str(error)) from None
-
-
-def _with_ports(spec: Spec, ports: tuple[PortConfig, ...]) -> Spec:
-    """Replace the spec's ports. Raises WrongUsage if two of them are published at the same place."""
-    published = [port.binding for port in ports if not port.published_range]
-    duplicate = next((port[0] for port in published if published.count(port) > 1), None)
-    if duplicate is not None:
-        raise WrongUsage(f"port {duplicate} is published twice")
-    return attrs.evolve(spec, endpoint_spec=attrs.evolve(spec.endpoint_spec, ports=ports))
-
-
-def _edited_ports(spec: Spec, arguments: Arguments) -> tuple[PortConfig, ...]:
-    """Apply --publish-add and --publish-rm. An added port replaces one with the same published port and protocol.
-
-    In Docker, --publish-rm names a target port. A process rarely has a fixed target port, so a number that matches no
-    target port is taken as a published port.
-    """
-    added = [_as_fixed(port) for port in _parse_ports(arguments.repeated(PUBLISH_ADD), spec.task_template.is_container)]
-    removed = set(arguments.repeated(PUBLISH_RM))
-    replaced = {(port.published_port, port.protocol) for port in added}
-    removed_published = removed - {port.target_port for port in spec.endpoint_spec.ports}
-    remaining = (
-        port
-        for port in spec.endpoint_spec.ports
-        if port.target_port not in removed and port.published_port not in removed_published
-    )
-    kept_ports = [port for port in remaining if (port.published_port, port.protocol) not in replaced]
-    return (*kept_ports, *added)
-
-
-def _as_fixed(port: PortConfig) -> PortConfig:
-    """Return the port with a fixed published port. An update cannot choose a free one, so `80` means `80:80`."""
-    if port.published_range not in ((), ANY_PORT):
-        raise WrongUsage(f"--publish-add cannot choose a free port; give one, as in 8080:{port.target_port}")
-    return attrs.evolve(port, published_range=())
+def _edited_constraints(constraints: Sequence[str], arguments: Arguments) -> tuple[str, ...]:
+    for text in arguments.get_texts("constraint_rm"):
+        if text not in constraints:  # one that is stored can be removed even if it is malformed
+            _check_usage(check_constraint, text)
+    return _edit_list(constraints, arguments, "constraint", lambda text: parse_constraint(text) or text)
 
 
 def _edit_list(
@@ -490,7 +399,11 @@ def _check_command(args: Sequence[str]) -> None:
     if args and not args[0]:
         raise WrongUsage("the command must name a program; its first argument is empty")
     for word in args:
-        try:
-            check_template(word)
-        except ValueError as error:
-            raise WrongUsage(str(error)) from None
+        _check_usage(check_template, word)
+
+
+def _check_usage(check: Callable[[str], object], text: str) -> None:
+    try:
+        check(text)
+    except ValueError as error:
+        raise WrongUsage(str(error)) from None

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 
-from swarmtui.client.changes import resume_update, roll_back
+from swarmtui.client.changes import create_service, resume_update, roll_back
 from swarmtui.commands.framework.command import (
     YES,
     Arguments,
@@ -16,18 +16,17 @@ from swarmtui.commands.framework.command import (
     flag,
     positional,
 )
-from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.output import Inspection, Line, Note
 from swarmtui.commands.images.newer_images import newer_images
-from swarmtui.commands.images.pins import refuse_image_of_other_checkout, refuse_rollback_without_image
+from swarmtui.commands.images.pins import refuse_image_of_other_checkout
 from swarmtui.commands.logs.task_output import LOG_FOREIGN, LOG_OPTIONS, show_logs
+from swarmtui.commands.options.ports import PUBLISH_ADD
 from swarmtui.commands.options.scale import SCALES
 from swarmtui.commands.options.secrets import make_id_resolver
 from swarmtui.commands.options.service import (
     CREATE,
     FOREIGN,
-    PUBLISH_ADD,
     UPDATE,
     build_spec,
     scaled_spec,
@@ -52,9 +51,9 @@ from swarmtui.commands.services.spec_change import change_spec
 from swarmtui.commands.verbs.service_listings import SERVICES
 from swarmtui.commands.waiting.services import wait_for_changed_services, wait_for_services
 from swarmtui.objects.constraints import spelling_warnings
-from swarmtui.objects.identifiers import new_id, random_service_name
+from swarmtui.objects.identifiers import random_service_name
 from swarmtui.objects.image_pins import uses_same_image
-from swarmtui.objects.operations import Create, Remove, Transaction
+from swarmtui.objects.operations import Remove, Transaction
 from swarmtui.objects.records import Cluster, Service
 from swarmtui.objects.renewal import NO_RENEWAL, Renewal
 from swarmtui.objects.specs import ServiceSpec
@@ -91,8 +90,7 @@ async def run_create(context: Context, arguments: Arguments) -> None:
     if spec.task_template.is_container:
         spec = (await with_chosen_ports(context, {name: spec}))[name]
     with_secret_and_config_ids = await make_id_resolver(context, arguments)
-    service = Service(id=new_id(), spec=with_secret_and_config_ids(spec))
-    await context.cluster.transact(Transaction((Create(service),)))
+    service = await create_service(context.cluster, with_secret_and_config_ids(spec))
     context.out.show(Line(service.id, "ID"))
     if not arguments.get_flag("detach"):
         await wait_for_services(context, [service], quiet=arguments.get_flag("quiet"))
@@ -158,11 +156,7 @@ async def _update_with_image(context: Context, word: str, change: Callable[[Serv
 async def run_rollback(context: Context, arguments: Arguments) -> None:
     word = arguments.value(SERVICE)
     current = find_service(word, (await fetch(context, "service")).services)
-    await refuse_rollback_without_image(context, current)
-    try:
-        service = await roll_back(context.cluster, current)
-    except ValueError as error:
-        raise CommandFailed(str(error)) from None
+    service = await roll_back(context.cluster, current, context.cluster.directory, context.place.environment)
     context.out.show(Line(word))
     await _wait_for_update(context, arguments, service)
 

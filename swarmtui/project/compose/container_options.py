@@ -10,7 +10,6 @@ from typing import Any
 import attrs
 
 from swarmtui.objects.engine_options import shared_namespaces, volume_owners
-from swarmtui.objects.notations import check_signal
 from swarmtui.objects.specs import ContainerSpec, Dependency, Hook
 from swarmtui.parsing.command_text import read_container_argv
 from swarmtui.parsing.env_file import read_env_file
@@ -22,7 +21,6 @@ _OTHER_KEYS = ("platform", "pull_policy", "post_start", "pre_stop", "label_file"
 CONTAINER_KEYS = (*(key for key in keys_below(ENGINE_KEYS) if key != "deploy"), *_OTHER_KEYS)
 
 _SECURITY = "HostConfig.SecurityOpt"
-_REAL_TIME_SIGNAL = re.compile(r"RTMIN(\+([1-9]|1[0-5]))?|RTMAX(-([1-9]|1[0-4]))?")
 _pull_policy = pattern_reader(
     r"always|never|build|missing|if_not_present|refresh|daily|weekly|every_(\d{1,9}[wdhms])+",
     "always, never, missing, build, daily, weekly or an interval such as every_12h",
@@ -79,12 +77,6 @@ def with_implied_dependencies(declared: tuple[Dependency, ...], spec: ContainerS
     implied = {name: Dependency(name, restart=key != "volumes_from") for name, key in shared_services(spec).items()}
     declared_names = {dependency.service for dependency in declared}
     return (*declared, *(dependency for name, dependency in implied.items() if name not in declared_names))
-
-
-def check_container_signal(value: str | int) -> str:
-    """Validate a container's signal name. Linux's real-time signals are allowed even if this machine lacks them."""
-    name = str(value).strip().upper().removeprefix("SIG")
-    return f"SIG{name}" if _REAL_TIME_SIGNAL.fullmatch(name) else check_signal(value)
 
 
 def _security_fields(options: list[str], read: Callable[[str], str]) -> dict[str, Any]:

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from swarmtui.objects.constraints import is_label_key, parse_constraint, spelling_warnings
+from swarmtui.objects.constraints import check_constraint, is_label_key, parse_constraint, spelling_warnings
 from swarmtui.objects.quantities import parse_duration_ns
 from swarmtui.objects.specs import REPLICAS_MAX, Placement, RestartPolicy, UpdateConfig
 from swarmtui.objects.states import FailureAction, RestartCondition, UpdateOrder
-from swarmtui.parsing.tables import FileTable, as_choice, as_integer, as_text, describe_value, typo_hint
+from swarmtui.parsing.tables import FileTable, as_choice, as_integer, as_text, describe_value
 from swarmtui.project.compose.keys import UPDATE_KEYS
 
 ATTEMPTS_MAX = 2**31 - 1
@@ -19,8 +19,6 @@ _RESTARTS = {
     "unless-stopped": RestartCondition.ANY,
     "on-failure": RestartCondition.ON_FAILURE,
 }
-
-_CONSTRAINT_KEYS = ("node.id", "node.hostname", "node.ip", "node.role", "node.platform.os", "node.platform.arch")
 
 
 def read_restart_policy(service: FileTable, deploy: FileTable) -> RestartPolicy:
@@ -74,20 +72,6 @@ def _parse_preferences(value: Any) -> tuple[str, ...]:
     if not isinstance(value, list) or not all(isinstance(item, dict) and set(item) == {"spread"} for item in value):
         raise ValueError(f'must be a list such as [{{ spread = "node.labels.zone" }}], not {describe_value(value)}')
     return tuple(check_spread_label(as_text(item["spread"])) for item in value)
-
-
-def check_constraint(text: str) -> str:
-    """Validate a constraint such as `node.labels.zone != c`, and return it. Unlike Docker, reject unknown keys."""
-    constraint = parse_constraint(text)
-    if constraint is None or not constraint.value:
-        raise ValueError(f'invalid constraint {text!r}: expected == or !=, as in "node.labels.zone != c"')
-    key = constraint.key
-    if key.lower() not in _CONSTRAINT_KEYS and not is_label_key(key):
-        hint = typo_hint(key, [*_CONSTRAINT_KEYS, "node.labels.NAME"])
-        raise ValueError(f"invalid constraint {text!r}: unknown key {key!r}; {hint}")
-    if key.lower() == "node.role" and constraint.value.lower() not in ("manager", "worker"):
-        raise ValueError(f"invalid constraint {text!r}: node.role must be manager or worker")
-    return text
 
 
 def check_spread_label(text: str) -> str:

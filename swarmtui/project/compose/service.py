@@ -15,7 +15,7 @@ from swarmtui.objects.fixed_ports import why_limited_to_one_task
 from swarmtui.objects.health import checks_task_port, needs_task_port
 from swarmtui.objects.image_label import image_label
 from swarmtui.objects.jobs import check_job
-from swarmtui.objects.notations import check_service_name, check_signal, merge_env
+from swarmtui.objects.notations import check_container_signal, check_service_name, check_signal, merge_env
 from swarmtui.objects.quantities import parse_duration_ns
 from swarmtui.objects.secret_references import CONFIG, SECRET, reference_errors
 from swarmtui.objects.specs import ContainerSpec, EndpointSpec, ServiceSpec, TaskSpec
@@ -35,7 +35,6 @@ from swarmtui.parsing.tables import (
 )
 from swarmtui.parsing.text_files import invalid_utf8_message
 from swarmtui.project.compose.container_options import (
-    check_container_signal,
     skip_container_options,
     with_container_options,
     with_implied_dependencies,

@@ -7,6 +7,8 @@ from types import SimpleNamespace
 import attrs
 import pytest
 
+from swarmtui.client import Refused
+from swarmtui.client.checks import refuse_new_mistakes
 from swarmtui.commands.docker_api.fields import service_shape
 from swarmtui.commands.docker_api.messages import ApiError
 from swarmtui.commands.docker_api.posted_spec import check_spec, read_spec
@@ -28,6 +30,7 @@ def body(task=None, **container):
 def read(posted, runtime=Runtime.CONTAINER):
     spec = read_spec(posted, runtime, NETWORKS, MANIFEST)[0]
     check_spec(spec)
+    refuse_new_mistakes(spec)
     return spec
 
 
@@ -51,7 +54,7 @@ def read(posted, runtime=Runtime.CONTAINER):
     ],
 )
 def test_an_invalid_spec_is_refused(posted, message):
-    with pytest.raises(ApiError, match=message):
+    with pytest.raises((ApiError, Refused), match=message):
         read(posted)
 
 
@@ -104,7 +107,7 @@ def test_any_value_in_any_field_is_refused_or_survives_a_round_trip(runtime):
         for change in with_each_field(service_shape(True), value):
             try:
                 spec = read(overlaid(body(Args=["run"]), change), runtime)
-            except ApiError:
+            except (ApiError, Refused):
                 continue
             accepted += 1
             assert spec_json(read(spec_json(spec, MANIFEST), runtime), MANIFEST) == spec_json(spec, MANIFEST), change

@@ -4,9 +4,12 @@ from __future__ import annotations
 
 import json
 import shutil
+import time
 
 import pytest
 
+from swarmtui.client.changes import change_service
+from swarmtui.objects.updates import apply_rollback
 from tests.support.real_engine.container_engine import IMAGE, OwnEngine, why_unavailable
 from tests.support.waiting import wait_for
 from tests.system.cluster.containers.projects import compose
@@ -164,7 +167,8 @@ def test_a_rollback_that_was_not_refused_pauses_instead_of_running_the_newer_ima
     built.up("two")
     built.wait_until_settled()
     engine.docker("rmi", built.tags()["one"])
-    project.ask(lambda cluster: cluster.services.rollback("web"))
+    web = project.ask(lambda cluster: cluster.services.inspect("web"))
+    project.ask(lambda cluster: change_service(cluster, web, lambda service: apply_rollback(service, time.time())))
     wait_for(lambda: "rollback_paused" in built.run("service", "inspect", "web").stdout, "a pause")
     assert "is no longer on the engine" in built.run("service", "ps", "--no-trunc", "web").stdout
     built.up("three")
