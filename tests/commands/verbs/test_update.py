@@ -8,6 +8,7 @@ import attrs
 import pytest
 import trio
 
+from swarmtui.client import Refused
 from swarmtui.commands.framework.command import Context, Place
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.commands.framework.output import CollectedOutput, Line
@@ -40,7 +41,7 @@ async def test_policy_options_keep_the_settings_that_are_not_given(run_command, 
 @pytest.mark.parametrize("words", ["service rollback -d web", "service update -d --rollback web"])
 async def test_rollback_swaps_the_current_and_previous_specs(run_command, cluster, words):
     await run_command("service create -d --name web --replicas 2 -- x")
-    with pytest.raises(CommandFailed, match="service web has no previous spec to roll back to"):
+    with pytest.raises(Refused, match="service web has no previous spec to roll back to"):
         await run_command(words)
     await run_command("service update -d --replicas 4 --env-add A=1 web")
     changed = cluster.service("web").spec
