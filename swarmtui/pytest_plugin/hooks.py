@@ -25,17 +25,23 @@ class _Test:
     running: RunningCluster
     began: float
     earlier_fault_count: int
+    has_body_ended: bool = False
+    has_failed_subtest: bool = False
     is_failed_by_plugin: bool = False  # the body passed, but a fault missed or a task used an old port
     is_reset: bool = False  # the cluster was reset, and another test may use it
     reset_error: str = ""
     port_uses: list[OldPortUse] = attrs.Factory(list)
 
-    def judge_new_port_uses(self) -> str:
-        """Keep the new uses for the report, and return why they fail the test, or ""."""
+    def read_port_uses(self) -> list[OldPortUse]:
+        """Return all uses of replaced ports during this test so far."""
+        self.port_uses += self.running.port_uses.take()
+        return self.port_uses
+
+    def end_body(self) -> str:
+        """Note that the test's function has ended, and return why the uses of replaced ports fail it, or ""."""
+        self.has_body_ended = True
         self.running.allowed_uses.check_ports()
-        new_uses = self.running.port_uses.take()
-        self.port_uses += new_uses
-        return self.running.old_ports.judge(new_uses, self.running.cluster.directory)
+        return self.running.old_ports.judge(self.read_port_uses(), self.running.cluster.directory)
 
 
 class FixtureHooks:
@@ -83,7 +89,7 @@ class FixtureHooks:
         try:
             result = yield
         finally:
-            problem = self._test.judge_new_port_uses() if self._test is not None else ""
+            problem = self._test.end_body() if self._test is not None else ""
         if problem and self._test is not None:
             self._test.is_failed_by_plugin = True
             pytest.fail(problem, pytrace=False)
@@ -98,12 +104,20 @@ class FixtureHooks:
         if report.when == "call" and test.is_failed_by_plugin and hasattr(report, "wasxfail"):
             report.outcome = "failed"  # the test's body passed, so this is not the failure that xfail expects
             del report.wasxfail
-        if report.failed:
+        # A subtest is reported while its test still runs. pytest fails that test for it only after this hook.
+        is_subtest = report.when == "call" and not test.has_body_ended
+        if is_subtest and report.failed:
+            test.has_failed_subtest = True
+        will_fail = report.when == "call" and not is_subtest and test.has_failed_subtest
+        if report.failed or will_fail:
             if test.running.notes:
                 report.sections.append(("swarmtui start", "\n".join(test.running.notes)))
-            if port_uses := [*test.port_uses, *test.running.port_uses.take()]:
+            if port_uses := test.read_port_uses():
                 report.sections.append(("swarmtui refusals", "\n".join(map(str, port_uses))))
-            report.sections.extend(report_sections(test.running.cluster, test.began, test.earlier_fault_count))
+            cluster = test.running.cluster
+            report.sections.extend(
+                report_sections(cluster, test.began, test.earlier_fault_count, is_over=not is_subtest)
+            )
         return report
 
     @pytest.hookimpl(wrapper=True)

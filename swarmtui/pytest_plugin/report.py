@@ -13,7 +13,7 @@ from swarmtui.commands.framework.docker_text import counted
 from swarmtui.objects.events import EventKind
 from swarmtui.pytest_plugin.reset import HOST_TIMEOUT_S
 from swarmtui.util.screen_text import plain_line
-from swarmtui.wire.host_calls import FaultReport, Power, PowerAction
+from swarmtui.wire.host_calls import FaultReport, NodePower, Power, PowerAction
 
 OUTPUT_LINES_MAX = 200  # per task
 FILE_TIME_ERROR_S = 2.0  # some file systems round times by this much
@@ -36,11 +36,16 @@ def describe_misses(faults: Sequence[FaultReport]) -> list[str]:
     return [f"{fault.text}: {warning}" for fault in faults for warning in fault.warnings]
 
 
-def report_sections(cluster: BlockingCluster, began: float, earlier_fault_count: int) -> Iterator[tuple[str, str]]:
-    """Yield titles and texts. `earlier_fault_count` is the number of network faults that earlier tests injected."""
+def report_sections(
+    cluster: BlockingCluster, began: float, earlier_fault_count: int, *, is_over: bool
+) -> Iterator[tuple[str, str]]:
+    """Yield titles and texts. `earlier_fault_count` is the number of network faults that earlier tests injected.
+
+    Nothing in the cluster is changed unless the test `is_over`.
+    """
     for title, lines in (
         ("swarmtui faults", _fault_lines(cluster, began, earlier_fault_count)),
-        ("swarmtui output", _output_lines(cluster, began)),
+        ("swarmtui output", _output_lines(cluster, began, is_over)),
     ):
         section_lines: list[str] = []
         try:
@@ -64,8 +69,12 @@ def _fault_lines(cluster: BlockingCluster, began: float, earlier_fault_count: in
     yield from describe_misses(faults)
 
 
-def _output_lines(cluster: BlockingCluster, began: float) -> Iterator[str]:
-    _wake_nodes(cluster)
+def _output_lines(cluster: BlockingCluster, began: float, is_over: bool) -> Iterator[str]:
+    off_nodes = [node for node in cluster.host.report(HOST_TIMEOUT_S).nodes if node.power is not Power.RUNNING]
+    if off_nodes and not is_over:
+        yield f"cannot be read while {off_nodes[0].name} is {off_nodes[0].power}"
+        return
+    _wake_nodes(cluster, off_nodes)
     lines: list[tuple[float, str, str]] = []
     for task in cluster.tasks.list():
         if not task.node_id:
@@ -85,10 +94,9 @@ def _output_lines(cluster: BlockingCluster, began: float) -> Iterator[str]:
         yield f"{at - began:7.3f} s  {name:{width}} | {text}"
 
 
-def _wake_nodes(cluster: BlockingCluster) -> None:
+def _wake_nodes(cluster: BlockingCluster, nodes: Sequence[NodePower]) -> None:
     """Start or resume the nodes, because a task's output is read through its node. Other faults stay, for `--pdb`."""
-    for node in cluster.host.report(HOST_TIMEOUT_S).nodes:
-        if node.power is not Power.RUNNING:
-            action: PowerAction = "resume" if node.power is Power.PAUSED else "start"
-            with suppress(ClientError):
-                cluster.host.power(node.name, action)
+    for node in nodes:
+        action: PowerAction = "resume" if node.power is Power.PAUSED else "start"
+        with suppress(ClientError):
+            cluster.host.power(node.name, action)

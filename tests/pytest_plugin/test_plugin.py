@@ -273,3 +273,23 @@ def test_a_service_that_exits_with_0_after_a_fault_runs_in_the_next_test(tmp_pat
     run = run_pytest(tmp_path, HELPERS + EXITS, files={"compose.yaml": project() + "".join(waiting)})
     assert (run.passed, run.problems) == (3, {})
     assert run.clusters["test_without_a_fault"] == run.clusters["test_with_a_fault"]
+
+
+@pytest.mark.slow
+def test_the_report_of_a_failed_subtest_leaves_the_faults_alone(tmp_path: Path) -> None:
+    tests = """
+def report_failure(request):  # as pytest 9 does for a subtest
+    call = pytest.CallInfo.from_call(lambda: 1 / 0, "call")
+    return dict(request.node.ihook.pytest_runtest_makereport(item=request.node, call=call).sections)
+
+def test_subtests(cluster, request):
+    wait_for(lambda: "got hello" in report_failure(request).get("swarmtui output", ""), "the output")
+    cluster.host.power("n1", "pause")
+    sections = report_failure(request)
+    assert cluster.host.report().nodes[0].power == "paused"
+    assert "n1" in sections["swarmtui faults"]
+    assert sections["swarmtui output"] == "cannot be read while n1 is paused"
+"""
+    run = run_pytest(tmp_path, HELPERS + tests, "-rP", files={"compose.yaml": project()})
+    assert (run.problems, run.passed) == ({}, 1)
+    assert "got hello" in run.output  # the report of the whole test has what the subtest's lacks
