@@ -287,11 +287,12 @@ class TaskRunner:
         """The engine's address and the container's ID, or two empty strings if there is no container."""
         return self._workload.engine_and_container_id if self._workload is not None else ("", "")
 
-    def _on_progress(self, text: str, trouble: str = "", pull: str = "") -> None:
+    def _on_progress(self, text: str, trouble: str = "", pull: str = "", *, is_stopped: bool = False) -> None:
         """Report an executor's progress. Health checks pause while `trouble`, such as an engine outage, is set."""
         if self.status.state.is_terminal:
             return
         self._health.set_paused(bool(trouble))
+        self._status.note(stopped_from_outside=is_stopped)
         state = self.status.state
         pid = self.status.pid
         if trouble:

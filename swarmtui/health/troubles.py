@@ -190,6 +190,20 @@ def exited_server_trouble(service: Service, convergence: Convergence) -> Trouble
     return Trouble(name, TroubleKind.EXITED, detail, f"see: swarmtui logs {name}", Wording.DID)
 
 
+def stopped_container_trouble(service: Service, convergence: Convergence) -> Trouble | None:
+    """Return a trouble if another program has stopped a task's container for good.
+
+    Many servers then exit with code 0, like a one-shot that has done its work.
+    """
+    if service.is_job:
+        return None
+    for slot in convergence.accounts:
+        if slot.is_wanted and slot.final is not None and slot.final.status.stopped_from_outside:
+            detail = f"{slot.final.name} was stopped by another program, and will not be restarted"
+            return Trouble(service.name, TroubleKind.EXITED, detail, f"start it with: swarmtui start {service.name}")
+    return None
+
+
 def no_node_trouble(convergence: Convergence) -> Trouble | None:
     """Return a trouble if a global service publishes a port, and no node may run it."""
     if not convergence.needs_node:

@@ -19,6 +19,7 @@ from swarmtui.health.troubles import (
     diagnose_service,
     exited_server_trouble,
     no_node_trouble,
+    stopped_container_trouble,
     worst_first,
 )
 from swarmtui.objects.records import Node, Service, Task
@@ -110,7 +111,10 @@ def find_troubles(verdicts: Sequence[ServiceVerdict], host: HostReport | None, n
     for verdict in verdicts:
         convergence = verdict.convergence
         trouble = (
-            verdict.trouble(now) or exited_server_trouble(verdict.service, convergence) or no_node_trouble(convergence)
+            verdict.trouble(now)
+            or stopped_container_trouble(verdict.service, convergence)
+            or exited_server_trouble(verdict.service, convergence)
+            or no_node_trouble(convergence)
         )
         if trouble is not None:
             troubles.append(trouble)

@@ -160,6 +160,7 @@ class TaskStatus:
     detail_with_constraints: str = ""  # if no node fits a task with placement constraints: `detail`, but quoting them
     paused_at: float = 0.0  # when the user paused the task, in epoch seconds; 0 unless it is paused now
     ended_by_user: bool = False  # whether the user killed or stopped it, which is a fault and not a crash
+    stopped_from_outside: bool = False  # whether another program has stopped its container, as `docker stop` does
 
 
 @attrs.frozen(kw_only=True)

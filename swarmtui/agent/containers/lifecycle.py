@@ -382,7 +382,8 @@ class ContainerWorkload:
             deadline = trio.current_time() + limit_s
             started_at = state.get("StartedAt")
             if self._is_interrupted:
-                self._on_progress("waits for its container to start again", "its container was stopped from outside")
+                trouble = "its container was stopped from outside"
+                self._on_progress("waits for its container to start again", trouble, is_stopped=True)
                 self._is_reported_stopped = True
             while True:
                 state = await self._inspect_state() or {}
@@ -482,7 +483,8 @@ class ContainerWorkload:
         with trio.move_on_after(spec.stop_grace_period_ns / SECOND_NS):
             try:
                 self._is_stop_requested = True  # The hook itself may make the container exit.
-                await run_hooks(self._engine, self._id, "pre_stop", spec.pre_stop)
+                if not self._is_reported_stopped:
+                    await run_hooks(self._engine, self._id, "pre_stop", spec.pre_stop)
             except (EngineAway, EngineRefused) as error:
                 self._on_progress(f"stopping anyway: {error}")
         grace_s = spec.stop_grace_period_ns / SECOND_NS

@@ -95,12 +95,13 @@ class OnProgress(Protocol):
 
     `trouble` names an outside problem, such as an unreachable engine. The next call without `trouble` clears it.
     `pull` is the progress of an image pull, which `text` then describes.
+    `is_stopped` says that the trouble is that another program has stopped the task's container.
     """
 
-    def __call__(self, text: str, trouble: str = "", pull: str = "") -> None: ...
+    def __call__(self, text: str, trouble: str = "", pull: str = "", *, is_stopped: bool = False) -> None: ...
 
 
-def ignore_progress(text: str, trouble: str = "", pull: str = "") -> None:
+def ignore_progress(text: str, trouble: str = "", pull: str = "", *, is_stopped: bool = False) -> None:
     """Discard a progress message."""
 
 

@@ -6,6 +6,7 @@ Each service that the command selects gets the first action that applies:
     CREATE      the cluster does not have it
     UPDATE      its entry in the file has changed, or the value of one of its secrets or configs has
     RUN_AGAIN   it has finished or failed for good, an earlier `up` left it out, or it is stopped and is to start;
+                or another program has stopped one of its containers;
                 or, unless one of the next two applies, its update is paused
     RECREATE    its image's tag names a newer image, or --force-recreate was given
     RESTART     this shell's PATH leads to another program
@@ -36,6 +37,7 @@ from swarmtui.commands.apply.records import needs_write
 from swarmtui.commands.apply.steps import (
     Action,
     ApplyPlan,
+    EndTask,
     LeaveOut,
     MarkerFile,
     RemoveOrphans,
@@ -46,6 +48,7 @@ from swarmtui.commands.apply.steps import (
 )
 from swarmtui.commands.framework.refusal import CommandRefusal, RefusalReason
 from swarmtui.engine.one_writer import how_to_allow
+from swarmtui.health.troubles import stopped_container_trouble
 from swarmtui.health.verdict import ServiceVerdict
 from swarmtui.objects.dependencies import dependency_graph, starting_order, topological_groups
 from swarmtui.objects.fixed_ports import why_limited_to_one_task
@@ -229,6 +232,8 @@ def _action_for_same_spec(
     # As in Compose, a finished migration runs again. `up --restore`, however, keeps what the backup had completed.
     if verdict.has_ended and not (request.is_restore and verdict.has_completed):
         return Action.RUN_AGAIN, "it has ended", replace(run_again, tasks_to_revive=verdict.tasks)
+    if stopped_container_trouble(service, verdict.convergence):
+        return Action.RUN_AGAIN, "a container was stopped", replace(run_again, tasks_to_revive=verdict.tasks)
     if _has_unrecorded_end(verdict) and not request.is_restore:
         return Action.RUN_AGAIN, "it has ended with the cluster", replace(run_again, replaces_running=True)
     return action, reason, run_again
@@ -290,7 +295,7 @@ def _refusal(facts: ApplyFacts, ending_orphans: Collection[Service], is_prepared
 
 
 def _preparation(request: ApplyRequest, facts: ApplyFacts, removed_orphans: Sequence[Service]) -> list[Step]:
-    """Return the steps that free the orphans' ports and data, and that note which stopped services are to start."""
+    """Return the steps that free the orphans' ports and data, and that let what was stopped start again."""
     steps: list[Step] = []
     for group in reversed(starting_order(facts.orphans_at_start, facts.tables.services)):
         steps += [LeaveOut(service, waits=True) for service in group if not service.stopped]
@@ -298,6 +303,9 @@ def _preparation(request: ApplyRequest, facts: ApplyFacts, removed_orphans: Sequ
         waits = request.verb is not Verb.DEPLOY  # Compose's `up` waits for them to stop, and `stack deploy` does not
         steps.append(RemoveOrphans(removed_orphans, waits=waits))
     steps += facts.old_tasks
+    for task in facts.tables.tasks:
+        if task.service_name in facts.wanted_specs and task.status.stopped_from_outside and is_runnable(task):
+            steps.append(EndTask(task))
     # A `start` of all services must not bring an orphan back on a database that has a new writer.
     for shared in facts.orphan_data:
         if shared.writer.is_database and not shared.is_running and shared.orphan not in removed_orphans:

@@ -60,6 +60,12 @@ class LeaveOut(Struct, frozen=True):
     waits: bool = False  # whether the next step waits until its tasks have stopped
 
 
+class EndTask(Struct, frozen=True):
+    """End a task whose container another program has stopped. Its node would first wait for that to start it again."""
+
+    task: Task
+
+
 class RemoveOrphans(Struct, frozen=True):
     services: Sequence[Service]
     waits: bool  # whether each service must have stopped before its dependencies are removed
@@ -79,7 +85,7 @@ class MarkerFile(enum.Enum):
     SERVICES = enum.auto()  # the directories of the volumes, and which file each secret or config came from
 
 
-Step = MarkerFile | LeaveOut | RemoveOrphans | OldTask | NewValue | PortMove | WriteServices
+Step = MarkerFile | LeaveOut | EndTask | RemoveOrphans | OldTask | NewValue | PortMove | WriteServices
 """An `OldTask` is waited for, a `NewValue` is stored, and a `PortMove` takes the port from its stopped owner."""
 
 

@@ -29,7 +29,7 @@ CONCURRENT_REQUESTS_MAX = 32
 async def run_container(context: Context, service: ServiceSpec, request: RunOverrides, project: Project) -> int:
     """Run a one-off container of the service in the foreground, and return its exit code."""
 
-    def show_note(text: str, trouble: str = "", pull: str = "") -> None:
+    def show_note(text: str, trouble: str = "", pull: str = "", *, is_stopped: bool = False) -> None:
         context.out.show(Note(text))
 
     shell = context.place.environment

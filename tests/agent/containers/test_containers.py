@@ -43,7 +43,7 @@ class ProgressLog:
         self.texts: list[str] = []
         self.trouble = ""
 
-    def __call__(self, text: str, trouble: str = "", pull: str = "") -> None:
+    def __call__(self, text: str, trouble: str = "", pull: str = "", *, is_stopped: bool = False) -> None:
         self.texts.append(text)
         self.trouble = trouble
 

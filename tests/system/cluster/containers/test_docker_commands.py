@@ -65,6 +65,41 @@ def test_the_restart_policy_starts_a_killed_container_again(project: RealCluster
     assert engine.names() == ["shop-web-1"]
 
 
+def test_up_starts_the_containers_that_docker_has_just_stopped(project: RealCluster, engine: OwnEngine) -> None:
+    graceful = box(COUNT_STARTS, stop_grace_period="5s", stop_signal="SIGTERM")
+    services = {
+        "web": graceful | {"depends_on": ["killed"]},
+        "pair": graceful | {"deploy": {"replicas": 2}, "pre_stop": [{"command": "true"}]},
+        "always": graceful | {"restart": "always"},
+        "killed": box(COUNT_STARTS, stop_signal="SIGKILL"),
+    }
+    compose(project, services, name="shop")
+    project.run("up", "-d")
+    stopped = [f"shop-{name}-1" for name in services]
+    engine.docker("stop", *stopped)
+    project.run("up", "-d")
+    assert [engine.docker("exec", name, "cat", "/starts").stdout for name in stopped] == [b"ss"] * len(stopped)
+    assert engine.docker("exec", "shop-pair-2", "cat", "/starts").stdout == b"s"
+    assert "HEALTHY" in project.run("status").stdout.split()
+
+
+def test_a_container_that_docker_has_stopped_is_a_problem_and_a_one_shot_is_not(
+    project: RealCluster, engine: OwnEngine
+) -> None:
+    web = box(COUNT_STARTS, stop_grace_period="5s", stop_signal="SIGTERM")
+    compose(project, {"web": web, "migrate": box("true")}, name="shop")
+    project.run("up", "-d")
+    engine.docker("stop", "shop-web-1")
+    wait_for(lambda: not project.running("web"), "the task to end")
+    status = project.run("status").stdout
+    assert "web EXITED" in status
+    assert "web.1 was stopped by another program" in status
+    project.ask(lambda cluster: cluster.services.wait_healthy())  # as released: an exit with code 0 has completed
+    project.run("start", "web")
+    wait_starts(project, 2)
+    assert "HEALTHY" in project.run("status").stdout.split()
+
+
 def test_no_container_sees_or_changes_the_clusters_directory(project: RealCluster) -> None:
     project.directory /= "shop"
     project.directory.mkdir()
