@@ -17,6 +17,7 @@ from swarmtui.project.compose import keys as compose_keys
 from swarmtui.project.compose import watch as watching
 from swarmtui.project.compose.container_options import CONTAINER_KEYS
 from swarmtui.project.file_text import FileText
+from tests.system.docs import tables
 from tests.system.docs.commands_page import PAGE, page
 
 ROOT = Path(__file__).parents[3]
@@ -37,6 +38,12 @@ def test_the_commands_page_is_up_to_date() -> None:
 def test_the_commands_index_is_up_to_date() -> None:
     written = Path(index.FILE).read_text()
     assert written == index.render_index(REGISTRY, GROUPS), "write it anew: python -m tests.system.docs.commands_page"
+
+
+def test_the_generated_tables_are_up_to_date() -> None:
+    text = "".join(path.read_text() for path in tables.PAGES)
+    assert {name for _, name in tables.MARKED_TABLE.findall(text)} == set(tables.TABLES)
+    assert text == tables.with_current_tables(text), "write them anew: python -m tests.system.docs.tables"
 
 
 @pytest.mark.parametrize(("file", "heading"), KEYS)
