@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import asyncio
 import contextlib
 import io
 import os
+import signal
 import termios
 from collections.abc import Iterator
 
@@ -13,7 +15,7 @@ from textual.app import App
 from textual.drivers.linux_driver import LinuxDriver
 
 from swarmtui.console.terminal.hangup import send_sighup_on_terminal_loss
-from swarmtui.console.terminal.textual_internals import WindowSizeDriver, unhandled_error
+from swarmtui.console.terminal.textual_internals import WindowSizeDriver, is_in_application_mode, unhandled_error
 from swarmtui.util.window import window_size
 
 STANDARD_OUTPUT = 1
@@ -21,9 +23,35 @@ STANDARD_ERROR = 2
 
 
 class TolerantDriver(WindowSizeDriver):
-    """Ignores input that is not UTF-8, such as an old-style mouse report. Textual's own driver ends on it."""
+    """Survives SIGSTOP and stray input."""
+
+    def resume_application_mode(self) -> None:
+        """Set the terminal up again, for example after SIGCONT.
+
+        SIGSTOP leaves no chance to restore the terminal. Textual's own driver would then set it up a second time, and
+        take the raw mode for the one to restore.
+        """
+        if is_in_application_mode(self):
+            # Not in the signal handler, which may have interrupted a write to the terminal.
+            asyncio.get_running_loop().call_soon_threadsafe(self._restart_application_mode)
+        else:
+            super().resume_application_mode()
+
+    def _restart_application_mode(self) -> None:
+        if not is_in_application_mode(self):
+            return
+        try:
+            is_in_background = os.tcgetpgrp(self.fileno) != os.getpgrp()
+        except OSError:  # the terminal is gone, or has no job control
+            return
+        if is_in_background:  # the shell has taken the terminal, so wait for its `fg`
+            os.kill(os.getpid(), signal.SIGSTOP)
+        else:
+            self.suspend_application_mode()
+            super().resume_application_mode()
 
     def run_input_thread(self) -> None:
+        """Ignore input that is not UTF-8, such as an old-style mouse report. Textual's own driver ends on it."""
         while True:
             try:
                 return super().run_input_thread()

@@ -62,6 +62,11 @@ class SteadyModalScreen(ModalScreen[T]):
             super()._screen_resized(size)
 
 
+def is_in_application_mode(driver: LinuxDriver) -> bool:
+    """Whether the driver has set the terminal up, and has not restored it since."""
+    return driver._key_thread is not None and driver._key_thread.is_alive()
+
+
 def rebind(app: App[Any], key: str, action: str) -> None:
     app._bindings.key_to_bindings[key] = [Binding(key, action, show=False, priority=True)]
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import pty
 import select
+import signal
 import subprocess
 import sys
 import termios
@@ -12,6 +13,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
+import psutil
 import pytest
 
 from tests.support.waiting import wait_for
@@ -45,11 +47,13 @@ except IndexError:
     os.write(2, b"an error")
     print("the caller reports it")
 """
+ENTER_ALTERNATE_SCREEN = b"\x1b[?1049h"
 LEAVE_ALTERNATE_SCREEN = b"\x1b[?1049l"
 
 
 class Terminal:
-    def __init__(self, descriptor: int) -> None:
+    def __init__(self, descriptor: int, pid: int) -> None:
+        self.process = psutil.Process(pid)
         self.descriptor, self.output = descriptor, b""
 
     def type_until(self, keys: bytes, text: bytes) -> None:
@@ -76,7 +80,7 @@ def running(error_file: str = "") -> Iterator[Terminal]:
     environment = {**os.environ, "TERM": "xterm", "ERRORS": error_file}
     process = subprocess.Popen([sys.executable, "-c", PROGRAM], stdin=side, env=environment)
     try:
-        terminal = Terminal(main)
+        terminal = Terminal(main, process.pid)
         terminal.type_until(b"", b"waiting")
         yield terminal
     finally:
@@ -96,6 +100,17 @@ def test_an_error_while_drawing_restores_the_terminal_and_prints_nothing(termina
     terminal.type_until(b"", b"the caller reports it")
     assert b"IndexError" not in terminal.output
     assert LEAVE_ALTERNATE_SCREEN in terminal.output
+    assert termios.tcgetattr(terminal.descriptor)[3] & termios.ECHO
+
+
+@pytest.mark.parametrize("stop", [signal.SIGSTOP, signal.SIGTSTP])
+def test_the_terminal_is_restored_after_the_program_was_stopped_and_continued(terminal: Terminal, stop: int) -> None:
+    terminal.process.send_signal(stop)
+    wait_for(lambda: terminal.process.status() == psutil.STATUS_STOPPED, "the stop")
+    terminal.output = b""
+    terminal.process.send_signal(signal.SIGCONT)
+    terminal.type_until(b"", ENTER_ALTERNATE_SCREEN)
+    terminal.type_until(b"x", b"the caller reports it")
     assert termios.tcgetattr(terminal.descriptor)[3] & termios.ECHO
 
 
