@@ -7,8 +7,8 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-from collections.abc import Callable
-from typing import Any, ClassVar
+from collections.abc import Callable, Sequence
+from typing import TYPE_CHECKING, Any, ClassVar
 
 from rich.console import RenderableType
 from textual import events, on
@@ -18,9 +18,10 @@ from textual.message import Message
 from textual.widgets import Input
 
 from swarmtui.client.recording_file import RecordingError
-from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.console.actions import view_keys
 from swarmtui.console.actions.change_keys import ChangeKeys
+from swarmtui.console.actions.command_sequence import CommandSequence
+from swarmtui.console.actions.console_commands import run_console_command
 from swarmtui.console.actions.context import KeyContext
 from swarmtui.console.actions.developer_keys import DeveloperKeys
 from swarmtui.console.actions.dispatch import CommandDispatcher
@@ -28,15 +29,14 @@ from swarmtui.console.actions.history_keys import HistoryKeys
 from swarmtui.console.actions.input_line import InputLine
 from swarmtui.console.actions.page_keys import PageKeys
 from swarmtui.console.actions.text_keys import SEARCH, TextKeys
-from swarmtui.console.arrangement import NODES
 from swarmtui.console.backend import Backend
 from swarmtui.console.cluster_screen import ClusterScreen
 from swarmtui.console.drawing.ink import one_line, shorten, to_ascii
 from swarmtui.console.help_text import help_lines
-from swarmtui.console.keys.commands import Invocation, KeyTarget, expand_short_form
+from swarmtui.console.keys.commands import KeyTarget
 from swarmtui.console.keys.table import ALIASES, CHANGING_ACTIONS, KEY_BY_ID, KEYS, unavailable_actions
 from swarmtui.console.keys.user_keys import key_hints, load_custom_keys
-from swarmtui.console.layouts import EVENTS, OUTPUT, SERVICES, TASKS, ScreenLayout, initial_layout
+from swarmtui.console.layouts import OUTPUT, ScreenLayout, initial_layout
 from swarmtui.console.modals.stop_or_leave import StopOrLeave
 from swarmtui.console.modals.text import TextPage
 from swarmtui.console.model.cluster_snapshot import ConnectionState
@@ -51,20 +51,17 @@ from swarmtui.console.terminal.textual_internals import rebind
 from swarmtui.console.theme_switcher import ThemeSwitcher
 from swarmtui.console.theming import VARIABLE_DEFAULTS
 from swarmtui.console.view import View
-from swarmtui.interpreter.grammar import UsageProblem, split_line
+from swarmtui.interpreter.answer import Answer
+from swarmtui.interpreter.grammar import UsageProblem
 from swarmtui.objects.manifest import Manifest
+
+if TYPE_CHECKING:
+    from swarmtui.interpreter.typed_line import TypedCommand
 
 PAINT_INTERVAL_S = 0.1
 FIRST_FRAME_S = 0.5  # the first frame is assumed to be on screen this long after mounting
 TOAST_TITLE_LETTERS_MAX = 70
 TOAST_LETTERS_MAX = 400
-# As in k9s, the name of a kind of object opens its pane.
-PANE_NAMES = {
-    **dict.fromkeys(("nodes", "no"), NODES),
-    **dict.fromkeys(("services", "svc"), SERVICES),
-    **dict.fromkeys(("tasks", "pods", "po"), TASKS),
-    **dict.fromkeys(("events", "ev"), EVENTS),
-}
 # These actions are disabled while a dialog or the input line is open.
 MAIN_SCREEN_ACTIONS = frozenset(
     {
@@ -124,6 +121,7 @@ class ConsoleApp(ShareableApp):
         self._paint_interval_s = paint_interval_s
         self._on_first_frame = on_first_frame
         self._restore_signal_handlers: Callable[[], None] = lambda: None
+        self._last_notification = Answer(0)
         self.offers_stop = False  # whether Ctrl-C offers to stop the project
         self.should_stop = False  # whether the user has accepted that offer
 
@@ -240,6 +238,8 @@ class ConsoleApp(ShareableApp):
         if self.state.ascii_only:
             title = to_ascii(title)
             text = to_ascii(text)
+        is_problem = options.get("severity") in ("warning", "error")
+        self._last_notification = Answer(1, error=text) if is_problem else Answer(0, (text,))
         self.clear_notifications()
         super().notify(text, **{**options, "title": title, "markup": False})
 
@@ -322,15 +322,6 @@ class ConsoleApp(ShareableApp):
         self.state.output_follower.follow(target, snapshot, *more)
         self.main_screen.output_view.following = True
         self.state.travel.output = self.state.model.output
-
-    def _show_named_output(self, words: list[str]) -> None:
-        from swarmtui.console.actions.risk import resolve_log_targets
-
-        try:
-            targets = resolve_log_targets(words, self.state.model, self.state.live_snapshot()) or [EVERYTHING]
-            self.show_output(*targets)
-        except CommandFailed as error:
-            self.notify(str(error), severity="error")
 
     def action_show_details(self) -> None:
         self._page_keys.show_details()
@@ -449,36 +440,28 @@ class ConsoleApp(ShareableApp):
         if message.sign != ":":
             self._history_keys.handle_input(message.sign, message.text)
             return
+        from swarmtui.interpreter.typed_line import split_commands
+
         try:
-            words = split_line(message.text)
+            self.run_typed_line(split_commands(message.text))
         except UsageProblem as problem:
             self.notify(f"{message.text}: {problem}", severity="error")
-            return
-        self.run_typed_command(words)
+
+    def run_typed_line(self, commands: Sequence[TypedCommand]) -> None:
+        if len(commands) == 1:
+            self.run_typed_command(list(commands[0].words))
+        else:
+            sequence = CommandSequence(self._key_context, self.dispatcher, self._console_command_answer)
+            self.run_worker(sequence.run(commands), group="commands", exit_on_error=False)
 
     def run_typed_command(self, words: list[str]) -> None:
-        if words and not self._run_console_command(words):
-            self.dispatcher.submit(Invocation(expand_short_form(words)), typed=True)
+        if words and not run_console_command(self, words):
+            self.dispatcher.submit(self.dispatcher.typed_invocation(words), typed=True)
 
-    def _run_console_command(self, words: list[str]) -> bool:
-        """Run the command if the console implements it itself, and return whether it did."""
-        match words:
-            case ["q" | "quit" | "exit" | "leave"]:
-                self.action_leave()
-            case ["theme", name]:
-                self.theme_switcher.switch_to(name)
-            case ["theme"]:
-                self.action_theme()
-            case ["save" | "sd", *names] if len(names) <= 1:
-                self.call_after_refresh(self.action_save, *names)  # wait until the input line is gone
-            case ["record", *names] if len(names) <= 1 and not "".join(names).startswith("-"):
-                self.action_record(*names)
-            case ["help"]:
-                self.action_help()
-            case [name] if name in PANE_NAMES:
-                self.action_show_pane(PANE_NAMES[name])
-            case ["logs" | "log", *rest] if all(word in ("-f", "--follow") for word in rest if word.startswith("-")):
-                self._show_named_output([word for word in rest if not word.startswith("-")])
-            case _:
-                return False
-        return True
+    async def _console_command_answer(self, words: Sequence[str]) -> Answer | None:
+        """Run the command if the console implements it itself. Such a command answers with a notification."""
+        self._last_notification = Answer(0)
+        if not run_console_command(self, words):
+            return None
+        await self.wait_for_refresh()  # `save` runs only then
+        return self._last_notification

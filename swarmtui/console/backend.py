@@ -37,6 +37,9 @@ class Backend(Protocol):
     async def run(self, words: Sequence[str]) -> Answer:
         """Run a swarmtui command and return its captured output."""
 
+    async def catch_up(self) -> None:
+        """Wait, for a bounded time, until the sink has the faults, voters and records that the cluster has now."""
+
     async def fetch_journals(self) -> Mapping[str, Journal]:
         """Fetch the recent journal of each node and of the host (key ""). Empty if the host does not respond."""
 
@@ -82,6 +85,10 @@ class LazyBackend:
         if self._backend is None:
             return Answer(EXIT_UNAVAILABLE, error=NOT_CONNECTED)
         return await self._backend.run(words)
+
+    async def catch_up(self) -> None:
+        if self._backend is not None:
+            await self._backend.catch_up()
 
     async def fetch_journals(self) -> Mapping[str, Journal]:
         if self._backend is None:

@@ -26,6 +26,8 @@ from swarmtui.client.discovery import read_manifest
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.teaching.player import Player, RuleBroken
 from swarmtui.commands.teaching.referee import Referee
+from swarmtui.console.actions.context import KeyContext
+from swarmtui.console.actions.lesson_commands import LessonDispatcher, second_terminal_advice
 from swarmtui.console.app import ConsoleApp
 from swarmtui.console.arrangement import MESSAGES
 from swarmtui.console.backend import NOT_CONNECTED, Backend
@@ -40,14 +42,16 @@ from swarmtui.console.lesson_view import (
 )
 from swarmtui.console.live.cluster_link import ClusterLink
 from swarmtui.console.live.trio_host import TrioStopped
+from swarmtui.console.modals.text import TextPage
 from swarmtui.console.panes.lesson_panel import ClientPicture, LessonPanel
 from swarmtui.console.panes.message_pane import MessagePane
 from swarmtui.console.terminal.running import run_on_terminal
 from swarmtui.console.view import View
 from swarmtui.interpreter.answer import Answer
 from swarmtui.interpreter.captured_run import run_captured
+from swarmtui.interpreter.typed_line import TypedCommand
 from swarmtui.lessons.course import Course, Page, Turn
-from swarmtui.lessons.lesson import PANES, Lesson, LessonStep
+from swarmtui.lessons.lesson import PANES, Lesson, LessonStep, split_client
 from swarmtui.lessons.progress import mark_finished
 from swarmtui.objects.manifest import Manifest
 
@@ -94,7 +98,8 @@ class LessonLink(ClusterLink):
         self._connected.set()
 
     async def _run_command(self, cluster: Cluster, words: Sequence[str]) -> Answer:
-        return await run_captured(cluster, words, request_log=self._player.request_log)
+        client, command = split_client(list(words))
+        return await run_captured(cluster, command, request_log=attrs.evolve(self._player.request_log, client=client))
 
 
 class LessonApp(ConsoleApp):
@@ -158,6 +163,9 @@ class LessonApp(ConsoleApp):
             directory=directory,
             **options,
         )
+
+    def make_dispatcher(self, context: KeyContext) -> LessonDispatcher:
+        return LessonDispatcher(context)
 
     @on(Ready)
     async def _begin_lesson(self) -> None:
@@ -231,6 +239,13 @@ class LessonApp(ConsoleApp):
         if action in CHANGING_ACTIONS and self.check_action("submit", ()):
             self._browse_to_newest()  # the student must see the effect
         return await super().run_action(action, *args, **options)
+
+    def run_typed_line(self, commands: Sequence[TypedCommand]) -> None:
+        if advice := second_terminal_advice(commands, self.state.model.manifest.name):
+            self.push_screen(TextPage("How to run this", advice, ascii_only=self.state.ascii_only))
+        else:
+            self._browse_to_newest()
+            super().run_typed_line(commands)
 
     def run_typed_command(self, words: list[str]) -> None:
         self._browse_to_newest()

@@ -33,7 +33,7 @@ class ReplayDispatcher(CommandDispatcher):
         self._app.notify(f"this is a recording: {action_name} needs a running cluster")
         return True
 
-    def submit(self, invocation: Invocation, **_: Any) -> None:
+    async def _confirm_and_run(self, invocation: Invocation, typed: bool) -> None:
         self.refuse_if_read_only(invocation.words[0])
 
 

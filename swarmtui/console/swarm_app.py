@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from swarmtui.console.actions.context import KeyContext
-from swarmtui.console.actions.dispatch import CommandDispatcher
+from swarmtui.console.actions.dispatch import CommandDispatcher, CommandResult
 from swarmtui.console.app import ConsoleApp
 from swarmtui.console.keys.commands import Invocation, KeyTarget, Question
 from swarmtui.console.live.swarm_link import SwarmLink
@@ -33,28 +33,24 @@ class SwarmDispatcher(CommandDispatcher):
             return True
         return False
 
-    async def _confirm_and_run(self, invocation: Invocation, typed: bool) -> bool:
+    async def _confirm_and_run(self, invocation: Invocation, typed: bool) -> CommandResult | None:
         swarm = self._link.swarm
         began = self._state.now()
         options = f"--docker {swarm.name} --write" if swarm.write else f"--docker {swarm.name}"
         shown = Invocation(invocation.words, f"{options} {invocation.line.partition(' ')[2]}")
-        try:
-            self._app.clear_notifications()
-            self._context.echo(shown.line, "echo")
-            answer = await self._run(shown, typed)
-            while answer.question:  # confirm again if the swarm has changed in the meantime
-                held = ["The view is paused; this acts on the current swarm."] if self._state.held_view else []
-                lines = (*held, *answer.question.splitlines())
-                question = Question(f"Change the swarm at {swarm.context}?", "change it", lines, "", shown)
-                if not await self._app.push_screen_wait(Confirm(question)):
-                    self._context.echo("", "echo")
-                    return False
-                self._state.travel.held = None
-                answer = await self._link.run(invocation.words, answer.question)
-        finally:
-            self._state.pending_commands.discard(invocation)
-        self._show_result(shown, answer, typed, began)
-        return answer.exit_code == 0
+        self._app.clear_notifications()
+        self._context.echo(shown.line, "echo")
+        answer = await self._run(shown, typed)
+        while answer.question:  # confirm again if the swarm has changed in the meantime
+            held = ["The view is paused; this acts on the current swarm."] if self._state.held_view else []
+            lines = (*held, *answer.question.splitlines())
+            question = Question(f"Change the swarm at {swarm.context}?", "change it", lines, "", shown)
+            if not await self._app.push_screen_wait(Confirm(question)):
+                self._context.echo("", "echo")
+                return None
+            self._state.travel.held = None
+            answer = await self._link.run(invocation.words, answer.question)
+        return CommandResult(shown, answer, began)
 
     async def _run(self, invocation: Invocation, typed: bool) -> Answer:
         if invocation.words[0] != "exec":

@@ -40,6 +40,7 @@ if TYPE_CHECKING:
     from swarmtui.docker_swarm.client import DockerSwarm
 
 COMMAND_TIMEOUT_S = 60.0
+USE_SHELL = "run it in the shell of a second terminal"  # quitting would delete a lesson's cluster
 OUTPUT_WIDTH_MIN = 74  # columns
 PAGE_FRAME_WIDTH = 6  # columns taken by the frame of the console's output page
 
@@ -62,9 +63,8 @@ def refuse_other_cluster(words: Sequence[str], directory: Path | None) -> Answer
     if parsed.help is not None:
         return None
     if parsed.project or parsed.docker or not _selects_no_other_cluster(parsed, directory):
-        advice = "quit with q and run it in the shell"
         return Answer(
-            2, error=f"`{' '.join(words)}` is not available in the console, which acts on one cluster: {advice}"
+            2, error=f"`{' '.join(words)}` is not available in the console, which acts on one cluster: {USE_SHELL}"
         )
     return None
 
@@ -150,9 +150,7 @@ async def _capture(
     # `run` refuses a command that Docker does not support, with a clearer error than the one below.
     is_unsupported_on_docker = docker and command is not None and command.on_docker is None
     if command is None or selects_other_cluster or not (command.in_console or is_unsupported_on_docker):
-        return Answer(
-            2, error=f"`{' '.join(words)}` is not available in the console: quit with q and run it in the shell"
-        )
+        return Answer(2, error=f"`{' '.join(words)}` is not available in the console: {USE_SHELL}")
     if _follows_until_interrupted(parsed.arguments):
         return Answer(
             2, error=f"`{' '.join(words)}` would never end: run it in a shell, or see Output (4) and Events (5)"

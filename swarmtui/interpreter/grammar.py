@@ -89,16 +89,11 @@ def _load_command(name: tuple[str, ...]) -> Command:
 
 
 def split_line(line: str) -> list[str]:
-    """Split the console's `:` line into arguments, dropping a leading `swarmtui`. Raises UsageProblem."""
-    from swarmtui.parsing.command_text import has_further_command  # slow to import, and only the console needs it
-
+    """Split one command of the `:` line into arguments, dropping a leading `swarmtui`. Raises UsageProblem."""
     try:
         words = shlex.split(line)
     except ValueError as error:
         raise UsageProblem(f"cannot parse the command line: {error}") from None
-    # Lessons and advice show several commands in one line. Here, the later ones would become arguments of the first.
-    if has_further_command(line):
-        raise UsageProblem("type one command at a time, or quote a ; or && that belongs to an argument")
     if words[:1] == [PROGRAM]:
         del words[0]
     return words

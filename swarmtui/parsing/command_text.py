@@ -18,7 +18,7 @@ TASK_PORT = "{{.Task.Port}}"
 _SHELL_OPERATORS = frozenset(("&&", "||", "|", ";", "&", ">", ">>", "<", "2>", "2>>", "2>&1"))
 _ASSIGNMENT = re.compile(r"[A-Za-z_]\w*=")
 _QUOTED = re.compile(r"""\\.|'[^']*'|"(?:\\.|[^"\\])*["]""", re.DOTALL)
-_FURTHER_COMMAND = re.compile(r"(;|\s&&)\s+\S")
+_SEPARATOR = re.compile(r"(?:;|(?<=\s)&&)(?=\s+\S)")
 _TEMPLATE = re.compile(r'\{\{[\w -]*\.(?:Volume|Service|Task|Node)\b[\w ."/-]*\}\}')
 # Spaces and quotes inside a template are temporarily replaced by lone surrogates, so that splitting skips them.
 _HIDE = str.maketrans(' "', "\ud800\ud801")
@@ -56,9 +56,20 @@ def shell_split(text: str) -> tuple[str, ...]:
         raise ValueError(f"cannot be split into arguments: {error}; use a list") from None
 
 
-def has_further_command(text: str) -> bool:
-    """Return whether an unquoted `;` or `&&` is followed by a space and more words."""
-    return _FURTHER_COMMAND.search(_QUOTED.sub("_", text)) is not None
+def split_at_separators(text: str) -> list[tuple[str, str]]:
+    """Return the text of each command, after the separator that precedes it, which is "" for the first.
+
+    A separator is an unquoted `;` or `&&` that is followed by a space and more words. So `a;b` is one word.
+    """
+    unquoted = _QUOTED.sub(lambda part: "_" * len(part[0]), text)
+    parts = []
+    separator = ""
+    start = 0
+    for match in _SEPARATOR.finditer(unquoted):
+        parts.append((separator, text[start : match.start()]))
+        separator = match[0]
+        start = match.end()
+    return [*parts, (separator, text[start:])]
 
 
 def _resolve_escapes_for_shlex(part: str) -> str:

@@ -149,10 +149,6 @@ def test_valid_command_lines_are_parsed(line, name, values):
         ("--claster x status", "no such option: --claster; did you mean '--cluster'?"),
         ("--cluster", "--cluster needs a value"),
         ("kv put 'a b", "cannot parse the command line"),
-        ("pace stop; kill n1", "one command at a time"),
-        ("kill n1 ; start n2", "one command at a time"),
-        ("kv put a 'b c'; kv get a", "one command at a time"),
-        ("swarmtui node rm --force n3 && swarmtui swarm join", "one command at a time"),
     ],
 )
 def test_a_mistake_gives_a_one_line_usage_error(line, sentence):
@@ -162,20 +158,6 @@ def test_a_mistake_gives_a_one_line_usage_error(line, sentence):
     assert sentence in text
     assert "\n" not in text
     assert problem.value.exit_code == 2
-
-
-@pytest.mark.parametrize(
-    ("typed", "words"),
-    [
-        ("'a; b && c'", ["a; b && c"]),
-        (r'"a \"; b && c"', ['a "; b && c']),
-        (r"a \; b '&&' c", ["a", ";", "b", "&&", "c"]),
-        ("a;b c&&d", ["a;b", "c&&d"]),
-        ("a; ", ["a;"]),
-    ],
-)
-def test_a_separator_that_is_quoted_or_begins_no_command_is_part_of_an_argument(typed, words):
-    assert split_line(f"exec web echo {typed}") == ["exec", "web", "echo", *words]
 
 
 def test_options_after_dashes_belong_to_the_services_command():

@@ -32,6 +32,14 @@ def command_summaries(commands: Iterable[str], *, is_read_only: bool) -> dict[st
     return {words: summaries[words] for words in ordered if words in summaries}
 
 
+def last_command(line: str) -> str:
+    """Return the text of the command that is being typed, which may follow others."""
+    from swarmtui.parsing.command_text import split_at_separators  # keeps start-up fast
+
+    _, text = split_at_separators(line)[-1]
+    return text
+
+
 class Completer(Suggester):
     """Suggests completions for the `:` line. `console_commands` maps each console-only command to its arguments."""
 
@@ -48,7 +56,7 @@ class Completer(Suggester):
 
     async def get_suggestion(self, value: str) -> str | None:
         """Return the line with its last word completed, or None if nothing matches or the word is already complete."""
-        *before, prefix = value.split() or [""]
+        *before, prefix = last_command(value).split() or [""]
         if not prefix or value[-1].isspace():
             return None
         candidates = await self._next_words(before, prefix)

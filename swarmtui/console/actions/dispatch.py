@@ -5,6 +5,7 @@ from __future__ import annotations
 import textwrap
 from collections.abc import Sequence
 from functools import partial
+from typing import NamedTuple
 
 from textual.notifications import SeverityLevel
 
@@ -14,7 +15,7 @@ from swarmtui.console.actions.programs import (
     run_swarmtui_in_background,
     swarmtui_argv,
 )
-from swarmtui.console.keys.commands import Invocation, Question, confirmation_for
+from swarmtui.console.keys.commands import Invocation, Question, confirmation_for, expand_short_form
 from swarmtui.console.modals.confirm import Confirm
 from swarmtui.console.modals.text import TextPage
 from swarmtui.interpreter.answer import Answer
@@ -49,6 +50,19 @@ _RESULT_TEMPLATES = {
 }
 
 
+class CommandResult(NamedTuple):
+    invocation: Invocation
+    answer: Answer
+    began: float
+
+    @property
+    def problem(self) -> str:
+        """The command's error or warning, or "" if it has none."""
+        if self.answer.error or not self.answer.exit_code:
+            return self.answer.error
+        return "\n".join(self.answer.lines[-LAST_LINES:]) or f"exit code {self.answer.exit_code}"
+
+
 class CommandDispatcher:
     """Runs the commands of keys and of the `:` line."""
 
@@ -64,30 +78,57 @@ class CommandDispatcher:
 
         `typed` means that the command comes from the `:` line rather than from a key.
         """
-        if self.up_arguments and invocation.words[0] in ("up", "run"):
-            from swarmtui.console.actions.up_arguments import with_up_arguments  # keeps start-up fast
-
-            invocation = Invocation(with_up_arguments(invocation.words, self.up_arguments), invocation.shown)
-        if invocation.words[0] == "up" and "--watch" in invocation.words:
-            self._app.notify("up --watch keeps running: run it in another terminal")
-        elif invocation not in self._state.pending_commands:  # a second key press while the command runs is ignored
+        if invocation not in self._state.pending_commands:  # a second key press while the command runs is ignored
             self._state.pending_commands.add(invocation)
-            self._app.run_worker(self._confirm_and_run(invocation, typed), group="commands", exit_on_error=False)
+            self._app.run_worker(self.run_and_wait(invocation, typed=typed), group="commands", exit_on_error=False)
 
-    async def run_and_wait(self, invocation: Invocation) -> bool:
-        """Run the command and return whether it succeeded. The caller must be a Textual worker."""
+    def typed_invocation(self, words: Sequence[str]) -> Invocation:
+        return Invocation(expand_short_form(words))
+
+    async def run_and_wait(self, invocation: Invocation, *, typed: bool = False) -> bool:
+        """Run the command, show its result and return whether it succeeded. The caller must be a Textual worker."""
+        result = await self._run_as_pending(invocation, typed)
+        if result is None:
+            return False
+        self.show_result(result, typed=typed)
+        return result.answer.exit_code == 0
+
+    async def run_in_sequence(self, invocation: Invocation) -> CommandResult | None:
+        """Run one of several typed commands. Only a failure is shown, as it matters for the next one's question."""
+        result = await self._run_as_pending(invocation, typed=True)
+        if result is not None and result.answer.exit_code:
+            self._notify(result.invocation, result.problem, "error")
+        return result
+
+    async def _run_as_pending(self, invocation: Invocation, typed: bool) -> CommandResult | None:
         self._state.pending_commands.add(invocation)
-        return await self._confirm_and_run(invocation, typed=False)
+        try:
+            result = await self._confirm_and_run(self._with_up_arguments(invocation), typed)
+        finally:
+            self._state.pending_commands.discard(invocation)
+        if result is not None:
+            self._context.echo(result.invocation.line, "bad" if result.answer.exit_code else "good")
+        return result
 
-    async def _confirm_and_run(self, invocation: Invocation, typed: bool) -> bool:
+    def _with_up_arguments(self, invocation: Invocation) -> Invocation:
+        if not self.up_arguments or invocation.words[0] not in ("up", "run"):
+            return invocation
+        from swarmtui.console.actions.up_arguments import with_up_arguments  # keeps start-up fast
+
+        return Invocation(with_up_arguments(invocation.words, self.up_arguments), invocation.shown)
+
+    async def _confirm_and_run(self, invocation: Invocation, typed: bool) -> CommandResult | None:
+        """Return the command's result, or None if the user declines it or the console is read-only."""
         from swarmtui.interpreter.captured_run import refuse_other_cluster  # keeps start-up fast
 
+        if invocation.words[0] == "up" and "--watch" in invocation.words:
+            answer = Answer(2, error="up --watch keeps running: run it in another terminal")
+            return CommandResult(invocation, answer, self._state.now())
         try:
             if refusal := refuse_other_cluster(invocation.words, self._state.directory):
-                self._show_result(invocation, refusal, typed, self._state.now())
-                return False
+                return CommandResult(invocation, refusal, self._state.now())
             if not await self._confirm(invocation, typed):
-                return False
+                return None
             self._app.clear_notifications()
             self._context.echo(invocation.line, "echo")
             began = self._state.now()
@@ -100,10 +141,14 @@ class CommandDispatcher:
         except Exception as error:  # a bug must be reported without crashing the console
             answer = Answer(1, error=f"internal error: {type(error).__name__}: {error}; try it in a shell")
             began = self._state.now()
-        finally:
-            self._state.pending_commands.discard(invocation)
-        self._show_result(invocation, answer, typed, began)
-        return answer.exit_code == 0
+        return CommandResult(invocation, answer, began)
+
+    def may_ask_about(self, invocation: Invocation) -> bool:
+        """Whether the command needs confirmation in some state of the cluster."""
+        from swarmtui.console.actions.risk import predict  # keeps start-up fast
+
+        prediction = predict(invocation, self._state.model, self._state.live_snapshot())
+        return self.asks_first and prediction is not None and prediction.may_ask
 
     def _would_wait_for_leader(self, invocation: Invocation) -> bool:
         from swarmtui.console.actions.risk import predict  # keeps start-up fast
@@ -130,7 +175,9 @@ class CommandDispatcher:
         title = f"$ {invocation.line}"
         if not typed and invocation.words[0] != "attach":
             title += "    (exit returns to the console)"
-        return await run_on_terminal(self._context, title, argv, {}, waits_for_enter=typed)
+        answer = await run_on_terminal(self._context, title, argv, {}, waits_for_enter=typed)
+        # A shell that a key has opened exits with the code of its last command, which is no failure of that key.
+        return answer if typed or answer.error else Answer(0)
 
     def refuse_if_read_only(self, action_name: str) -> bool:
         """Return whether the console is read-only and, if so, notify the user that `action_name` is refused."""
@@ -186,20 +233,18 @@ class CommandDispatcher:
             hint=self._context.hint,
         )
 
-    def _show_result(self, invocation: Invocation, answer: Answer, typed: bool, began: float) -> None:
+    def show_result(self, result: CommandResult, *, typed: bool) -> None:
         """Show an error or a short result as a notification, and a typed command's longer output as a page.
 
-        `began` is when the command started. Success is usually not announced for a key, or if a banner has appeared
-        since then.
+        Success is usually not announced for a key, or if a banner has appeared since the command began.
         """
-        has_failed = answer.exit_code != 0
-        self._context.echo(invocation.line, "bad" if has_failed else "good")
+        invocation, answer, began = result
         if invocation.words[:2] == RECOVERY and "\n" in answer.error:
-            self._show_wrapped(invocation, [*answer.error.splitlines(), *answer.lines])
+            rows = self.wrap([*answer.error.splitlines(), *answer.lines])
+            self._app.push_screen(TextPage(invocation.line, rows, ascii_only=self._state.ascii_only))
             return
-        if has_failed:
-            text = answer.error or "\n".join(answer.lines[-LAST_LINES:]) or f"exit code {answer.exit_code}"
-            self._notify(invocation, text, "error")
+        if answer.exit_code:
+            self._notify(invocation, result.problem, "error")
             return
         lines = merge_one_word_lines(invocation.words, answer.lines)
         is_deployment = invocation.words[0] == "up" or invocation.words[:2] in DEPLOYMENTS
@@ -215,16 +260,16 @@ class CommandDispatcher:
             if is_deployment or banner is None or banner.since < began:  # a new banner already shows the result
                 self._notify(invocation, " · ".join(lines), "information")
 
-    def _show_wrapped(self, invocation: Invocation, lines: Sequence[str]) -> None:
+    def wrap(self, lines: Sequence[str]) -> list[str]:
+        """Wrap the lines to the width of a page."""
         from swarmtui.console.modals.why import FRAME  # keeps start-up fast
 
         width = max(1, self._app.size.width - FRAME)
-        rows = [
+        return [
             row
             for line in lines
             for row in textwrap.wrap(line, width, subsequent_indent="    ", break_on_hyphens=False)
         ]
-        self._app.push_screen(TextPage(invocation.line, rows, ascii_only=self._state.ascii_only))
 
     def _notify(self, invocation: Invocation, text: str, severity: SeverityLevel) -> None:
         """Show a result in a two-row notification. If the text needs more than one row, the title is left out."""

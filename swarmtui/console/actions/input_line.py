@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from textual.message import Message
 
-from swarmtui.console.actions.completion import Completer, command_summaries
+from swarmtui.console.actions.completion import Completer, command_summaries, last_command
 from swarmtui.console.actions.context import KeyContext
 from swarmtui.console.actions.dispatch import ON_TERMINAL
 from swarmtui.console.actions.text_keys import PATTERN_HINT
@@ -52,7 +52,7 @@ class InputLine:
     def handle_message(self, message: Message) -> None:
         match message:
             case CommandLine.Typed() if self._screen.command_line.display:
-                self._screen.menu.narrow_to(message.text)
+                self._screen.menu.narrow_to(last_command(message.text))
             case CommandLine.Filtered():
                 self._screen.current_list.set_filter(message.words)
             case CommandLine.Left():

@@ -57,7 +57,7 @@ async def run_on_terminal(
                     await _run_in_foreground(["sh", "-c", _WAIT_FOR_ENTER_SCRIPT], {})
             except (OSError, ValueError) as error:
                 return Answer(1, error=f"cannot start the program: {error}")
-            return Answer(0)
+            return Answer(exit_code)
     finally:
         context.screen_diff.invalidate()
         for number, handler in previous_handlers.items():

@@ -46,6 +46,7 @@ class Invocation:
 
     words: tuple[str, ...]
     shown: str = ""  # displayed instead of `words` if they are unwieldy
+    client: str = ""  # in a lesson, the name of the client that sends it
 
     @property
     def line(self) -> str:

@@ -96,6 +96,7 @@ class ClusterLink:
         self._mark_received = trio.Event()  # wakes `_follow_records` when a node's status arrives
         self._records_source = ""  # the manager from which the records are streamed
         self._records_scope = trio.CancelScope()
+        self._records_received = trio.Event()
         self._source_checked_at = 0.0
 
     # ---------------------------------------------------------------------------------------------- from the screen
@@ -124,6 +125,11 @@ class ClusterLink:
             return Answer(EXIT_UNAVAILABLE, error=str(error))
         self._host_changed.set()
         return answer
+
+    async def catch_up(self) -> None:
+        if self._cluster is not None:
+            with contextlib.suppress(TrioStopped):
+                await self._trio.call(partial(self._catch_up, self._cluster))
 
     async def fetch_journals(self) -> Mapping[str, FetchedJournal]:
         if (cluster := self._cluster) is None:
@@ -154,6 +160,14 @@ class ClusterLink:
 
     async def _run_command(self, cluster: Cluster, words: Sequence[str]) -> Answer:
         return await run_captured(cluster, words)
+
+    async def _catch_up(self, cluster: Cluster) -> None:
+        with trio.move_on_after(REPORT_TIMEOUT_S), contextlib.suppress(*Failure):
+            self._emit(HostSeen(await cluster.host.report()))
+            if self._records_source:
+                await self._fetch_report(cluster, self._records_source)
+                self._records_scope.cancel()  # a new stream begins with all records as they are now
+                await self._records_received.wait()
 
     def _emit(self, observation: Observation) -> None:
         if self._sink is not None:
@@ -274,6 +288,9 @@ class ClusterLink:
                 if isinstance(change, RecordsChanged):
                     self._records.apply(change)
                     self._emit(RecordsSeen(source, change))
+                    if not change.more and not self._records_scope.cancel_called:
+                        self._records_received.set()
+                        self._records_received = trio.Event()
         except Failure:
             return  # the node's observer task reports the failure
 

@@ -60,6 +60,9 @@ class SwarmLink:
         self.poller.poll_soon()
         return answer
 
+    async def catch_up(self) -> None:
+        """Do nothing, because each command reads the swarm itself before it asks its question."""
+
     async def fetch_journals(self) -> Mapping[str, Journal]:
         """Return no journals, because Docker keeps none."""
         return {}

@@ -174,7 +174,7 @@ class LessonPanel(Vertical):
         if self.has_needs:
             return [(" waiting for you ", "warn")]
         if self.turn is not None and not self._referee.is_testing:
-            return [(" your turn ", "good-fill"), (" ← → select, K kill, R start, : command ", "quiet")]
+            return [(" your turn ", "good-fill"), (" ← → select, K kill, R start, X partition, : command ", "quiet")]
         if self.is_busy and self._course.is_at_newest:
             return [(f" {one_line(self._player.activity)} … ", "quiet")]
         if not page.commands or page.step is self._course.lesson.reset:

@@ -20,10 +20,12 @@ from typing import Any
 import psutil
 import pytest
 
+from swarmtui.console.modals.confirm import Confirm
 from swarmtui.console.model.cluster_snapshot import ConnectionState
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.start import open_console
 from swarmtui.health.quorum import QuorumHealth
+from swarmtui.interpreter.typed_line import split_commands
 from tests.console.support.live_console import PATIENCE_S, Console, run_console
 from tests.support.waiting import wait_for
 from tests.system.cluster.real_cluster import RealCluster, ended
@@ -51,6 +53,20 @@ def live(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RealCluster]:
     real.up(FILE)
     yield real
     ended(real)
+
+
+@pytest.mark.parametrize("fault", ["pause", "partition"])
+def test_the_question_of_a_second_command_counts_the_fault_of_the_first(live: RealCluster, fault: str) -> None:
+    async def scene(console: Console) -> None:
+        first, second = (name for name in console.snapshot.voters if name != console.snapshot.leadership.name)
+        console.app.run_typed_line(split_commands(f"{fault} {first}; kill {second}"))
+        await console.until("the question", lambda _: isinstance(console.app.screen, Confirm))
+        assert console.app.screen.question.title == f"Kill {second}?"
+
+    try:
+        run_console(live, scene)
+    finally:
+        live.run("heal")
 
 
 def test_a_leader_is_killed_and_brought_back_by_two_keys(live: RealCluster) -> None:

@@ -85,6 +85,9 @@ class ScriptedCluster(ScriptedNodes):
         self.apply_command(*words)
         return Answer(0, (f"{' '.join(words)} done",))
 
+    async def catch_up(self) -> None:
+        """Do nothing, because a command's effects are emitted at once."""
+
     async def fetch_journals(self) -> dict[str, list[tuple[float, object]]]:
         return {}
 
