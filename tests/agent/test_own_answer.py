@@ -22,6 +22,7 @@ from tests.agent.health_checks import server, wait_until_healthy, with_check
 from tests.agent.processes.helpers import executor, shell
 from tests.support.ports import free_port, needs_ipv6
 from tests.support.shell import PYTHON
+from tests.support.tiers import linux_only
 from tests.support.waiting import until
 
 pytestmark = pytest.mark.cluster
@@ -65,6 +66,17 @@ async def test_a_check_does_not_pass_on_another_programs_answer(tmp_path: Path, 
         test = tuple(word.format(port) for word in test)
         async with running(tmp_path, "true", test, PortConfig(port, port)) as task:
             assert await task.probe() == f"port {port} is in use by another process"
+
+
+@linux_only("a list of all sockets")
+async def test_a_check_does_not_connect_to_another_program(tmp_path: Path) -> None:
+    port = free_port()
+    with socket.create_server(("127.0.0.1", port)) as other:
+        async with running(tmp_path, "true", ("CMD", "true"), PortConfig(port, port)) as task:
+            assert await task.probe() == f"port {port} is in use by another process"
+        other.setblocking(False)
+        with pytest.raises(BlockingIOError):
+            other.accept()
 
 
 async def test_a_check_does_not_pass_on_the_old_tasks_answer(tmp_path: Path) -> None:

@@ -20,6 +20,7 @@ from swarmtui.agent.task.port_probes import Connect, NotConnected, NothingListen
 from swarmtui.agent.task.sweep import MARK
 from swarmtui.objects.health import CheckKind
 from swarmtui.objects.specs import PortConfig
+from swarmtui.platforms.ports import has_listener
 from swarmtui.util import loopback
 from swarmtui.util.threads import run_in_thread
 
@@ -66,9 +67,8 @@ class ProcessPorts:
         """Return the addresses on which the task listens. Raises NotConnected if only another process listens."""
         if task_addresses := await run_in_thread(self._listeners.find, port):
             return task_addresses
-        if (stream := await loopback.connect(port)) is None:
+        if not await run_in_thread(has_listener, port):
             return set()
-        await stream.aclose()
         if task_addresses := await run_in_thread(self._listeners.search, port):
             return task_addresses
         raise NotConnected(f"port {port} is in use by another process")
