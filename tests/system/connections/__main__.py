@@ -52,7 +52,7 @@ def main() -> int:
                     conversations.append(BUSY)
                 differences = find_differences(real, servers, conversations)
                 print(f"--seed {seed} --variant {variant}", *differences, sep="\n", flush=True)
-                played += len(conversations)
+                played += sum(map(servers.is_repeatable, conversations))
                 found += len(differences)
             if time.monotonic() >= deadline:
                 break

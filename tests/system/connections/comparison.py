@@ -15,7 +15,7 @@ OBSERVE_INTERVAL_S = 3.0
 
 def find_differences(real: RealCluster, servers: Servers, conversations: Sequence[Conversation]) -> list[str]:
     """Start new tasks, call them while `up`, `status` and `wait_healthy` run, and describe each difference."""
-    conversations = [*conversations, NOBODY]
+    conversations = [*filter(servers.is_repeatable, conversations), NOBODY]
     everyone = [servers.direct, *servers.services]
     for server in everyone:
         server.clear()

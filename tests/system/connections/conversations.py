@@ -93,6 +93,13 @@ def _generate_one(rng: random.Random, number: int) -> Conversation:
     return Conversation(f"{number}: {ending.__name__}", client, server)
 
 
+def is_repeatable_with_docker(conversation: Conversation) -> bool:
+    """Docker's own proxy loses what a server has sent if that resets before the proxy's `connect` has returned."""
+    names = {name for name, *_ in conversation.server}
+    waits_for_client = bool(names & {"receive", "receive_all"})
+    return waits_for_client or not names >= {"send", "reset"}
+
+
 def _last_words(rng: random.Random) -> Steps:
     return rng.choice([[], [("send", rng.choice(SIZES))]])
 

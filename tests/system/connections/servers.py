@@ -7,7 +7,7 @@ import socket
 import subprocess
 import sys
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from pathlib import Path
@@ -20,7 +20,7 @@ from tests.support.real_engine.python_image import python_archive
 from tests.support.waiting import wait_for
 from tests.system.cluster.real_cluster import RealCluster
 from tests.system.connections import peer
-from tests.system.connections.conversations import NOBODY, Conversation
+from tests.system.connections.conversations import NOBODY, Conversation, is_repeatable_with_docker
 
 IMAGE = "peer:1"
 PROGRAM = Path(peer.__file__)
@@ -86,6 +86,7 @@ class Servers:
 
     direct: Server
     services: list[Server]
+    is_repeatable: Callable[[Conversation], bool] = lambda _: True
 
 
 @contextmanager
@@ -124,7 +125,7 @@ def containers(real: RealCluster, engine: OwnEngine) -> Iterator[Servers]:
     engine.docker("run", "--detach", "--name", direct.name, *flags, "-p", *service(direct)["ports"], IMAGE, *command)
     try:
         direct.wait_listening()
-        yield Servers(direct, list(services))
+        yield Servers(direct, list(services), is_repeatable_with_docker)
     finally:
         engine.docker("rm", "--force", direct.name)
 
