@@ -14,7 +14,8 @@ import trio
 
 from swarmtui.client.errors import ClientError, NoCluster, NoHost, NotHealthy, Refused, TryAgain
 from swarmtui.client.replicated_state import ReplicatedState
-from swarmtui.client.silent_tasks import is_port_listening, silent_tasks
+from swarmtui.client.routing.host import HostClient
+from swarmtui.client.task_ports import find_closed_ports, is_sent_connections
 from swarmtui.client.tasks import Tasks
 from swarmtui.client.waiting import POLL_INTERVAL_S
 from swarmtui.health.ports import LISTEN_TIMEOUT_S
@@ -50,7 +51,7 @@ async def wait_healthy(state: ReplicatedState, names: Collection[str], timeout_s
                 reasons = list(reasons_by_service.values())
                 unhealthy = list(reasons_by_service)
                 if not reasons_by_service:
-                    await wait_for_procfile_servers(Tasks(state), names)
+                    await wait_for_procfile_servers(Tasks(state), state.connections.host, names)
                     break
             await trio.sleep(POLL_INTERVAL_S)
     # A Procfile's program need not listen at all, so running out of time in `wait_for_procfile_servers` is no failure.
@@ -60,19 +61,21 @@ async def wait_healthy(state: ReplicatedState, names: Collection[str], timeout_s
     raise NotHealthy("\n".join([f"not healthy after {timeout_s:g} s: {'; '.join(reasons)}", *output]))
 
 
-async def wait_for_procfile_servers(tasks: Tasks, names: Collection[str] = ()) -> None:
+async def wait_for_procfile_servers(tasks: Tasks, host: HostClient, names: Collection[str] = ()) -> None:
     """Wait for the new tasks of these services, or of all services, to listen on a Procfile's `PORT`.
 
     A task that does not listen in time is no error, because its program may not be a server.
     """
+    servers: list[Task] = []
     with suppress(TryAgain):
-        for task in await tasks.list():
-            is_awaited = not names or task.service_name in names or task.service_id in names
-            port = expected_slot_port(task) if is_awaited else 0
-            while port and is_younger(task, LISTEN_TIMEOUT_S, time.time()):
-                if await is_port_listening(port):
-                    break
-                await trio.sleep(POLL_INTERVAL_S)
+        servers = [task for task in await tasks.list() if expected_slot_port(task)]
+    if names:
+        servers = [task for task in servers if task.service_name in names or task.service_id in names]
+    while servers := [task for task in servers if is_younger(task, LISTEN_TIMEOUT_S, time.time())]:
+        with suppress(TryAgain):
+            if not await find_closed_ports(await host.report(), servers, time.time()):
+                return
+        await trio.sleep(POLL_INTERVAL_S)
 
 
 async def _find_unhealthy(state: ReplicatedState, names: Collection[str]) -> dict[str, str]:
@@ -107,9 +110,8 @@ async def _find_unhealthy(state: ReplicatedState, names: Collection[str]) -> dic
     if reasons := judge([task.id for task in frozen_tasks]):
         return reasons
     # Some programs never listen on their port, so wait only for recently started tasks.
-    new_tasks = [task for task in tasks if is_younger(task, LISTEN_TIMEOUT_S, now)]
-    probed = [(service, [task for task in new_tasks if task.service_id == service.id]) for service in services]
-    for silent in await silent_tasks(probed, is_port_listening):
+    new_tasks = [task for task in reachable if is_sent_connections(task) and is_younger(task, LISTEN_TIMEOUT_S, now)]
+    for silent in (await find_closed_ports(host, new_tasks, now)).values():
         reasons[silent.service] = f"{silent.task} is not listening on port {silent.port}"
     for published in host.published:
         if published.service in awaited and not published.listening:

@@ -9,6 +9,8 @@ Callers bring the facts, which they get by polling, from event streams or from a
     slot_text      one slot's `slot_progress`, in words
     troubles       what is wrong with a service
     ports          what is wrong with its ports
+    port_verdict   whether a task answers, by what the kernel has said about its sockets (`port_history`)
+    real_ports     where the tasks really listen, for display
     obstacles      which failing dependency keeps a service from starting
     verdict        a service's convergence and troubles together, with dead nodes and frozen tasks
     readiness      which verdicts end the wait of each command (`swarm_deploy`: of a deploy to a Docker swarm)

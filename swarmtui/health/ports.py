@@ -5,13 +5,14 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 
 from swarmtui.health.troubles import Trouble, TroubleKind
-from swarmtui.objects.addresses import SERVER_NAME, expected_slot_port, is_likely_server, slot_port
+from swarmtui.objects.addresses import SERVER_NAME, expected_slot_port, is_likely_server, join_address, slot_port
 from swarmtui.objects.fixed_ports import is_bound_directly
 from swarmtui.objects.records import Service, Task
 from swarmtui.wire.host_calls import HostReport, PublishedPort, SilentPort
 
 LISTEN_TIMEOUT_S = 10.0  # for a new task to start listening
 RELOAD_S = 5.0  # a server may close its port for this long, as when it reloads
+ACCEPT_TIMEOUT_S = 10.0  # a busy server may leave a caller in its queue for this long
 
 
 def port_trouble_text(port: PublishedPort) -> str:
@@ -63,7 +64,42 @@ def silent_port_trouble(silent: SilentPort) -> Trouble:
     text = f"nothing is listening on port {silent.port} of {silent.task}"
     if silent.is_assigned:
         text = f"nothing is listening on $PORT ({silent.port}) of {silent.task}: the program must listen there"
+    elif silent.unreachable_address:
+        text = describe_unreachable_address(silent)
+    elif silent.has_waiting_callers:
+        text = f"callers wait on port {silent.port} of {silent.task}, as after a failed reload or at a breakpoint"
     return Trouble(name, TroubleKind.NOT_ANSWERING, text, f"see: swarmtui logs {name}")
+
+
+def describe_unreachable_address(silent: SilentPort) -> str:
+    address = join_address(silent.unreachable_address, silent.port)
+    return f"{silent.task} listens only on {address}, which its callers cannot reach: it must listen on 0.0.0.0"
+
+
+def declared_ports(task: Task) -> list[int]:
+    """Return the TCP ports on which the task's program is meant to listen: a Procfile's `PORT`, then its `ports`."""
+    configs = [config for config in task.ports if config.protocol == "tcp"]
+    if not task.spec.is_container:
+        ports = [slot_port(task.spec, task.slot), *(config.target_port or task.status.port for config in configs)]
+    elif task.spec.container_spec.network_mode == "host":  # the engine ignores its `ports`
+        ports = []
+    else:
+        ports = [config.target_port for config in configs]
+    return list(dict.fromkeys(filter(None, ports)))
+
+
+def local_ports(task: Task) -> list[int]:
+    """Return the ports of this machine that lead straight to the task's declared ports."""
+    if task.spec.is_container:
+        return [config.published_port for config in task.status.ports]
+    return declared_ports(task)
+
+
+def closed_port(task: Task) -> SilentPort:
+    """Return the port to name if the task has opened none of its declared ports."""
+    if has_assigned_port(task):
+        return SilentPort(task.service_name, task.name, task.status.port, is_assigned=True)
+    return SilentPort(task.service_name, task.name, declared_ports(task)[0])
 
 
 def is_published(task: Task, port: int) -> bool:

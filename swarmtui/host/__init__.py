@@ -25,8 +25,7 @@ The host takes no part in consensus or failure detection. It restarts a node on 
    port_forwarding         forwarding their connections to tasks (`port_targets`: which tasks)
    connection_counter      what became of the connections to published ports
    port_holder             whether a port that is taken will soon be free
-   task_listeners          which processes have stopped listening on their own ports
-   container_listeners     whether a container's program listens behind the engine's proxy
+   listening/              what each task listens on, according to the kernel
    unhealthy_callers       connections between tasks that need each other to become healthy
    bridge                  connections from containers to processes
    pinned_images           the tags that keep the services' images on the engine

@@ -6,13 +6,12 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine
 from pathlib import Path
 from typing import Any, Protocol
 
-import trio
-
 from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.output_directory import journal_directory
 from swarmtui.host.events import EventRing
 from swarmtui.host.faults import InvalidFault
 from swarmtui.host.journal import stream_journal
+from swarmtui.host.listening.watch import ListenerWatch
 from swarmtui.host.node_control import NodeControl
 from swarmtui.host.node_registry import NodeRegistry
 from swarmtui.host.ports import PublishedPorts
@@ -34,6 +33,7 @@ class HostForAnswers(Protocol):
     task_timers: TaskTimers
     node_registry: NodeRegistry
     ports: PublishedPorts
+    listeners: ListenerWatch
     events: EventRing
     layout: Layout
 
@@ -107,7 +107,7 @@ class CallHandlers:
         return journal_directory(self._host.layout.directory, node.name)
 
     async def _report(self) -> host_calls.HostReport:
-        await trio.lowlevel.checkpoint()
+        await self._host.listeners.refresh()
         return self._host.report()
 
     async def _run_operation(self, operation: Callable[[], Awaitable[str | Done]]) -> Done:

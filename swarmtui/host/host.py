@@ -39,6 +39,7 @@ from swarmtui.host.forking.early_nodes import EarlyNodes
 from swarmtui.host.forking.spawning import ForkServer, Spawn
 from swarmtui.host.journal import HostJournal
 from swarmtui.host.leftovers import kill_leftovers, read_processes, write_processes
+from swarmtui.host.listening.watch import ListenerWatch
 from swarmtui.host.network.guard import PortGuard
 from swarmtui.host.network.task_network import TaskNetwork
 from swarmtui.host.node_client import NodeClient
@@ -54,7 +55,6 @@ from swarmtui.host.served_directory import PresenceFiles, ServedDirectory
 from swarmtui.host.shutdown import Shutdown, run_concurrently
 from swarmtui.host.startup import Startup
 from swarmtui.host.supervisor import NodeSupervisor
-from swarmtui.host.task_listeners import ListenerWatch
 from swarmtui.host.task_timers import TaskTimers
 from swarmtui.objects.codec import MalformedObject, decode_json, encode_json
 from swarmtui.objects.events import EventKind
@@ -119,10 +119,10 @@ class Host:
         self.node_registry.set_dependencies(self.power, self._feed, self._node_client, self._start_supervisor)
         self.task_timers = TaskTimers(lambda: self._feed.newest_view, lambda: self.manifest, self._node_client, events)
         guard = PortGuard(manifest.id, project_directory(directory, manifest), events)
+        self.listeners = ListenerWatch(directory, lambda: self._feed.newest_view, self.power.power_state)
         self.ports = PublishedPorts(
-            lambda: self._feed.newest_view, self.power.power_state, events, self._network.proxy, guard
+            lambda: self._feed.newest_view, self.power.power_state, events, self._network.proxy, guard, self.listeners
         )
-        self._listeners = ListenerWatch(lambda: self._feed.newest_view, self.power.power_state)
         self._bridge = BridgePorts(
             directory,
             lambda: self._feed.newest_view,
@@ -212,7 +212,7 @@ class Host:
             "recording that the cluster is up": self._startup.run,
             "tagging the services' images": self._pinned_images.run,
             "counting connections": partial(self.ports.counter.run, self._journal.on_change),
-            "following the tasks' ports": partial(self._listeners.run, self._journal.on_change),
+            "following the tasks' ports": partial(self.listeners.run, self._on_listeners_changed),
             "writing the journal": self._journal.run,
             "deleting the output of deleted clusters": partial(run_in_thread, prune_orphans, wall_time()),
             "shutting down": self._shutdown.run,
@@ -239,8 +239,6 @@ class Host:
         await self._shutdown.done.wait()
 
     def report(self) -> HostReport:
-        self._listeners.look()
-        self.ports.note_listeners(self._listeners.listeners)
         return HostReport(
             name=self.manifest.name,
             cluster_id=self.manifest.id,
@@ -253,8 +251,9 @@ class Host:
             version=__version__,
             started_at=self._started_at,
             is_shutting_down=self.is_shutting_down,
-            silent_ports=self._listeners.silent_ports(),
-            reloading_services=tuple(sorted(self._listeners.reloading_services() | self.ports.reloading_services())),
+            silent_ports=self.listeners.silent_ports(),
+            reloading_services=self.listeners.undecided_services(),
+            task_ports=self.listeners.task_ports(),
         )
 
     def _journal_facts(self) -> tuple[object, ...]:
@@ -370,6 +369,10 @@ class Host:
         self.ports.on_change()
         self._network.on_change()
         self.node_registry.roles.on_change()
+
+    def _on_listeners_changed(self) -> None:
+        self._journal.on_change()
+        self.ports.on_listeners_changed()
 
     def _on_power_changed(self, supervisor: NodeSupervisor) -> None:
         if not self._is_started:

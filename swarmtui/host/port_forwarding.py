@@ -8,6 +8,9 @@ hang. A connection that finds no task waits briefly, so replacing a task causes 
 drains a task here before stopping it. A connection that a network fault cuts off from every task waits until the fault
 ends (`network.proxy`).
 
+A program sees each caller once, and no other connection. A container's engine accepts in the program's place, so a
+container is dialled only once it is healthy or listens (`listening`), or as the last attempt for a caller.
+
 A connection that has waited in vain goes to a task that is not healthy, if there is one (`unhealthy_callers`). If
 that task is still starting in place of a healthy one, the caller must be a task too.
 
@@ -17,33 +20,39 @@ reset at once.
 
 from __future__ import annotations
 
+import enum
 from collections.abc import Callable
+from functools import partial
 
 import trio
 
 from swarmtui.host.connection_counter import ConnectionCounter, Visit
-from swarmtui.host.container_listeners import ContainerListeners
-from swarmtui.host.events import EventRing
 from swarmtui.host.feed import ManagerView
+from swarmtui.host.listening.watch import ListenerWatch
 from swarmtui.host.network.proxy import FaultProxy, ProxiedConnection
 from swarmtui.host.network.task_index import get_place
 from swarmtui.host.port_state import PortState
 from swarmtui.host.port_targets import PortTarget, is_usable, select_targets, select_unhealthy_targets
 from swarmtui.host.unhealthy_callers import UnhealthyCallers
-from swarmtui.objects.events import EventKind
-from swarmtui.objects.events.data import PortNotice
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.traffic import OUTSIDE_PLACE
 from swarmtui.util import loopback
+from swarmtui.util.exception_groups import open_unwrapping_nursery
 from swarmtui.util.notifier import Notifier
 from swarmtui.wire.host_calls import CONNECTION_DRAIN_S, Power
 
-CONNECT_TIMEOUT_S = 1.0  # a task that neither accepts nor refuses is skipped after this
+CONNECT_TIMEOUT_S = 0.5  # a task whose queue is full neither accepts nor refuses; the next one is tried after this
+BUSY_TIMEOUT_S = 130.0  # how long a caller waits for such tasks: as long as Linux tries to connect
 TARGET_TIMEOUT_S = 5.0  # how long a connection waits for a task that accepts it
 TARGET_RETRY_S = 0.05
-HANG_UP_RETRY_S = 0.5
 
 _TaskKey = tuple[str, str]  # node ID and task ID
+
+
+class _Attempt(enum.Enum):
+    ACCEPTED = enum.auto()
+    REFUSED = enum.auto()
+    BUSY = enum.auto()
 
 
 class PortForwarder:
@@ -56,17 +65,16 @@ class PortForwarder:
         self,
         view: Callable[[], ManagerView],
         power: Callable[[str], Power | None],
-        events: EventRing,
         proxy: FaultProxy,
+        listeners: ListenerWatch,
     ) -> None:
         self._view = view
         self._power = power
-        self._events = events
+        self._listeners = listeners
         self._proxy = proxy
         self._forwarded: dict[_TaskKey, set[trio.CancelScope]] = {}  # the open connections of each task
         self._connection_closed = Notifier()  # notified when one of them has ended
         self._drained: set[_TaskKey] = set()  # tasks that their nodes are stopping
-        self._containers = ContainerListeners(view)
         self._unhealthy = UnhealthyCallers()
         self.counter = ConnectionCounter(self._is_paused)
 
@@ -109,7 +117,6 @@ class PortForwarder:
                 for scope in scopes:
                     scope.cancel()
         self._drained = set(filter(self._is_task_alive, self._drained))
-        self._containers.forget_deleted_tasks()
 
     def _is_task_alive(self, key: _TaskKey) -> bool:
         _, task_id = key
@@ -131,70 +138,90 @@ class PortForwarder:
             target = await self._forward_to_any(connection, published, visit)
         finally:
             self.counter.end(visit, is_broken=connection.relay.is_broken)
-        if target is not None and connection.relay.was_hung_up_on and self._containers.doubt(target):
-            await connection.relay.client.aclose()
-            published.checks += 1
-            try:
-                await self._check_after_hang_up(target, published)
-            finally:
-                published.checks -= 1
+        # An engine drops a caller in the same way as a program that has nothing to say, so ask the kernel which it was.
+        if target is not None and target.task.spec.is_container and not connection.relay.replied.is_set():
+            self._listeners.note_unanswered([target])
+            if connection.relay.was_hung_up_on:
+                await self._listeners.look_again([target])
 
     async def _forward_to_any(
         self, connection: ProxiedConnection, published: PortState, visit: Visit
     ) -> PortTarget | None:
         """Forward to the next task that accepts the connection and return it, or give up after TARGET_TIMEOUT_S.
 
-        Once that time is up, one last round tries the unhealthy tasks. A cut restarts the timeout.
+        Once that time is up, one last round tries the unhealthy tasks and the containers without a listener. A cut
+        restarts the timeout, and so does a task whose queue is full.
         """
         deadline = trio.current_time() + TARGET_TIMEOUT_S
         if self._is_draining(published.service):  # the new task may have to wait for the old one's drain
             deadline += CONNECTION_DRAIN_S
-        is_overdue = False
-        while not is_overdue:
+        while True:
             changed = self._proxy.changed.upcoming
             began = trio.current_time()
             is_overdue = began >= deadline
-            candidates = await self._choose_targets(connection, published, is_overdue=is_overdue)
-            if published.killed_task and not connection.targets:
-                # If a cut lies between the caller and the killed task, the caller must wait, and not see a reset.
-                connection.targets = (published.killed_task,)
-            reachable = await self._proxy.filter_reachable(connection, [target.task for target in candidates])
+            targets = await self._find_reachable_targets(connection, published, is_overdue=is_overdue)
             if connection.relay.is_cut:
                 await changed.wait()
                 deadline = trio.current_time() + TARGET_TIMEOUT_S
-                is_overdue = False
                 continue
             deadline += trio.current_time() - began  # the caller lookup does not count towards the timeout
-            reachable_ids = {task.id for task in reachable}
-            targets = [target for target in candidates if target.task.id in reachable_ids]
-            first = next(published.round_robin)
-            for offset in range(len(targets)):
-                target = targets[(first + offset) % len(targets)]
-                if await self._forward_to(target, connection, published, visit):
+            is_any_busy = False
+            for target in await self._order_for_dialling(targets, published, is_overdue=is_overdue):
+                attempt = await self._forward_to(target, connection, published, visit)
+                if attempt is _Attempt.ACCEPTED:
                     # During a network cut, keep the connection open: the client must not see that the node died.
                     await connection.relay.wait_open()
                     return target
-                if trio.current_time() >= deadline and not is_overdue:
-                    break
-            if published.killed_task:
+                is_any_busy |= attempt is _Attempt.BUSY
+            if is_any_busy and trio.current_time() < visit.arrived_at + BUSY_TIMEOUT_S:
+                deadline = trio.current_time() + TARGET_TIMEOUT_S
+            elif published.killed_task:
                 connection.reset()
                 return None
-            if published.service.wants_none or published.scope.cancel_called:
+            elif published.service.wants_none or published.scope.cancel_called:
+                return None
+            elif is_overdue:
+                self._listeners.note_unanswered(targets)
+                await self._listeners.look_again(targets)
                 return None
             self._proxy.arrivals.mark_routed(connection.relay.client)
             retry_at = min(deadline, trio.current_time() + TARGET_RETRY_S) if targets else deadline
             with trio.move_on_at(retry_at):
                 await changed.wait()
-        self._report_not_listening(published)
-        return None
+
+    async def _find_reachable_targets(
+        self, connection: ProxiedConnection, published: PortState, *, is_overdue: bool
+    ) -> list[PortTarget]:
+        """Return the tasks to try now, without those from which a network fault cuts the caller off."""
+        candidates = await self._choose_targets(connection, published, is_overdue=is_overdue)
+        if published.killed_task and not connection.targets:
+            # If a cut lies between the caller and the killed task, the caller must wait, and not see a reset.
+            connection.targets = (published.killed_task,)
+        reachable = await self._proxy.filter_reachable(connection, [target.task for target in candidates])
+        reachable_ids = {task.id for task in reachable}
+        return [target for target in candidates if target.task.id in reachable_ids]
+
+    async def _order_for_dialling(
+        self, targets: list[PortTarget], published: PortState, *, is_overdue: bool
+    ) -> list[PortTarget]:
+        """Return the targets that are ready, starting with the one whose turn it is.
+
+        If none is, a caller that cannot wait is sent to one anyway: a container may forward its port by NAT.
+        """
+        ready = await self._listeners.select_ready(targets)
+        if not ready and is_overdue:
+            ready = targets
+        elif not ready and published.killed_task:
+            ready = [target for target in targets if not self._listeners.is_new(target)]
+        first = next(published.round_robin) % len(ready) if ready else 0
+        return ready[first:] + ready[:first]
 
     async def _choose_targets(
         self, connection: ProxiedConnection, published: PortState, *, is_overdue: bool
     ) -> list[PortTarget]:
         """Return the tasks to try now. `is_overdue` says that the connection has waited as long as it may."""
         if usable := self.usable_targets(published):
-            # An overdue connection has already tried these tasks.
-            return [] if is_overdue else usable
+            return usable
         unhealthy = self._unhealthy_targets(published)
         if not unhealthy:
             return []
@@ -220,50 +247,61 @@ class PortForwarder:
 
     async def _forward_to(
         self, target: PortTarget, connection: ProxiedConnection, published: PortState, visit: Visit
-    ) -> bool:
-        """Relay until both sides finish or the task's node goes down. Return False if the task does not accept."""
+    ) -> _Attempt:
+        """Dial the task, and if it accepts, relay until both sides finish or its node goes down."""
         key = _task_key(target)
-        is_accepted = False
+        attempt = _Attempt.REFUSED
         if key in self._drained or not self._is_node_usable(target.task.node_id):
-            return False
+            return attempt
         with trio.CancelScope() as scope:
             self._forwarded.setdefault(key, set()).add(scope)  # before dialling, so that `drain` sees it
             try:
-                backend = await _connect_to_local_port(target.port)
+                backend = await loopback.connect(target.port, within_s=CONNECT_TIMEOUT_S)
+            except trio.TooSlowError:
+                attempt = _Attempt.BUSY
+            else:
                 if backend is not None:
+                    attempt = _Attempt.ACCEPTED
                     async with backend:
-                        is_accepted = await self._containers.confirm(target, backend)
-                        if is_accepted:
-                            published.unresponsive_task_id = ""
-                            published.killed_task = None
-                            self.counter.reach(visit, target.task.id)
-                            await self._proxy.forward(connection, target.task, backend)
+                        await self._relay(target, connection, backend, partial(self._reach, target, published, visit))
             finally:
                 self._forwarded[key].remove(scope)
                 if not self._forwarded[key]:
                     del self._forwarded[key]
-                self._notify_closed()
-        return is_accepted
+                self._connection_closed.notify()
+        return attempt
 
-    async def _check_after_hang_up(self, target: PortTarget, published: PortState) -> None:
-        """Report a container whose program has stopped listening, unless it is back as soon as a caller would need."""
-        with trio.move_on_after(TARGET_TIMEOUT_S):
-            while any(usable.task.id == target.task.id for usable in self.usable_targets(published)):
-                if backend := await _connect_to_local_port(target.port):
-                    async with backend:
-                        if await self._containers.confirm(target, backend):
-                            return
-                await trio.sleep(HANG_UP_RETRY_S)
+    async def _relay(
+        self,
+        target: PortTarget,
+        connection: ProxiedConnection,
+        backend: trio.SocketStream,
+        on_reached: Callable[[], None],
+    ) -> None:
+        """Relay the connection. If a container has no listener, only its reply shows that the caller has reached it."""
+        if not self._listeners.is_known_closed(target):
+            on_reached()
+            await self._proxy.forward(connection, target.task, backend)
             return
-        if len(self.usable_targets(published)) == 1:  # otherwise the next callers are served by the others
-            self._report_not_listening(published)
+
+        async def wait_for_reply() -> None:
+            await connection.relay.replied.wait()
+            self._listeners.note_reply(target)
+            on_reached()
+
+        async with open_unwrapping_nursery() as nursery:
+            nursery.start_soon(wait_for_reply)
+            await self._proxy.forward(connection, target.task, backend)
+            if not connection.relay.replied.is_set():
+                nursery.cancel_scope.cancel()
+
+    def _reach(self, target: PortTarget, published: PortState, visit: Visit) -> None:
+        published.killed_task = None
+        self.counter.reach(visit, target.task.id)
 
     def _is_paused(self, task_id: str) -> bool:
         task = self._view().tasks.get(task_id)
         return task is not None and bool(task.status.paused_at)
-
-    def _notify_closed(self) -> None:
-        self._connection_closed.notify()
 
     def _is_draining(self, service: Service) -> bool:
         """Whether a task of the service is being stopped, and still has open connections."""
@@ -271,31 +309,6 @@ class PortForwarder:
         draining = self._drained & self._forwarded.keys()
         return any(id in tasks and tasks[id].service_id == service.id for _, id in draining)
 
-    def _report_not_listening(self, published: PortState) -> None:
-        """Emit an event saying that no task accepts connections. Repeat it only after a task has accepted one."""
-        targets = [target for target in self.usable_targets(published) if not target.is_starting]
-        if not targets or published.unresponsive_task_id in [target.task.id for target in targets]:
-            return
-        published.unresponsive_task_id = targets[0].task.id
-        text = f"{published.service.name}: port {published.port}: {not_listening_message(targets[0])}"
-        self._events.emit(EventKind.HOST, text, about=published.service.id, data=PortNotice(port=published.port))
-
 
 def _task_key(target: PortTarget) -> _TaskKey:
     return target.task.node_id, target.task.id
-
-
-def not_listening_message(target: PortTarget) -> str:
-    task = target.task
-    port = target.port
-    hint = ", its $PORT" if port == task.status.port else ""
-    if task.spec.is_container:  # the user knows only the port inside it
-        port = next(config.target_port for config in task.status.ports if config.published_port == target.port)
-        hint = ""
-    return f"connections are closed because nothing listens on port {port} of {task.name}{hint}"
-
-
-async def _connect_to_local_port(port: int) -> trio.SocketStream | None:
-    with trio.move_on_after(CONNECT_TIMEOUT_S):
-        return await loopback.connect(port)
-    return None

@@ -23,8 +23,7 @@ class PortState(Struct):
     listen_error: str = ""  # why the host cannot listen on it
     bind_errno: int = 0  # the errno of `listen_error`
     wait_reason: str = ""  # why new connections have to wait
-    unresponsive_task_id: str = ""  # a running task that accepted no connection
-    checks: int = 0  # how many containers have hung up on a caller, and may be reloading
+    why_turning_away: str = ""  # as last told in an event
     killed_task: Task | None = None  # a task that was killed since the port last reached one
     wait_reported_at: float = float("-inf")  # on trio's clock
     connections: int = 0  # how many are open

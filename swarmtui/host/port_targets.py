@@ -23,6 +23,12 @@ class PortTarget(Struct, frozen=True):
     port: int
 
     @property
+    def program_port(self) -> int:
+        """The port on which the program listens. For a container, that is the one inside it."""
+        inside = (config.target_port for config in self.task.status.ports if config.published_port == self.port)
+        return next(inside, self.port)
+
+    @property
     def is_starting(self) -> bool:
         """Whether the task's health check has no result yet, so that it may not be listening."""
         return _is_starting(self.task)

@@ -11,19 +11,21 @@ clients wait at that port, and an event reports it.
 from __future__ import annotations
 
 import errno
-from collections.abc import Callable, Container
+from collections.abc import Callable
 
 import trio
 
+from swarmtui.health.ports import describe_unreachable_address
 from swarmtui.host.events import EventRing
 from swarmtui.host.feed import ManagerView
+from swarmtui.host.listening.watch import ListenerWatch
 from swarmtui.host.network.guard import PortGuard
 from swarmtui.host.network.proxy import FaultProxy, ProxiedConnection
 from swarmtui.host.network.relay import BROKEN
-from swarmtui.host.port_forwarding import PortForwarder, not_listening_message
+from swarmtui.host.port_forwarding import PortForwarder
 from swarmtui.host.port_holder import is_held_by_leaving_task
 from swarmtui.host.port_state import PortState
-from swarmtui.host.port_targets import is_forwarded, killed_tasks, started_tasks
+from swarmtui.host.port_targets import PortTarget, is_forwarded, killed_tasks, started_tasks
 from swarmtui.objects.events import EventKind
 from swarmtui.objects.events.data import PortNotice
 from swarmtui.objects.records import Service, Task
@@ -57,7 +59,9 @@ class PublishedPorts:
         events: EventRing,
         proxy: FaultProxy,
         guard: PortGuard,
+        listeners: ListenerWatch,
     ) -> None:
+        self._listeners = listeners
         self._proxy = proxy
         self.guard = guard
         self._view = view
@@ -70,7 +74,7 @@ class PublishedPorts:
         self._free_slots = min(CONNECTIONS_MAX, spare // 2)  # free connection slots; each takes two descriptors
         self._connection_closed = Notifier()  # notified when a connection has ended
         self._started_task_ids: set[str] = set()  # the IDs of the tasks that had a program at the last change
-        self._forwarder = PortForwarder(view, power, events, proxy)
+        self._forwarder = PortForwarder(view, power, proxy, listeners)
         self.counter = self._forwarder.counter
 
     # ---------------------------------------------------------------------------------------------------------- queries
@@ -79,25 +83,27 @@ class PublishedPorts:
         listened = {port: self._port_report(published) for port, published in self._published.items()}
         return tuple(port for _, port in sorted({**self._refused, **listened}.items()))
 
-    def reloading_services(self) -> set[str]:
-        """Name the services with a container that has just turned a caller away, and may soon listen again."""
-        return {published.service.name for published in self._published.values() if published.checks}
-
     def _port_report(self, published: PortState) -> PublishedPort:
         targets = self._forwarder.usable_targets(published)
         trouble = published.wait_reason if published.is_listening else published.listen_error
-        for target in targets:
-            if not trouble and target.task.id == published.unresponsive_task_id:
-                trouble = not_listening_message(target)
         return PublishedPort(
             published.port,
             published.service.name,
             len(targets),
             published.is_listening,
-            trouble,
+            trouble or self._why_turning_away(targets),
             published.bind_errno,
             is_killed=self._is_closed(published),
         )
+
+    def _why_turning_away(self, targets: list[PortTarget]) -> str:
+        for target in targets:
+            if silent := self._listeners.why_turning_away(target):
+                if silent.unreachable_address:
+                    return describe_unreachable_address(silent)
+                hint = ", its $PORT" if silent.port == target.task.status.port else ""
+                return f"connections are closed because nothing listens on port {silent.port} of {silent.task}{hint}"
+        return ""
 
     def _is_closed(self, published: PortState) -> bool:
         """Whether the port should be closed after a kill, so that the kernel refuses new connections.
@@ -114,17 +120,21 @@ class PublishedPorts:
 
     def on_change(self) -> None:
         """React to a change of services, tasks or a node's power state, closing connections to nodes that are down."""
+        self._listeners.on_change()
         self._changed.notify()
         self._proxy.wake()
         self._note_kills()
         self._forwarder.on_change()
 
-    def note_listeners(self, ports: Container[int]) -> None:
-        """Forget that a process has turned callers away if it listens again. `ports` are this machine's open ports."""
-        for published in self._published.values():
-            targets = self._forwarder.usable_targets(published) if published.unresponsive_task_id else ()
-            if any(target.port in ports and not target.task.spec.is_container for target in targets):
-                published.unresponsive_task_id = ""
+    def on_listeners_changed(self) -> None:
+        """Wake the waiting connections, and emit an event for each port that has begun to turn its callers away."""
+        self._proxy.wake()
+        for port, published in self._published.items():
+            reason = self._why_turning_away(self._forwarder.usable_targets(published))
+            if reason and reason != published.why_turning_away:
+                text = f"{published.service.name}: port {port}: {reason}"
+                self._events.emit(EventKind.HOST, text, about=published.service.id, data=PortNotice(port=port))
+            published.why_turning_away = reason
 
     def _note_kills(self) -> None:
         """Record each task that was killed since the last change on its service's ports, which may then close."""

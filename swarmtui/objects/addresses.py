@@ -40,9 +40,12 @@ def published_address(spec: ServiceSpec, number: int | None, protocol: str = "tc
 
 
 def _local_address(port: PortConfig) -> str:
-    if ":" in port.address:  # IPv6
-        return f"[{port.address}]:{port.published_port}"
-    return f"{port.address or LOOPBACK}:{port.published_port}"
+    return join_address(port.address or LOOPBACK, port.published_port)
+
+
+def join_address(address: str, port: int) -> str:
+    """Return `127.0.0.1:80`, or for IPv6 `[::1]:80`."""
+    return f"[{address}]:{port}" if ":" in address else f"{address}:{port}"
 
 
 def slot_port(spec: TaskSpec, slot: int) -> int:

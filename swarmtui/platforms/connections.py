@@ -7,12 +7,9 @@ interface, psutil lists the sockets of one process at a time, because macOS show
 from __future__ import annotations
 
 import os
-import socket
-import sys
 import time
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from contextlib import suppress
-from functools import cache
 from typing import NamedTuple
 
 import psutil
@@ -39,7 +36,7 @@ def find_socket_owners(sockets: Collection[Ends], likely_pids: Sequence[int] = (
 
     The `likely_pids` are searched first, then the newest. Without `sock_diag`, HIDDEN sockets are omitted.
     """
-    if not _has_sock_diag():
+    if not sock_diag.is_available():
         return _search_connections(set(sockets), likely_pids)
     owners = _search_descriptors(sockets, likely_pids)
     if ownerless := [ends for ends, pid in owners.items() if pid is None]:
@@ -51,7 +48,7 @@ def find_socket_owners(sockets: Collection[Ends], likely_pids: Sequence[int] = (
 
 def sockets_by_process(processes: Iterable[int]) -> dict[int, list[Ends] | None]:
     """Return each process's listening and connected sockets, or None for one that this user cannot inspect."""
-    table = sock_diag.open_sockets() if _has_sock_diag() else None
+    table = sock_diag.open_sockets() if sock_diag.is_available() else None
     by_name = {}
     for tcp_socket in table or ():
         remote = None if tcp_socket.is_listening else tcp_socket.remote
@@ -68,15 +65,6 @@ def sockets_by_process(processes: Iterable[int]) -> dict[int, list[Ends] | None]
         except UNREADABLE:  # the process has exited
             continue
     return sockets_by_pid
-
-
-@cache
-def _has_sock_diag() -> bool:
-    """Whether sock_diag works. Some kernels accept the request but list no TCP sockets, so this tries a real one."""
-    if sys.platform == "linux":
-        with suppress(OSError), socket.create_server(("127.0.0.1", 0)) as listener:
-            return any(tcp_socket.local == listener.getsockname() for tcp_socket in sock_diag.open_sockets())
-    return False
 
 
 def _search_descriptors(sockets: Iterable[Ends], likely_pids: Sequence[int]) -> dict[Ends, int | None]:

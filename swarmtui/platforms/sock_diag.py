@@ -1,6 +1,6 @@
 """Queries Linux's TCP sockets through netlink, as `ss` does; see sock_diag(7). This needs no privileges.
 
-Finding one socket takes microseconds, whereas /proc/net/tcp lists them all. Every function raises OSError if the kernel
+Finding one socket takes microseconds, whereas /proc/net/tcp lists them all. Every query raises OSError if the kernel
 lacks this interface.
 """
 
@@ -10,7 +10,10 @@ import errno
 import os
 import socket
 import struct
+import sys
 from collections.abc import Iterator
+from contextlib import suppress
+from functools import cache
 from typing import NamedTuple
 
 Address = tuple[str, int]
@@ -23,6 +26,7 @@ NLM_F_DUMP = 0x300
 NLMSG_ERROR = 2
 NLMSG_DONE = 3
 TCP_ESTABLISHED = 1
+TCP_CLOSE_WAIT = 8
 TCP_LISTEN = 10
 SENDING_EOF = (4, 9, 11)  # FIN_WAIT1, LAST_ACK and CLOSING: an end-of-file waits for its acknowledgement
 ANY_STATE = NO_COOKIE = 0xFFFFFFFF
@@ -30,7 +34,7 @@ REPLY_BYTES_MAX = 64 * 1024
 
 _HEADER = struct.Struct("=IHHII")  # nlmsghdr
 _REQUEST = struct.Struct("=BBxxI36sIII")  # inet_diag_req_v2
-_REPLY = struct.Struct("=BBxx36s20xIII")  # inet_diag_msg
+_REPLY = struct.Struct("=BBxx36s16xIIII")  # inet_diag_msg
 _ENDS = struct.Struct("!HH16s16s")  # the start of inet_diag_sockid
 
 
@@ -39,11 +43,36 @@ class Socket(NamedTuple):
 
     local: Address
     remote: Address
-    is_listening: bool
+    state: int
     uid: int
     inode: int
-    unacknowledged: int  # the bytes that it has sent or queued, counting an end-of-file as one
-    is_sending_eof: bool
+    unacknowledged: int = 0  # the bytes that it has sent or queued, counting an end-of-file as one
+    unread: int = 0  # the bytes that it has received; of a listener, the connections that wait to be accepted
+
+    @property
+    def address(self) -> str:
+        return self.local[0]
+
+    @property
+    def port(self) -> int:
+        return self.local[1]
+
+    @property
+    def is_listening(self) -> bool:
+        return self.state == TCP_LISTEN
+
+    @property
+    def is_sending_eof(self) -> bool:
+        return self.state in SENDING_EOF
+
+
+@cache
+def is_available() -> bool:
+    """Whether this works. Some kernels accept the request but list no TCP sockets, so this tries a real one."""
+    if sys.platform == "linux":
+        with suppress(OSError), socket.create_server(("127.0.0.1", 0)) as listener:
+            return any(tcp_socket.local == listener.getsockname() for tcp_socket in _list(1 << TCP_LISTEN))
+    return False
 
 
 def find(local: Address, remote: Address) -> Socket | None:
@@ -59,19 +88,21 @@ def find(local: Address, remote: Address) -> Socket | None:
 
 def open_sockets() -> list[Socket]:
     """Return all listening and connected sockets."""
-    states = 1 << TCP_ESTABLISHED | 1 << TCP_LISTEN
+    return _list(1 << TCP_ESTABLISHED | 1 << TCP_LISTEN)
+
+
+def listeners() -> list[Socket]:
+    return _list(1 << TCP_LISTEN)
+
+
+def connections() -> list[Socket]:
+    """Return the connected sockets that have not been closed on their own side."""
+    return _list(1 << TCP_ESTABLISHED | 1 << TCP_CLOSE_WAIT)
+
+
+def _list(states: int) -> list[Socket]:
     families = (socket.AF_INET, socket.AF_INET6)
     return [tcp_socket for family in families for tcp_socket in _query(family, states, b"", NLM_F_REQUEST | NLM_F_DUMP)]
-
-
-def listening_ports() -> dict[int, frozenset[int]]:
-    """Return the inodes of the listening sockets, by port."""
-    inodes: dict[int, frozenset[int]] = {}
-    for family in (socket.AF_INET, socket.AF_INET6):
-        for listener in _query(family, 1 << TCP_LISTEN, b"", NLM_F_REQUEST | NLM_F_DUMP):
-            _, port = listener.local
-            inodes[port] = inodes.get(port, frozenset()) | {listener.inode}
-    return inodes
 
 
 def _query(family: int, states: int, ends: bytes, flags: int) -> Iterator[Socket]:
@@ -99,9 +130,9 @@ def _split_messages(reply: bytes) -> Iterator[tuple[int, bytes]]:
 
 
 def _parse_socket(body: bytes) -> Socket:
-    family, state, ends, unacknowledged, uid, inode = _REPLY.unpack_from(body)
+    family, state, ends, unread, unacknowledged, uid, inode = _REPLY.unpack_from(body)
     local_port, remote_port, local, remote = _ENDS.unpack(ends)
     size = 4 if family == socket.AF_INET else 16
     local, remote = (socket.inet_ntop(family, packed[:size]).removeprefix("::ffff:") for packed in (local, remote))
     addresses = (local, local_port), (remote, remote_port)
-    return Socket(*addresses, state == TCP_LISTEN, uid, inode, unacknowledged, state in SENDING_EOF)
+    return Socket(*addresses, state, uid, inode, unacknowledged, unread)

@@ -163,13 +163,34 @@ class PublishedPort:
 
 @attrs.frozen
 class SilentPort:
-    """A port on which a running task should listen, but does not. `service` and `task` are names."""
+    """A port on which a running task should answer, but does not. `service` and `task` are names."""
 
     service: str
     task: str
     port: int
     is_assigned: bool = False  # the task got it through `$PORT`, and may be ignoring that
     holder: str = ""  # describes another program that listens there
+    unreachable_address: str = ""  # the task listens only at this address, which its callers cannot reach
+    has_waiting_callers: bool = False  # the task listens, but does not accept its callers
+
+
+@attrs.frozen
+class Listener:
+    """An address and TCP port on which a task listens. For a container, they are those inside it."""
+
+    address: str
+    port: int
+
+
+@attrs.frozen
+class TaskPorts:
+    """What the kernel says about a running task that publishes ports or has a Procfile's `PORT`."""
+
+    task_id: str
+    listeners: tuple[Listener, ...] = ()
+    closed: SilentPort | None = None  # the first of those ports, if none of them is open
+    is_awaited: bool = False  # whether it is so new that it may still open one
+    is_known: bool = True  # whether its sockets can be read
 
 
 @attrs.frozen
@@ -188,7 +209,8 @@ class HostReport:
     started_at: float = 0.0  # Unix time of the cluster's last start; 0 if the host predates this field
     is_shutting_down: bool = False
     silent_ports: tuple[SilentPort, ...] = ()
-    reloading_services: tuple[str, ...] = ()  # those whose port has just closed, or may be about to open
+    reloading_services: tuple[str, ...] = ()  # those whose port has just closed or stalled, or may be about to open
+    task_ports: tuple[TaskPorts, ...] | None = None  # None from a host that predates this field
 
 
 class WatchConnections(Struct, frozen=True):

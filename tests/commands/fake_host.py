@@ -9,6 +9,7 @@ import attrs
 
 from swarmtui.client.errors import Refused
 from swarmtui.objects.manifest import NodeEntry
+from swarmtui.objects.records import Task
 from swarmtui.version import __version__
 from swarmtui.wire.host_calls import (
     FaultReport,
@@ -18,6 +19,7 @@ from swarmtui.wire.host_calls import (
     NodePower,
     Power,
     PublishedPort,
+    TaskPorts,
     Undo,
 )
 from swarmtui.wire.node_calls import Done, LinkFault
@@ -61,6 +63,7 @@ class FakeHost:
             directory,
             version=__version__,
             started_at=self.started_at,
+            task_ports=tuple(TaskPorts(task.id) for task in self._cluster.store.all(Task)),
         )
 
     async def power(self, node: str, action: str, for_s: float | None = None, *, order: str = "") -> str:

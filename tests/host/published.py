@@ -13,6 +13,7 @@ import trio
 
 from swarmtui.host.events import EventRing
 from swarmtui.host.feed import ManagerView
+from swarmtui.host.listening.watch import ListenerWatch
 from swarmtui.host.network.guard import PortGuard
 from swarmtui.host.network.task_network import TaskNetwork
 from swarmtui.host.ports import PublishedPorts
@@ -43,13 +44,17 @@ class PublishedService:
     event_texts: list[str] = attrs.field(factory=list)
     scopes: dict[int, trio.CancelScope] = attrs.field(factory=dict)
     network: TaskNetwork = attrs.field(init=False)
+    listeners: ListenerWatch = attrs.field(init=False)
     ports: PublishedPorts = attrs.field(init=False)
 
     def __attrs_post_init__(self) -> None:
         self.events = EventRing(on_event=lambda event: self.event_texts.append(event.text))
         self.network = TaskNetwork(self.directory, CLUSTER_ID, lambda: self.view, set, self.events)
         guard = PortGuard(CLUSTER_ID, self.directory, self.events)
-        self.ports = PublishedPorts(lambda: self.view, self.power, self.events, self.network.proxy, guard)
+        self.listeners = ListenerWatch(self.directory, lambda: self.view, self.power)
+        self.ports = PublishedPorts(
+            lambda: self.view, self.power, self.events, self.network.proxy, guard, self.listeners
+        )
         self.publish("web", self.port)
 
     def power(self, node_id: str) -> Power:
@@ -66,9 +71,18 @@ class PublishedService:
         scope = trio.CancelScope()
         self.scopes[slot] = scope
         port = await self.nursery.start(self._listen, serve, scope)
+        self.add_task(slot, port, node=node)
+
+    def add_task(self, slot: int, port: int, *, node: str = "", **fields) -> None:
         status = TaskStatus(TaskState.RUNNING, port=port)
         self.view.tasks[f"t{slot}"] = Task(
-            id=f"t{slot}", service_id="web", service_name="web", slot=slot, node_id=node or f"N{slot}", status=status
+            id=f"t{slot}",
+            service_id="web",
+            service_name="web",
+            slot=slot,
+            node_id=node or f"N{slot}",
+            status=status,
+            **fields,
         )
         self.ports.on_change()
 
@@ -125,11 +139,12 @@ class PublishedService:
 
 
 @asynccontextmanager
-async def published_service() -> AsyncIterator[PublishedService]:
+async def published_service(directory: Path = Path(os.devnull)) -> AsyncIterator[PublishedService]:
     async with trio.open_nursery() as nursery:
-        web = PublishedService(free_port(), nursery)
+        web = PublishedService(free_port(), nursery, directory)
         nursery.start_soon(web.ports.run)
         nursery.start_soon(web.network.run)
+        nursery.start_soon(web.listeners.run, web.ports.on_listeners_changed)
         yield web
         nursery.cancel_scope.cancel()
 

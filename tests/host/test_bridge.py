@@ -16,6 +16,7 @@ from swarmtui.engine.virtual_machine import local_bridge_address
 from swarmtui.host.bridge import BridgePorts, process_ports
 from swarmtui.host.events import EventRing
 from swarmtui.host.feed import ManagerView
+from swarmtui.host.listening.watch import ListenerWatch
 from swarmtui.host.network.guard import PortGuard
 from swarmtui.host.network.task_network import TaskNetwork
 from swarmtui.host.ports import PublishedPorts
@@ -51,8 +52,9 @@ async def test_a_bridge_port_opens_once_its_program_listens_and_only_to_its_netw
 
     (tmp_path / BRIDGE_NAME).write_text(f"{BRIDGE}/31")
     proxy = TaskNetwork(tmp_path, "bridge", lambda: view, set, EventRing()).proxy
+    listeners = ListenerWatch(tmp_path, lambda: view, lambda node_id: None)
     ports = PublishedPorts(
-        lambda: view, lambda node_id: None, EventRing(), proxy, PortGuard("bridge", tmp_path, EventRing())
+        lambda: view, lambda node_id: None, EventRing(), proxy, PortGuard("bridge", tmp_path, EventRing()), listeners
     )
     nursery.start_soon(BridgePorts(tmp_path, lambda: view, trio.Event, lambda write: write(), ports, proxy).run)
     await until((tmp_path / NAMES_NAME).exists, "the names")

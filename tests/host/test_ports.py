@@ -9,7 +9,7 @@ import attrs
 import pytest
 import trio
 
-from swarmtui.host import container_listeners, port_forwarding
+from swarmtui.host import port_forwarding
 from swarmtui.host import ports as ports_module
 from swarmtui.host.feed import Feed
 from swarmtui.host.supervisor import NodeCallFailed
@@ -19,8 +19,9 @@ from swarmtui.objects.specs import ContainerSpec, PortConfig, ServiceSpec, TaskS
 from swarmtui.objects.states import NodeRole, TaskState
 from swarmtui.wire.host_calls import PublishedPort
 from swarmtui.wire.node_calls import RecordsChanged
-from tests.host.published import COMPOSE, PublishedService, named, published_service, silent
+from tests.host.published import PublishedService, named, published_service, silent
 from tests.support.ports import free_port, needs_ipv6
+from tests.support.tiers import linux_only
 from tests.support.waiting import until
 
 # ------------------------------------------------------------------------------------------------------ choosing a task
@@ -134,52 +135,26 @@ async def test_a_request_is_answered_after_its_port_is_no_longer_published() -> 
         assert await stream.receive_some() == b"1"
 
 
-async def test_a_waiting_connection_is_forwarded_as_soon_as_its_container_runs(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(container_listeners, "LISTENING_AFTER_S", 1000)
-    dialled = trio.Event()
-
-    async def engine(stream: trio.SocketStream) -> None:
-        dialled.set()
-        await named(b"1")(stream)
-
-    def set_state(state: TaskState) -> None:
-        status = TaskStatus(state, ports=(PortConfig(task.status.port),))
-        web.view.tasks["t1"] = attrs.evolve(task, spec=COMPOSE, status=status)
-        web.ports.on_change()
-
-    async def finish_starting() -> None:
-        await dialled.wait()
-        set_state(TaskState.RUNNING)
-
+@linux_only("a full queue that ignores new callers")
+async def test_a_caller_waits_for_a_full_queue_unless_another_replica_accepts(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(port_forwarding, "TARGET_TIMEOUT_S", 0)
+    monkeypatch.setattr(port_forwarding, "CONNECT_TIMEOUT_S", 0.01)
     async with published_service() as web:
-        await web.task(1, engine)
+        (busy,) = await trio.open_tcp_listeners(free_port(), host="127.0.0.1", backlog=0)
+        address = busy.socket.getsockname()
+        web.add_task(1, address[1])
+        await web.task(2, named(b"2"))
         await web.listening()
-        task = web.view.tasks["t1"]
-        set_state(TaskState.STARTING)
-        web.nursery.start_soon(finish_starting)
-        with trio.fail_after(10):
-            assert await web.get() == b"1"
-
-
-async def test_a_connection_waits_until_a_starting_container_listens() -> None:
-    attempts = 0
-
-    async def engine(stream: trio.SocketStream) -> None:
-        nonlocal attempts
-        attempts += 1
-        if attempts == 2:
-            await trio.sleep(0.3)  # the engine is still dialling the container
-        if attempts > 2:  # the first two attempts are closed, as an engine would
-            await stream.send_all(b"banner ")
-            await named(b"answer")(stream)
-
-    async with published_service() as web:
-        await web.task(1, engine)
-        task = web.view.tasks["t1"]
-        status = TaskStatus(TaskState.STARTING, ports=(PortConfig(task.status.port),))
-        web.view.tasks["t1"] = attrs.evolve(task, spec=COMPOSE, status=status)
-        await web.listening()
-        assert await web.get() == b"banner answer"
+        async with await trio.open_tcp_stream(*address):  # fills the queue
+            assert [await web.get(), await web.get()] == [b"2", b"2"]
+        web.crash(2)
+        async with await trio.open_tcp_stream("127.0.0.1", web.port) as caller:
+            await caller.send_eof()
+            with trio.move_on_after(0.1) as waiting:
+                await caller.receive_some()
+            assert waiting.cancelled_caught
+            web.nursery.start_soon(trio.serve_listeners, named(b"1"), [busy])
+            assert await caller.receive_some() == b"1"
 
 
 async def test_a_connection_waits_for_the_task_that_replaces_the_only_one() -> None:
@@ -202,15 +177,15 @@ async def test_a_task_that_does_not_listen_is_reported_once(monkeypatch: pytest.
     """This is how a user learns that a program ignores `$PORT`."""
     monkeypatch.setattr(port_forwarding, "TARGET_TIMEOUT_S", 0.1)
     async with published_service() as web:
-        await web.task(1, named(b"1"))
+        port = free_port()
+        web.add_task(1, port, ports=(PortConfig(web.port),))
         await web.listening()
-        port = web.view.tasks["t1"].status.port
-        web.crash(1)
         assert [await web.get(), await web.get()] == [b"", b""]
         why = f"connections are closed because nothing listens on port {port} of web.1, its $PORT"
         assert [text for text in web.event_texts if "nothing listens" in text] == [f"web: port {web.port}: {why}"]
         assert [one.trouble for one in web.ports.report()] == [why]
-        await web.task(1, named(b"again"))
+        del web.view.tasks["t1"]
+        await web.task(2, named(b"again"))
         assert await web.get() == b"again"
         assert [one.trouble for one in web.ports.report()] == [""]
 

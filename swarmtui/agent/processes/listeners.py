@@ -8,19 +8,26 @@ from __future__ import annotations
 
 import os
 import socket
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
+from contextlib import suppress
 
 import psutil
+from msgspec import Struct
 
+from swarmtui.agent.launcher.task_labels import read_label
 from swarmtui.agent.launcher.trees import RootProcess, read_mark
-from swarmtui.platforms.listeners import bound_addresses
-from swarmtui.platforms.process_table import with_descendants
+from swarmtui.platforms.listeners import bound_addresses, linux_open_files
+from swarmtui.platforms.process_table import Process, with_descendants
 from swarmtui.platforms.processes import scan
 from swarmtui.platforms.psutil_errors import UNREADABLE
+from swarmtui.platforms.sock_diag import TCP_ESTABLISHED, TCP_LISTEN, Socket
 from swarmtui.util import loopback
 
 ENGINE_CLIENTS = frozenset({"docker", "docker-compose", "com.docker.cli", "podman", "podman-remote", "nerdctl"})
 """Container CLIs. If a task runs one, as in `docker run -p`, the engine listens on the task's behalf."""
+
+_STATES: dict[str, int] = {psutil.CONN_LISTEN: TCP_LISTEN, psutil.CONN_ESTABLISHED: TCP_ESTABLISHED}
+_ANY_INODE = 1  # psutil reports none, but each socket that it lists is open in a process
 
 
 class TaskListeners:
@@ -52,9 +59,7 @@ class TaskListeners:
         return any(map(_may_listen, self._all_pids()))
 
     def _all_pids(self) -> list[int]:
-        table = scan()
-        members = [row for row in table.values() if self._is_in_session(row.pid) or self._root.is_task_of(row)]
-        return [row.pid for row in with_descendants(members, table)]
+        return _find_members([self._root])[self._root.pid]
 
     def _is_in_session(self, pid: int) -> bool:
         try:
@@ -68,6 +73,78 @@ class TaskListeners:
                 self._last_listener = pid
                 return addresses
         return set()
+
+
+class OwnSockets(Struct, frozen=True):
+    """The sockets of those of a task's processes that we can read."""
+
+    inodes: frozenset[int] = frozenset()
+    has_engine_client: bool = False
+
+
+def find_own_sockets(task_pids: Sequence[int]) -> dict[int, OwnSockets]:
+    """Return the sockets of each task, by its main process. Linux only. Scans the process table once."""
+    return {pid: _own_sockets(members) for pid, members in _find_members(_roots(task_pids)).items()}
+
+
+def _own_sockets(pids: Iterable[int]) -> OwnSockets:
+    inodes: set[int] = set()
+    has_engine_client = False
+    for pid in pids:
+        with suppress(*UNREADABLE):
+            has_engine_client |= psutil.Process(pid).name() in ENGINE_CLIENTS
+            names = (name for name in linux_open_files(pid) if name.startswith("socket:["))
+            inodes.update(int(name.removeprefix("socket:[").removesuffix("]")) for name in names)
+    return OwnSockets(frozenset(inodes), has_engine_client)
+
+
+def read_task_sockets(task_pids: Sequence[int]) -> dict[int, list[Socket] | None]:
+    """Return each task's listeners and connections, by its main process, or None if it may have others.
+
+    This works on every system, but shows no queues. It scans the process table once.
+    """
+    return {pid: _read_sockets(members) for pid, members in _find_members(_roots(task_pids)).items()}
+
+
+def _read_sockets(pids: Iterable[int]) -> list[Socket] | None:
+    sockets = []
+    for pid in pids:
+        try:
+            process = psutil.Process(pid)
+            if process.name() in ENGINE_CLIENTS:
+                return None
+            connections = process.net_connections("tcp")
+        except (psutil.NoSuchProcess, FileNotFoundError, ProcessLookupError):
+            continue
+        except UNREADABLE:
+            return None
+        for connection in connections:
+            if state := _STATES.get(connection.status):
+                local = (connection.laddr.ip.removeprefix("::ffff:"), connection.laddr.port)
+                sockets.append(Socket(local, ("", 0), state, os.getuid(), _ANY_INODE))
+    return sockets
+
+
+def _roots(task_pids: Iterable[int]) -> list[RootProcess]:
+    return [RootProcess(pid, read_mark(pid), 0) for pid in task_pids]
+
+
+def _find_members(roots: Sequence[RootProcess]) -> dict[int, list[int]]:
+    """Return the live processes of each task, by its main process. `launcher.trees` explains marks and labels."""
+    table = scan()
+    by_session = {root.pid: root for root in roots}
+    by_mark = {root.mark: root for root in roots}
+    by_label = {root.label: root for root in roots if root.label}
+    members: dict[int, list[Process]] = {root.pid: [] for root in roots}
+    for process in table.values():
+        root = by_session.get(process.session)
+        if root is None:
+            mark = read_mark(process.pid)
+            root = by_mark.get(mark) if mark else by_label.get(read_label(process.pid))
+        if root is not None:
+            members[root.pid].append(process)
+    trees = {pid: with_descendants(processes, table) for pid, processes in members.items()}
+    return {pid: [process.pid for process in tree if not process.zombie] for pid, tree in trees.items()}
 
 
 def may_listen_anywhere(task_pid: int) -> bool:

@@ -211,9 +211,9 @@ class ThisMachine:
         return connect_to(directory, prefers_socket=True)
 
     async def is_port_open(self, port: int) -> bool:
-        from swarmtui.client.silent_tasks import is_port_listening
+        from swarmtui.platforms.ports import has_listener
 
-        return await is_port_listening(port)
+        return has_listener(port)
 
     def cluster_at_port(self, port: int) -> Path | None:
         from swarmtui.commands.machine.port_holders import cluster_at_port

@@ -5,14 +5,15 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Sequence
 from typing import TypeVar
 
-from swarmtui.client.silent_tasks import closed_slot_ports
 from swarmtui.commands.framework.command import Arguments, Context, flag, option
 from swarmtui.commands.framework.errors import CommandFailed, SomeFailed
 from swarmtui.commands.framework.output import Failure
 from swarmtui.commands.query.container_state import ContainerState, container_state
 from swarmtui.commands.query.filters import apply_filters, parse_filter, task_filters
 from swarmtui.commands.query.listings import task_display_name, task_listing
-from swarmtui.commands.query.views import TableSnapshot
+from swarmtui.commands.query.views import TableSnapshot, fetch_host_report
+from swarmtui.health.real_ports import listeners_by_task
+from swarmtui.objects.addresses import slot_port
 from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.dependencies import make_lookup, why_not_running
 from swarmtui.objects.records import Task
@@ -46,7 +47,7 @@ def filter_tasks(arguments: Arguments, tables: TableSnapshot, tasks: Sequence[Ta
     return apply_filters(tasks, given_filters(arguments), matches)
 
 
-def show_tasks(context: Context, arguments: Arguments, tables: TableSnapshot, tasks: Iterable[Task]) -> None:
+async def show_tasks(context: Context, arguments: Arguments, tables: TableSnapshot, tasks: Iterable[Task]) -> None:
     """Print Docker's table of these tasks, honouring --filter, --no-trunc and --no-resolve."""
     resolve = not arguments.get(NO_RESOLVE)
     shown_tasks = filter_tasks(arguments, tables, list(tasks))
@@ -58,9 +59,10 @@ def show_tasks(context: Context, arguments: Arguments, tables: TableSnapshot, ta
     lookup = make_lookup(tables.services, tables.tasks, tables.nodes, now)
     reasons = {task.id: why_not_running(task, lookup) or crash_loops.get(task.id, "") for task in shown_tasks}
     row_format = tables.row_format(context, arguments)
-    closed_ports = closed_slot_ports(shown_tasks)
+    has_ports = any(task.ports or slot_port(task.spec, task.slot) for task in shown_tasks)
+    listeners = listeners_by_task(await fetch_host_report(context)) if has_ports else {}
     context.out.show(
-        task_listing(shown_tasks, tables.nodes, row_format, resolve=resolve, reasons=reasons, closed_ports=closed_ports)
+        task_listing(shown_tasks, tables.nodes, row_format, resolve=resolve, reasons=reasons, listeners=listeners)
     )
 
 

@@ -14,8 +14,16 @@ from msgspec import Struct
 from swarmtui.commands.framework.docker_text import format_ports, short_id, time_ago
 from swarmtui.commands.framework.output import Column, Listing, Row
 from swarmtui.commands.query.container_state import ContainerState, container_state
+from swarmtui.health.real_ports import (
+    UNKNOWN_LISTENERS,
+    ListenersByTask,
+    address_to_call,
+    chosen_listeners,
+    is_slot_port_closed,
+    listening_ports,
+)
 from swarmtui.health.status import LIVE_MANAGER_STATES
-from swarmtui.objects.addresses import LOOPBACK, process_ports, slot_ports
+from swarmtui.objects.addresses import LOOPBACK, process_ports, slot_port, slot_ports
 from swarmtui.objects.counting import completed_slot_count, docker_replica_counts, down_nodes
 from swarmtui.objects.fixed_ports import is_bound_directly
 from swarmtui.objects.jobs import describe_job, run_progress
@@ -23,6 +31,7 @@ from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.specs import EndpointSpec, ServiceSpec, replicas_of
 from swarmtui.objects.states import TaskState
 from swarmtui.util.natural_order import natural_sort_key
+from swarmtui.wire.host_calls import Listener
 
 if TYPE_CHECKING:
     from swarmtui.client.status import ClusterStatus
@@ -122,7 +131,11 @@ def manager_status(node: Node, status: ClusterStatus) -> str:
 
 
 def service_listing(
-    services: Iterable[Service], tasks: Sequence[Task], nodes: Iterable[Node], row_format: RowFormat
+    services: Iterable[Service],
+    tasks: Sequence[Task],
+    nodes: Iterable[Node],
+    row_format: RowFormat,
+    listeners: ListenersByTask = UNKNOWN_LISTENERS,
 ) -> Listing:
     down = down_nodes(nodes)
     rows = []
@@ -135,9 +148,14 @@ def service_listing(
             "Replicas": format_replicas(service, service_tasks, down),
             "Image": row_format.format_image(service.spec.task_template.container_spec.image),
             "Ports": _service_ports(service, row_format),
+            "ListeningPorts": listening_ports(service_tasks, listeners),
             **row_format.stale_marker_fields,
         }
-        rows.append(Row(values))
+        table_cells = {}
+        if chosen := chosen_listeners(service_tasks, listeners):
+            published = format_ports(service.spec.endpoint_spec, LOOPBACK)
+            table_cells["Ports"] = ", ".join(filter(None, (_format_listeners(chosen), published)))
+        rows.append(Row(values, {}, table_cells))
     return Listing(SERVICE_COLUMNS, rows)
 
 
@@ -163,13 +181,13 @@ def task_listing(
     *,
     resolve: bool = True,
     reasons: Mapping[str, str] = {},
-    closed_ports: Mapping[str, int] = {},
+    listeners: ListenersByTask = UNKNOWN_LISTENERS,
 ) -> Listing:
     """Build the table of `ps`, `service ps` and `node ps`.
 
     Tasks are sorted by name, then current before finished, then newest first. A slot's later rows are indented.
     `reasons`, keyed by task ID, fills the ERROR column of current tasks that have no error of their own.
-    `closed_ports`, also by task ID, are left out of the PORTS column. Without `resolve`, nodes are shown by ID.
+    `listeners` corrects the PORTS column of a Procfile's line. Without `resolve`, nodes are shown by ID.
     """
     tasks = list(tasks)
     nodes = list(nodes)
@@ -202,6 +220,7 @@ def task_listing(
             "Error": f'"{task.status.error}"' if task.status.error else "",
             "Ports": _task_ports(task, row_format) if is_running else "",
             "PublishedPorts": _published_ports(task, row_format) if is_running else [],
+            "ListeningPorts": listening_ports([task], listeners) if is_running else [],
             "NodeID": task.node_id,
             "PID": task.status.pid if has_process else None,
             "ContainerID": short_id(task.status.container_id, row_format.no_trunc),
@@ -221,7 +240,7 @@ def task_listing(
         if container_state(task, down) is ContainerState.RUNNING and task.status.health in HEALTH_WORDS:
             table_cells["CurrentState"] = f"{state} ({HEALTH_WORDS[task.status.health]})"
         if has_process and is_running and not task.spec.is_container:
-            table_cells["Ports"] = _process_ports_cell(task, closed_ports.get(task.id))
+            table_cells["Ports"] = _process_ports_cell(task, listeners)
         rows.append(Row(values, cells, table_cells))
         previous_name = name
     return Listing(TASK_COLUMNS, rows)
@@ -267,13 +286,19 @@ def _published_ports(task: Task, row_format: RowFormat) -> list[int]:
     return list(dict.fromkeys(config.published_port for config in configs if config.published_port))
 
 
-def _process_ports_cell(task: Task, closed_port: int | None) -> str:
+def _process_ports_cell(task: Task, listeners: ListenersByTask) -> str:
     """Format a process's ports for the table: each published one with its target, and then the others."""
     forwarded = [port for port in task.ports if port.published_port and not is_bound_directly(port)]
     targets = {port: port.target_port or task.status.port for port in forwarded}
     words = [f"{LOOPBACK}:{port.published_port}->{target}/{port.protocol}" for port, target in targets.items()]
+    closed_port = slot_port(task.spec, task.slot) if is_slot_port_closed(task, listeners) else None
     others = [port for port in process_ports(task) if port != closed_port and port not in targets.values()]
-    return ", ".join(filter(None, (*words, _format_process_ports(others))))
+    chosen = _format_listeners(chosen_listeners([task], listeners))
+    return ", ".join(filter(None, (*words, _format_process_ports(others), chosen)))
+
+
+def _format_listeners(listeners: Iterable[Listener]) -> str:
+    return ", ".join(f"{address_to_call(listener)}/tcp" for listener in listeners)
 
 
 def _format_process_ports(ports: Iterable[int]) -> str:

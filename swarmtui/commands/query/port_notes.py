@@ -6,7 +6,6 @@ from collections.abc import Collection, Iterable, Sequence
 
 from msgspec import Struct
 
-from swarmtui.client.silent_tasks import possibly_open_ports
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.query.listings import format_number_range
@@ -15,6 +14,7 @@ from swarmtui.health.ports import needs_taken_port, port_trouble_text, silent_po
 from swarmtui.objects.addresses import fixed_process_ports, slot_ports
 from swarmtui.objects.records import Task
 from swarmtui.objects.slots.lifecycle import is_running
+from swarmtui.platforms import sock_diag
 from swarmtui.util.errors import ExpectedError
 from swarmtui.wire.host_calls import HostReport, SilentPort
 
@@ -61,11 +61,19 @@ def find_taken_ports(context: Context, tasks: Iterable[Task]) -> list[TakenPort]
     if task is None or not task.status.pid:
         return []
     taken_ports = []
-    for port in possibly_open_ports(fixed_process_ports(task)):
+    for port in _possibly_open_ports(fixed_process_ports(task)):
         if conflict := context.machine.find_port_conflict(port, task.status.pid):
             silent = SilentPort(task.service_name, task.name, port, holder=conflict.holder)
             taken_ports.append(TakenPort(task, silent, conflict.other_ports))
     return taken_ports
+
+
+def _possibly_open_ports(ports: Sequence[int]) -> Sequence[int]:
+    """Leave out the ports on which nothing listens, where the kernel lists all listeners."""
+    if not ports or not sock_diag.is_available():
+        return ports
+    listening = {listener.port for listener in sock_diag.listeners()}
+    return [port for port in ports if port in listening]
 
 
 def show_taken_ports(context: Context, taken_ports: Iterable[TakenPort]) -> None:

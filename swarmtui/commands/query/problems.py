@@ -10,13 +10,10 @@ import msgspec
 import trio
 
 from swarmtui.commands.framework.command import Context
-from swarmtui.commands.query.views import TableSnapshot
 from swarmtui.health.headline import headline
-from swarmtui.health.ports import RELOAD_S
+from swarmtui.health.ports import ACCEPT_TIMEOUT_S
 from swarmtui.health.problems import Problem
 from swarmtui.health.status import ClusterStatus
-from swarmtui.health.troubles import Trouble
-from swarmtui.health.verdict import find_troubles
 from swarmtui.util.errors import ExpectedError
 from swarmtui.wire.host_calls import HostReport
 from swarmtui.wire.node_calls import Records
@@ -25,20 +22,12 @@ RELOAD_POLL_S = 0.25
 LATE_HOST_S = 1.0
 
 
-async def fetch_troubles(context: Context, tables: TableSnapshot) -> tuple[Trouble, ...]:
-    try:
-        host = await context.cluster.host.report()
-    except ExpectedError:
-        host = None
-    return find_troubles(tables.verdicts(), host, context.wall())
-
-
 async def poll_after_reloads(context: Context) -> tuple[ClusterStatus, Records | None, HostReport | None]:
-    """Poll the cluster once it is known whether the ports that have just closed were only reloading."""
+    """Poll the cluster once it is known whether the ports that have just closed or stalled were only reloading."""
     cluster = context.cluster
     status, records, host = await cluster.status_with_sources()
     has_waited = False
-    with suppress(ExpectedError), trio.move_on_after(RELOAD_S + LATE_HOST_S):
+    with suppress(ExpectedError), trio.move_on_after(ACCEPT_TIMEOUT_S + LATE_HOST_S):
         host = host or await cluster.host.report(LATE_HOST_S)  # the poll waits only briefly for the host
         while _is_undecided(host):
             has_waited = True

@@ -19,7 +19,7 @@ from swarmtui.commands.framework.output import Note
 from swarmtui.commands.query.listings import RowFormat
 from swarmtui.objects.records import Cluster, Config, Node, Secret, Service, Task
 from swarmtui.util.errors import ExpectedError
-from swarmtui.wire.host_calls import Power
+from swarmtui.wire.host_calls import HostReport, Power
 from swarmtui.wire.node_calls import Consistency, Records
 
 if TYPE_CHECKING:
@@ -134,6 +134,13 @@ def stale_warning(status: ClusterStatus, records: Records) -> str:
     else:
         cause = "no leader yet"
     return f"stale: {cause}, {managers}; state as of index {records.index}"
+
+
+async def fetch_host_report(context: Context) -> HostReport | None:
+    """Return None for a Docker swarm, and if the host does not respond."""
+    with suppress(ExpectedError):
+        return await context.cluster.host.report()
+    return None
 
 
 async def paused_nodes(cluster: client.Cluster) -> set[str]:

@@ -153,7 +153,7 @@ async def start_project(
             await start_host(context, loaded.directory, options.timeout_s)
         await up_detached(context, deployment, plan)
         async with context.machine.connect(loaded.directory) as cluster:
-            await wait_for_procfile_servers(cluster.tasks)
+            await wait_for_procfile_servers(cluster.tasks, cluster.host)
             early_exits = await _check_exits(attrs.evolve(context, connected_cluster=cluster))
     except (CommandFailed, ClientError) as error:
         raise CommandFailed(await _describe_failure(context, loaded, error, recorder)) from None

@@ -17,7 +17,8 @@ def show_result(out: Output, outcome: HealthOutcome, rejected_count: int) -> Non
     """Show each problem as a failure if it fails `up`, and else as a note. `rejected_count` changes were rejected."""
     for port in outcome.optional_ports:
         trouble = silent_port_trouble(port)
-        out.show(Note(f"{trouble.text}; if something should be, {trouble.see}"))
+        advice = "" if port.unreachable_address else f"; if something should be, {trouble.see}"
+        out.show(Note(trouble.text + advice))
     for problem in outcome.problems:
         if not _is_told_by_failure(problem, outcome):
             out.show(Note(str(problem)))

@@ -89,7 +89,7 @@ async def run_ps(context: Context, arguments: Arguments) -> None:
     tables = await fetch_for_listing(context, arguments, "task", "node")
     view = TargetView(await context.state.status(), tables.nodes)
     ids = {_resolve_node_id(word, tables, view) for word in arguments.get_texts("nodes")}
-    show_tasks(context, arguments, tables, [task for task in tables.tasks if task.node_id in ids or not ids])
+    await show_tasks(context, arguments, tables, [task for task in tables.tasks if task.node_id in ids or not ids])
 
 
 async def run_update(context: Context, arguments: Arguments) -> None:

@@ -56,7 +56,7 @@ async def run_ps(context: Context, arguments: Arguments) -> None:
         for name in sorted({task.service_name for task in filter_tasks(arguments, tables, tasks)}):
             context.out.show(Line(name))
         return
-    show_tasks(context, arguments, tables, tasks)
+    await show_tasks(context, arguments, tables, tasks)
     if not arguments.get(QUIET):
         _explain_hidden_tasks(context, tables, hidden_tasks, tasks)
         if not words:

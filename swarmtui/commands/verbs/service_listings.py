@@ -4,13 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from swarmtui.commands.framework.command import (
-    Arguments,
-    Command,
-    Completes,
-    Context,
-    positional,
-)
+from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, positional
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.query.filters import SERVICE_FILTERS, apply_filters
 from swarmtui.commands.query.listing_options import (
@@ -24,9 +18,10 @@ from swarmtui.commands.query.listing_options import (
     show_tasks,
 )
 from swarmtui.commands.query.listings import service_listing
-from swarmtui.commands.query.problems import fetch_troubles
 from swarmtui.commands.query.targets import find_service
-from swarmtui.commands.query.views import TableSnapshot, fetch_for_listing
+from swarmtui.commands.query.views import TableSnapshot, fetch_for_listing, fetch_host_report
+from swarmtui.health.real_ports import listeners_by_task
+from swarmtui.health.verdict import find_troubles
 from swarmtui.objects.records import Service
 
 SERVICES = positional("services", repeated=True, completes=Completes.SERVICE, metavar="SERVICE")
@@ -42,10 +37,12 @@ async def show_services(
 ) -> None:
     """Print Docker's table of the services that match the filters, followed by their problems."""
     services = apply_filters(services, arguments.repeated(FILTER), SERVICE_FILTERS)
-    context.out.show(service_listing(services, tables.tasks, tables.nodes, tables.row_format(context, arguments)))
+    host = None if arguments.get(QUIET) else await fetch_host_report(context)
+    row_format = tables.row_format(context, arguments)
+    context.out.show(service_listing(services, tables.tasks, tables.nodes, row_format, listeners_by_task(host)))
     if not arguments.get(QUIET):
         names = {service.name for service in services}
-        for trouble in await fetch_troubles(context, tables):
+        for trouble in find_troubles(tables.verdicts(), host, context.wall()):
             if trouble.service in names:
                 context.out.show(Note(str(trouble)))
 
@@ -55,7 +52,7 @@ async def run_ps(context: Context, arguments: Arguments) -> None:
     services, missing = look_up_all(arguments.repeated(SERVICES), lambda word: find_service(word, tables.services))
     ids = {service.id for service in services}
     if services:
-        show_tasks(context, arguments, tables, [task for task in tables.tasks if task.service_id in ids])
+        await show_tasks(context, arguments, tables, [task for task in tables.tasks if task.service_id in ids])
     report_missing(context, missing)
 
 

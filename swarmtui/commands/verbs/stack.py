@@ -78,7 +78,7 @@ async def run_ps(context: Context, arguments: Arguments) -> None:
     ]
     if not ids and not tasks:
         raise empty_stack_error(stack)
-    show_tasks(context, arguments, tables, tasks)
+    await show_tasks(context, arguments, tables, tasks)
 
 
 # The file parsers are slow to import, so the handlers import them on demand.

@@ -32,12 +32,7 @@ from swarmtui.commands.waiting.env_notes import outdated_env_notes
 from swarmtui.commands.waiting.jobs import next_run_text
 from swarmtui.commands.waiting.polling import Poller
 from swarmtui.commands.waiting.ports import PortWait
-from swarmtui.commands.waiting.startup import (
-    OFF,
-    explain_lost_node,
-    fail_if_cluster_stopped,
-    is_retryable,
-)
+from swarmtui.commands.waiting.startup import OFF, explain_lost_node, fail_if_cluster_stopped, is_retryable
 from swarmtui.commands.waiting.stop_start import start_lost_services
 from swarmtui.datadir.markers.shell_variables import withheld_names
 from swarmtui.health.obstacles import diagnose_unmet
@@ -47,12 +42,7 @@ from swarmtui.health.problems import Problem, find_problems
 from swarmtui.health.readiness import UP, describe_progress, describe_replaced_script, is_fatal, why_not_ready
 from swarmtui.health.slot_progress import SlotMark
 from swarmtui.health.status import is_node_ready, with_counts
-from swarmtui.health.troubles import (
-    Trouble,
-    TroubleKind,
-    find_rollback_since,
-    worst_first,
-)
+from swarmtui.health.troubles import Trouble, TroubleKind, find_rollback_since, worst_first
 from swarmtui.health.verdict import ServiceVerdict
 from swarmtui.objects.dependencies import RecordLookup, make_lookup, why_not_running
 from swarmtui.objects.health import HEALTHY_AFTER_S, enabled_health_check
@@ -364,7 +354,7 @@ class HealthWait:
         if self._port_wait.is_observing:
             self._on_progress(trio.current_time())
         reasons = [f"{silent.task} is not listening on port {silent.port} yet" for silent in self._port_wait.awaited]
-        return reasons + [f"{name} has closed its port" for name in self._port_wait.reloading_services]
+        return reasons + [f"{name} does not answer on its port" for name in self._port_wait.reloading_services]
 
     def _is_stable(self, states: Sequence[_ServiceState]) -> bool:
         """Whether everything has been running for HEALTHY_AFTER_S. Tasks with a health check are stable at once.

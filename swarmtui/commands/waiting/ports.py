@@ -1,4 +1,4 @@
-"""The last part of the wait of `up`: each running task gets some time to listen on its port.
+"""The last part of the wait of `up`: each new task gets some time to listen on its port.
 
 None of this fails `up`, because a program need not use its port. But a task whose port is taken may crash meanwhile.
 """
@@ -6,21 +6,20 @@ None of this fails `up`, because a program need not use its port. But a task who
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Sequence
+from collections.abc import Sequence
 
 import trio
 
-from swarmtui.client.silent_tasks import silent_tasks
+from swarmtui.client.task_ports import find_closed_ports, is_sent_connections
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.query.port_notes import TakenPort, find_taken_ports
 from swarmtui.health.ports import LISTEN_TIMEOUT_S, must_listen
 from swarmtui.health.readiness import is_younger
 from swarmtui.health.verdict import ServiceVerdict
+from swarmtui.objects.records import Task
 from swarmtui.objects.slots.crash_loops import EXITS_MIN
 from swarmtui.objects.slots.lifecycle import is_running
 from swarmtui.wire.host_calls import HostReport, SilentPort
-
-CALL_AGAIN_S = 2.0  # for the host to pass a connection on to a container
 
 
 class PortWait:
@@ -28,11 +27,11 @@ class PortWait:
 
     def __init__(self, context: Context) -> None:
         self._context = context
-        self._began_at: float | None = None
+        self._created_at = context.wall()
+        self._began_at: float | None = None  # the time of the first poll, on trio's clock
         self._watched_ids: defaultdict[str, set[str]] = defaultdict(set)  # the tasks with a taken port, by slot
         self._unopened: list[SilentPort] = []
         self._server_names: set[str] = set()  # the services whose tasks must listen
-        self._called_at: dict[int, float] = {}  # by published port
         self.taken: list[TakenPort] = []
         self.awaited: list[SilentPort] = []  # the ports whose tasks still have time
         self.reloading_services: Sequence[str] = ()
@@ -40,32 +39,20 @@ class PortWait:
     async def poll(self, verdicts: Sequence[ServiceVerdict], host: HostReport) -> None:
         self.taken = [taken for verdict in verdicts for taken in find_taken_ports(self._context, verdict.tasks)]
         self.awaited = [taken.port for taken in self.taken if self._watch(taken)]
-        with_taken_port = {taken.task.service_id for taken in self.taken}  # a probe would reach the holder
-        probed = [(verdict.service, verdict.tasks) for verdict in verdicts if verdict.service.id not in with_taken_port]
-        self._unopened = await silent_tasks(probed, self._context.machine.is_port_open)
-        tasks = (task for verdict in verdicts for task in verdict.tasks)
+        with_taken_port = {taken.task.service_id for taken in self.taken}
+        tasks = [task for verdict in verdicts if verdict.service.id not in with_taken_port for task in verdict.tasks]
+        closed_ports = await find_closed_ports(host, filter(is_sent_connections, tasks), self._context.wall())
+        self._unopened = list(closed_ports.values())
         self._server_names = {task.service_name for task in tasks if is_running(task) and must_listen(task)}
         self._began_at = self._began_at or trio.current_time()
         has_time = trio.current_time() - self._began_at < LISTEN_TIMEOUT_S
         if has_time:
-            self.awaited += self._unopened
-        answering_services = {service.name for service, _ in probed} - {port.service for port in self._unopened}
-        recovering_services = await self._call_again(host, answering_services)
-        self.reloading_services = (*host.reloading_services, *recovering_services) if has_time else ()
+            self.awaited += [closed_ports[task.id] for task in tasks if task.id in closed_ports and self._is_new(task)]
+        self.reloading_services = host.reloading_services if has_time else ()
 
-    async def _call_again(self, host: HostReport, answering_services: Collection[str]) -> list[str]:
-        """Connect once to each port that has turned callers away although its service answers now.
-
-        The host learns only from a connection that a container listens again. Return the services whose result is open.
-        """
-        now = trio.current_time()
-        ports = [port for port in host.published if port.listening and port.trouble]
-        ports = [port for port in ports if port.service in answering_services]
-        for port in ports:
-            if port.port not in self._called_at:
-                self._called_at[port.port] = now
-                await self._context.machine.is_port_open(port.port)
-        return [port.service for port in ports if now - self._called_at[port.port] < CALL_AGAIN_S]
+    def _is_new(self, task: Task) -> bool:
+        began_during_wait = task.status.timestamp >= self._created_at
+        return began_during_wait or is_younger(task, LISTEN_TIMEOUT_S, self._context.wall())
 
     @property
     def is_observing(self) -> bool:

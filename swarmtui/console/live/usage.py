@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from typing import TYPE_CHECKING
 
 import trio
 
 from swarmtui.client.cluster import Cluster
-from swarmtui.client.silent_tasks import closed_slot_ports
 from swarmtui.commands.verbs.stats import usage_of_tasks
 from swarmtui.console.backend import Sink
 from swarmtui.console.model.observations import TaskUsage, UsageSeen
@@ -41,7 +40,7 @@ async def report_usage(machine: Machine, cluster: Cluster, records: RecordCache,
             machine, cluster, tasks, {node.id: node.name for node in records.records_of(Node)}
         )
         if current or previous:
-            sink(_usage_seen(tasks, previous, current))
+            sink(_usage_seen(previous, current))
         busy_s = trio.current_time() - began
         pause_s = max(PAUSE_S if previous else FIRST_PAUSE_S, busy_s * PAUSE_FACTOR)
         await trio.sleep(min(PAUSE_MAX_S, pause_s))
@@ -56,10 +55,9 @@ def _cpu_times(usage: Mapping[str, Usage]) -> dict[str, float]:
     return {task_id: sample.cpu_s for task_id, sample in usage.items()}
 
 
-def _usage_seen(tasks: Sequence[Task], previous: Mapping[str, Usage], current: Mapping[str, Usage]) -> UsageSeen:
-    closed = closed_slot_ports(tasks)
+def _usage_seen(previous: Mapping[str, Usage], current: Mapping[str, Usage]) -> UsageSeen:
     rows = []
     for task_id, sample in current.items():
         cpu_percent = sample.cpu_percent(previous.get(task_id, sample))
-        rows.append(TaskUsage(task_id, cpu_percent, sample.memory_bytes, task_id in closed))
+        rows.append(TaskUsage(task_id, cpu_percent, sample.memory_bytes))
     return UsageSeen(tuple(rows))

@@ -36,6 +36,7 @@ from swarmtui.console.model.traffic_marks import traffic_marks
 from swarmtui.console.model.write_rate import WriteRate
 from swarmtui.explain.event_fields import event_subtype, recipient, voters_at_win, winning_votes
 from swarmtui.health.problems import HealthFacts, find_problems
+from swarmtui.health.real_ports import listeners_by_task
 from swarmtui.objects.events import Event, EventKind
 from swarmtui.objects.events.data import EventName, Truncation, event_name, new_role
 from swarmtui.objects.manifest import Manifest, NodeEntry
@@ -382,10 +383,14 @@ class Model:
         return sorted(self.records.records_of(Service), key=lambda service: service.name)
 
     def _service_table(self, assessment: ClusterAssessment) -> ServiceRows:
-        """Return the service table, rebuilding it if the records or a node's state have changed."""
+        """Return the service table, rebuilding it if the records, a node's state or a task's ports have changed."""
         outages = assessment.outages
-        if self._table is None or not self._is_table_current or outages != self._table.context.outages:
-            context = NodeContext(self.records.records_of(Node), dict(self.names), outages, self.swarm is not None)
+        listeners = listeners_by_task(self.host)
+        earlier = self._table.context if self._table else None
+        is_same = earlier is not None and earlier.outages == outages and earlier.listeners == listeners
+        if self._table is None or not self._is_table_current or not is_same:
+            nodes = self.records.records_of(Node)
+            context = NodeContext(nodes, dict(self.names), outages, self.swarm is not None, listeners)
             inks = self.service_inks.assign_colours(self._services())
             self._table = ServiceRows(
                 self.records,

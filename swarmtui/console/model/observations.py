@@ -95,7 +95,7 @@ class TaskUsage:
     task_id: str
     cpu_percent: float  # 100 is one full core
     memory_bytes: int
-    is_port_closed: bool = False  # whether it is known that nothing listens on the `PORT` of its Procfile line
+    is_port_closed: bool = False  # only in recordings whose host does not report its tasks' ports
 
 
 @attrs.frozen

@@ -12,23 +12,13 @@ import attrs
 from msgspec.structs import replace
 
 from swarmtui.console.model.record_cache import RecordCache
-from swarmtui.console.model.services import (
-    Outages,
-    ServiceRow,
-    ServiceState,
-    TaskRow,
-    service_row,
-    task_rows,
-)
+from swarmtui.console.model.services import Outages, ServiceRow, ServiceState, TaskRow, service_row, task_rows
 from swarmtui.console.model.slot_failures import slot_failures
 from swarmtui.console.model.update_progress import task_generations, update_progress
 from swarmtui.health.faults import ActiveFault, list_faults
 from swarmtui.health.problems import Replicas
-from swarmtui.health.troubles import (
-    Trouble,
-    TroubleKind,
-    missing_cause,
-)
+from swarmtui.health.real_ports import UNKNOWN_LISTENERS, ListenersByTask
+from swarmtui.health.troubles import Trouble, TroubleKind, missing_cause
 from swarmtui.health.verdict import ServiceVerdict, find_troubles, judge_service
 from swarmtui.objects.causes import brief_error, cause_of, detail_of
 from swarmtui.objects.counting import completed_slot_count, count_replicas, down_nodes
@@ -47,12 +37,13 @@ from swarmtui.wire.host_calls import FaultReport, HostReport
 
 @attrs.frozen
 class NodeContext:
-    """The node state that every service's rows depend on. `names` maps node IDs to names."""
+    """The state of nodes and ports that every service's rows depend on. `names` maps node IDs to names."""
 
     nodes: tuple[Node, ...]
     names: Mapping[str, str]
     outages: Outages
     is_swarm: bool
+    listeners: ListenersByTask = UNKNOWN_LISTENERS
 
 
 @attrs.frozen(slots=False)
@@ -72,7 +63,15 @@ class _ServiceEntry:
         generations = task_generations(self._verdict) if self.service else {}
         failures = slot_failures(self._verdict.slots) if self.service else {}
         return task_rows(
-            self.tasks, inks, self.context.names, self.context.outages, self.paths, self.waits, generations, failures
+            self.tasks,
+            inks,
+            self.context.names,
+            self.context.outages,
+            self.paths,
+            self.waits,
+            generations,
+            failures,
+            self.context.listeners,
         )
 
     @cached_property

@@ -16,6 +16,13 @@ import attrs
 from swarmtui.console.model.slot_failures import SlotFailure
 from swarmtui.console.model.update_progress import Generation, UpdateProgress
 from swarmtui.health.problems import Replicas
+from swarmtui.health.real_ports import (
+    UNKNOWN_LISTENERS,
+    ListenersByTask,
+    address_to_call,
+    chosen_listeners,
+    is_slot_port_closed,
+)
 from swarmtui.health.troubles import Trouble
 from swarmtui.objects.addresses import LOOPBACK, first_address, published_address, slot_port, slot_ports
 from swarmtui.objects.causes import brief_error, why_no_node_fits
@@ -24,7 +31,7 @@ from swarmtui.objects.dependencies import waits_for_volume
 from swarmtui.objects.health import is_paused, is_unhealthy
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.run_state import RunState
-from swarmtui.objects.specs import Placement
+from swarmtui.objects.specs import Placement, ServiceSpec
 from swarmtui.objects.stacks import prefix_of, stack_of
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.traffic import TaskPlace
@@ -148,6 +155,8 @@ class TaskRow:
     generation: Generation = Generation.NONE
     why_no_node: str = ""  # why each node was refused, quoting its placement constraints
     failure: SlotFailure | None = None  # set if it is the latest attempt of a slot that is failing
+    chosen_address: str = ""  # where it listens instead of the `PORT` of its Procfile line
+    listens_nowhere: bool = False  # whether it is a Procfile's line that is known to have no port
 
     @property
     def is_global(self) -> bool:
@@ -172,7 +181,9 @@ class TaskRow:
 
     @property
     def address(self) -> str:
-        return f"{LOOPBACK}:{self.port}" if self.port and self.is_running else ""
+        if not (self.port and self.is_running):
+            return ""
+        return self.chosen_address or f"{LOOPBACK}:{self.port}"
 
     @property
     def state_reason(self) -> str:
@@ -273,6 +284,7 @@ def task_rows(
     waits: Mapping[str, str] = {},
     generations: Mapping[str, Generation] = {},
     failures: Mapping[str, SlotFailure] = {},
+    listeners: ListenersByTask = UNKNOWN_LISTENERS,
 ) -> tuple[TaskRow, ...]:
     """Return rows for all current tasks and each slot's last few attempts, sorted by service, slot and newest first.
 
@@ -304,6 +316,7 @@ def task_rows(
             spec_key = task.service_id, task.service_spec_version
             if spec_key not in versions:
                 versions[spec_key] = version_of(task.spec)
+            chosen = chosen_listeners([task], listeners)
             rows.append(
                 TaskRow(
                     id=task.id,
@@ -316,7 +329,9 @@ def task_rows(
                     since=since,
                     started_at=0.0 if task.status.state.is_terminal else task.status.timestamp,
                     pid=task.status.pid,
-                    port=slot_port(task.spec, task.slot) or task.status.port,
+                    port=chosen[0].port if chosen else slot_port(task.spec, task.slot) or task.status.port,
+                    chosen_address=address_to_call(chosen[0]) if chosen else "",
+                    listens_nowhere=is_slot_port_closed(task, listeners) and not chosen,
                     error=task.status.error,
                     message=task.status.message if task.status.state < TaskState.RUNNING else "",
                     past=past,
@@ -350,7 +365,7 @@ def service_row(
     """Build a service's row from its own `tasks`, without checking for trouble."""
     state, text = _state_and_text(service, replicas, tasks, update)
     spec = service.spec
-    ports = [port.published_port for port in spec.endpoint_spec.ports] or slot_ports(spec)
+    ports, address = _ports_and_address(spec, tasks)
     version = version_of(spec.task_template)
     return ServiceRow(
         id=service.id,
@@ -377,8 +392,16 @@ def service_row(
         version=version.label,
         exact_version=version,
         version_before=version_label(service.previous_spec.task_template) if service.previous_spec else "",
-        address=first_address(spec.endpoint_spec.ports) if spec.endpoint_spec.ports else published_address(spec, None),
+        address=address,
     )
+
+
+def _ports_and_address(spec: ServiceSpec, tasks: list[TaskRow]) -> tuple[list[int], str]:
+    if configs := spec.endpoint_spec.ports:
+        return [config.published_port for config in configs], first_address(configs)
+    if on_own_port := [task for task in tasks if task.chosen_address]:
+        return [task.port for task in on_own_port], on_own_port[0].chosen_address
+    return slot_ports(spec), published_address(spec, None)
 
 
 def _uses_zones(placement: Placement) -> bool:

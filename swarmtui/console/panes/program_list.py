@@ -53,7 +53,8 @@ def program_line(service: ServiceRow, snapshot: ClusterSnapshot, look: Span, pen
 
 def uses_its_port(service: ServiceRow, snapshot: ClusterSnapshot) -> bool:
     """Whether the service's port is worth showing. Every line of a Procfile gets one, but few listen on it."""
-    measured = (snapshot.usage.get(task.id) for task in snapshot.tasks_by_service[service.name])
+    may_listen = (task for task in snapshot.tasks_by_service[service.name] if not task.listens_nowhere)
+    measured = (snapshot.usage.get(task.id) for task in may_listen)
     return not service.is_port_assigned or any(usage and not usage.is_port_closed for usage in measured)
 
 

@@ -641,21 +641,6 @@ async def test_connections_waiting_at_a_port_are_reported(run_command, empty, tm
     ]
 
 
-async def test_up_calls_a_port_again_that_turned_callers_away(
-    run_command, empty, tmp_path, autojump_clock, monkeypatch
-):
-    async def connect(port):
-        if port == 8081:
-            empty.cluster.host.published = ()
-        return True
-
-    write(tmp_path)
-    ports = (PublishedPort(8081, "web", 2, listening=True, trouble="connections are closed"),)
-    empty.after_connect = lambda cluster: setattr(cluster.host, "published", ports)
-    monkeypatch.setattr(empty, "is_port_open", connect)
-    assert texts(await run_command("up -d"))[-1].startswith("dev is up: ")
-
-
 async def test_a_node_that_exits_again_is_reported_without_waiting(run_command, empty, tmp_path, autojump_clock):
     write(tmp_path)
     await run_command("up -d")

@@ -21,7 +21,7 @@ from swarmtui.objects.records import Service, Task, TaskStatus
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.traffic import TrafficRule
-from swarmtui.platforms import connections
+from swarmtui.platforms import sock_diag
 from swarmtui.wire.host_calls import FaultReport
 from tests.host.published import CLUSTER_ID, PublishedService, published_service
 from tests.objects.traffic_samples import sides
@@ -124,9 +124,9 @@ class Scene:
 )
 async def scene(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[Scene]:
     if request.param == "psutil":
-        monkeypatch.setattr(connections, "_has_sock_diag", lambda: False)
+        monkeypatch.setattr(sock_diag, "is_available", lambda: False)
     else:
-        assert connections._has_sock_diag()
+        assert sock_diag.is_available()
     # With a limit of 1,024 files, one port would get only 128 connections, although 200 fit.
     monkeypatch.setattr("swarmtui.util.descriptors.connection_budget", lambda: 4096)
     async with published_service() as web:

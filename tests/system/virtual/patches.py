@@ -121,14 +121,24 @@ def _patch_scans(patch: pytest.MonkeyPatch) -> None:
     _replace(patch, bypasses, "scan_task_sockets", lambda *_, **__: bypasses.SocketScan())
     _replace(patch, ports, "bind_error", lambda *_: 0)
     _replace(patch, ports, "is_unclaimed", lambda host, port, **_: not DIALLER.get().is_listening(f"{host}:{port}"))
-    _replace(patch, sock_diag, "listening_ports", _listening_ports)
+    _replace(patch, sock_diag, "is_available", lambda: True)
+    _replace(patch, sock_diag, "listeners", _listeners)
+    _replace(patch, sock_diag, "connections", list)
+    _replace(patch, listeners, "find_own_sockets", _find_own_sockets)
     _replace(patch, port_holders, "find_port_conflict", _find_port_conflict)
     _replace(patch, listeners, "may_listen_anywhere", _may_listen_anywhere)
     patch.setattr(psutil, "process_iter", lambda *_: iter(()))
 
 
-def _listening_ports() -> dict[int, frozenset[int]]:
-    return {port: frozenset([process.pid]) for port, process in DIALLER.get().holders().items()}
+def _listeners() -> list[sock_diag.Socket]:
+    return [
+        sock_diag.Socket(("127.0.0.1", port), ("", 0), sock_diag.TCP_LISTEN, 0, inode=process.pid)
+        for port, process in DIALLER.get().holders().items()
+    ]
+
+
+def _find_own_sockets(task_pids) -> dict[int, listeners.OwnSockets]:
+    return {pid: listeners.OwnSockets(frozenset([pid])) for pid in task_pids}
 
 
 def _find_port_conflict(port: int, task_pid: int) -> port_holders.PortConflict | None:

@@ -116,6 +116,27 @@ async def test_up_names_a_debug_port_that_nobody_has_used_but_it_is_no_problem(w
     last = json.loads((await world.must("up -d --format json")).splitlines()[-1])
     assert last["Name"].startswith("shop is up, but no port of worker is open: ")
     assert last["Healthy"]
+    with trio.fail_after(2):
+        assert "no port of worker is open" in await world.must("up -d")
+
+
+@simulated
+async def test_a_server_on_its_own_port_is_shown_there_and_reported_when_it_stops(world):
+    servers = write_project(world, "Procfile", "ignores-port")
+    observer = Observer(world, OTHER_PORT)
+    await world.must("up -d")
+    await observer.check_status()
+    for listing in ("ps", "service ls"):
+        table = await world.must(listing)
+        assert f"127.0.0.1:{OTHER_PORT}/tcp" in table
+        assert f":{PORT}/" not in table
+        web = json.loads((await world.must(f"{listing} --format json")).splitlines()[0])
+        assert web["Ports"] == f"127.0.0.1:{PORT}/tcp"
+        assert web["ListeningPorts"] == [OTHER_PORT]
+    servers.is_broken = True
+    assert (await observer.check_status())["headline"] == "web NOT ANSWERING"
+    servers.is_broken = False
+    await observer.check_status()
 
 
 @simulated

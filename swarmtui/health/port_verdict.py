@@ -1,0 +1,134 @@
+"""Judges whether a task answers on its ports, as of the last look at them (`port_history`).
+
+   a server has opened no port after LISTEN_TIMEOUT_S                 not answering
+   the main port has been closed for RELOAD_S                         not answering
+   the main port listens only where its callers cannot reach it       the same as if it were closed
+   a caller of the main port has waited for ACCEPT_TIMEOUT_S          not answering
+   any closed port has turned a caller away within TURNED_AWAY_S      not answering
+
+Only the last two rules apply to a container that is no server. Unknown facts raise no alarm, and a passing health check
+overrules nothing.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterator
+
+import attrs
+from msgspec import Struct
+
+from swarmtui.health.port_history import PortHistory, TaskHistory
+from swarmtui.health.ports import (
+    ACCEPT_TIMEOUT_S,
+    RELOAD_S,
+    closed_port,
+    is_published,
+    must_listen,
+    must_listen_somewhere,
+    needs_taken_port,
+)
+from swarmtui.objects.slots.lifecycle import is_running
+from swarmtui.wire.host_calls import Listener, SilentPort, TaskPorts
+
+TURNED_AWAY_S = 30.0
+STALLED_S = 0.5  # a port that accepts none of its callers for this long may be about to fail
+
+
+class PortVerdict(Struct, frozen=True):
+    silent: SilentPort | None = None  # why the task does not answer
+    is_undecided: bool = False  # whether a time limit is about to settle that
+    turning_away: tuple[SilentPort, ...] = ()  # the closed ports that have turned callers away
+
+
+NO_ALARM = PortVerdict()
+_UNDECIDED = PortVerdict(is_undecided=True)
+
+
+def judge_ports(history: TaskHistory) -> PortVerdict:
+    if history.is_unknown or not is_running(history.task):
+        return NO_ALARM
+    verdicts = list(_judge_turned_away(history))
+    if not history.task.job_iteration:
+        verdicts += [_judge_holders(history), _judge_listeners(history), *_judge_waiting_callers(history)]
+    return PortVerdict(
+        silent=next((verdict.silent for verdict in verdicts if verdict.silent), None),
+        is_undecided=any(verdict.is_undecided for verdict in verdicts),
+        turning_away=tuple(port for verdict in verdicts for port in verdict.turning_away),
+    )
+
+
+def summarize_ports(history: TaskHistory) -> TaskPorts:
+    """Return what the host tells its clients about the task."""
+    if history.is_unknown:
+        return TaskPorts(history.task.id, is_known=False)
+    ports = (*history.declared, *history.own_ports)
+    listeners = tuple(Listener(port.facts.address, port.number) for port in ports if port.facts.address)
+    is_in_use = any(port.is_open or port.facts.holder for port in history.declared)
+    closed = None if is_in_use else _describe_unopened(history)
+    return TaskPorts(history.task.id, listeners, closed, is_awaited=history.is_new and not is_in_use)
+
+
+def _judge_holders(history: TaskHistory) -> PortVerdict:
+    task = history.task
+    for port in history.declared:
+        if not port.facts.holder or not needs_taken_port(task, port.number, listens_elsewhere=history.has_open_port):
+            continue
+        if is_published(task, port.number) or not history.is_new:
+            return PortVerdict(_describe(history, port))
+    return NO_ALARM
+
+
+def _judge_listeners(history: TaskHistory) -> PortVerdict:
+    task = history.task
+    main_ports = history.main_ports
+    if any(port.is_open for port in main_ports) or (task.spec.is_container and not must_listen(task)):
+        return NO_ALARM
+    if closed_ports := [port for port in main_ports if port.was_reachable]:
+        last_closed = max(closed_ports, key=lambda port: port.closed_at)
+        return _UNDECIDED if _may_be_reloading(history, last_closed) else PortVerdict(_describe(history, last_closed))
+    if not _is_server(history) or (history.is_new and not history.follows_silent_task):
+        return NO_ALARM
+    return PortVerdict(_describe_unopened(history), is_undecided=history.is_new)
+
+
+def _is_server(history: TaskHistory) -> bool:
+    task = history.task
+    if must_listen(task):
+        return True
+    if history.has_open_port:
+        return False
+    return history.program_has_listened or (must_listen_somewhere(task) and not history.may_listen_unseen)
+
+
+def _judge_waiting_callers(history: TaskHistory) -> Iterator[PortVerdict]:
+    for port in history.main_ports:
+        longest_wait_s = history.looked_at - min(port.waiting_since.values(), default=math.inf)
+        if longest_wait_s >= ACCEPT_TIMEOUT_S:
+            yield PortVerdict(attrs.evolve(_describe(history, port), has_waiting_callers=True))
+        elif history.looked_at >= port.stalled_at + STALLED_S:
+            yield _UNDECIDED
+
+
+def _judge_turned_away(history: TaskHistory) -> Iterator[PortVerdict]:
+    for port in history.declared:
+        if port.is_open or port.facts.holder or history.looked_at >= port.turned_away_at + TURNED_AWAY_S:
+            continue
+        yield _UNDECIDED if _may_be_reloading(history, port) else PortVerdict(turning_away=(_describe(history, port),))
+
+
+def _may_be_reloading(history: TaskHistory, port: PortHistory) -> bool:
+    return port.was_reachable and history.looked_at < port.closed_at + RELOAD_S
+
+
+def _describe_unopened(history: TaskHistory) -> SilentPort:
+    for port in history.declared:
+        if port.facts.address:
+            return _describe(history, port)
+    return closed_port(history.task)
+
+
+def _describe(history: TaskHistory, port: PortHistory) -> SilentPort:
+    task = history.task
+    address = "" if port.is_listening else port.facts.address
+    return SilentPort(task.service_name, task.name, port.number, holder=port.facts.holder, unreachable_address=address)

@@ -1,0 +1,23 @@
+"""Finds out with test connections when a new task begins to listen, if nothing can read its sockets."""
+
+from __future__ import annotations
+
+import trio
+
+from swarmtui.health.ports import LISTEN_TIMEOUT_S, local_ports
+from swarmtui.objects.records import Task
+from swarmtui.util import loopback
+
+RETRY_S = 0.25
+# An engine's first attempt to reach a new container may get no answer at all, and it tries again after a second.
+FIRST_HANG_UP_S = 1.5
+
+
+async def wait_until_accepted(task: Task) -> None:
+    """Return when the task has accepted one connection, or its time to open a port is over."""
+    hang_up_s = FIRST_HANG_UP_S if task.spec.is_container else loopback.HANG_UP_S
+    ports = local_ports(task)
+    with trio.move_on_after(LISTEN_TIMEOUT_S):
+        while ports and not await loopback.is_any_accepting(ports, hang_up_s):
+            hang_up_s = 2 * loopback.HANG_UP_S  # generous, because an error loses a request
+            await trio.sleep(RETRY_S)

@@ -1,0 +1,35 @@
+"""Repeats a look at some sockets, and lets any number of askers share the next one."""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable
+
+import trio
+
+
+class Looks:
+    def __init__(self) -> None:
+        self._requested = trio.Event()
+        self._next_done = trio.Event()
+
+    def request(self) -> trio.Event:
+        """Ask for a look that begins after this call. Return an event that is set when it has ended."""
+        self._requested.set()
+        return self._next_done
+
+    async def run(self, look: Callable[[bool], Awaitable[float]]) -> None:
+        """Look until cancelled. `look` is told whether it was requested, and returns the seconds until the next one."""
+        try:
+            while True:
+                is_requested = self._requested.is_set()
+                done = self._next_done
+                self._requested = trio.Event()
+                self._next_done = trio.Event()
+                try:
+                    pause_s = await look(is_requested)
+                finally:
+                    done.set()
+                with trio.move_on_after(pause_s):
+                    await self._requested.wait()
+        finally:
+            self._next_done.set()

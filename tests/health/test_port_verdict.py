@@ -1,0 +1,144 @@
+"""The verdict on a task's ports, for histories of the kernel's facts."""
+
+import pytest
+
+from swarmtui.health.port_history import PortFacts, TaskFacts, TaskHistory
+from swarmtui.health.port_verdict import judge_ports
+from swarmtui.objects.records import Task, TaskStatus
+from swarmtui.objects.specs import ContainerSpec, PortConfig, TaskSpec
+from swarmtui.objects.states import Runtime, TaskState
+
+OPEN = PortFacts("0.0.0.0", is_reachable=True)
+LOOPBACK = PortFacts("127.0.0.1")
+IN_SESSION = PortFacts(has_connection=True)
+each_runtime = pytest.mark.parametrize("runtime", [Runtime.PROCESS, Runtime.CONTAINER])
+
+
+def waiting(*callers):
+    return PortFacts("0.0.0.0", is_reachable=True, waiting_callers=frozenset(("::1", port) for port in callers))
+
+
+def start(name="web", runtime=Runtime.PROCESS, ports=(80, 9229), env=()):
+    task = Task(
+        id="t",
+        service_id="s",
+        service_name=name,
+        slot=1,
+        spec=TaskSpec(ContainerSpec(env=env), runtime=runtime),
+        ports=tuple(PortConfig(10_000 + port, port) for port in ports),
+        status=TaskStatus(TaskState.RUNNING, health="healthy"),
+    )
+    return TaskHistory(task, 0)
+
+
+def start_procfile_line(name="web"):
+    return start(name, ports=(), env=("PORT={{add 4999 .Task.Slot}}",))
+
+
+def look(history, now, ports, **facts):
+    history.observe(TaskFacts(ports, **facts), now)
+    verdict = judge_ports(history)
+    if silent := verdict.silent:
+        reason = "has waiting callers" if silent.has_waiting_callers else silent.unreachable_address or "is closed"
+        return f"{silent.port} {reason}"
+    if verdict.turning_away:
+        return f"{verdict.turning_away[0].port} turns callers away"
+    return "undecided" if verdict.is_undecided else "fine"
+
+
+@each_runtime
+def test_a_server_has_ten_seconds_to_open_a_port(runtime):
+    web = start(runtime=runtime)
+    assert look(web, 9, {}) == "fine"
+    assert look(web, 10, {}) == "80 is closed"
+    assert look(web, 11, {80: OPEN}) == "fine"
+
+
+@each_runtime
+def test_a_worker_need_not_open_its_port(runtime):
+    assert look(start("worker", runtime), 100, {}) == "fine"
+
+
+@each_runtime
+def test_the_main_port_may_close_for_five_seconds_whatever_the_others_do(runtime):
+    web = start(runtime=runtime)
+    look(web, 1, {9229: OPEN})
+    look(web, 2, {80: OPEN, 9229: OPEN})
+    assert look(web, 20, {9229: OPEN}) == "undecided"
+    assert look(web, 25, {9229: OPEN}) == "80 is closed"
+    assert look(web, 26, {80: OPEN}) == "fine"
+    assert look(web, 99, {80: OPEN}) == "fine"
+
+
+def test_a_port_with_a_session_counts_as_open():
+    debugged = start("debugged", ports=(5005,))
+    look(debugged, 1, {5005: OPEN})
+    look(debugged, 2, {5005: IN_SESSION})
+    assert look(debugged, 99, {5005: IN_SESSION}) == "fine"
+
+
+@each_runtime
+def test_a_caller_may_wait_for_ten_seconds(runtime):
+    api = start("api", runtime)
+    assert look(api, 20, {80: waiting(1)}) == "fine"
+    assert look(api, 29, {80: waiting(1, 2)}) == "undecided"
+    assert look(api, 30, {80: waiting(1, 2)}) == "80 has waiting callers"
+    assert look(api, 31, {80: OPEN}) == "fine"
+
+
+def test_a_busy_server_whose_queue_moves_is_fine():
+    web = start()
+    assert {look(web, now, {80: waiting(now, now + 1, now + 2)}) for now in range(60)} == {"fine"}
+
+
+def test_a_container_on_its_own_loopback_is_named_with_its_address():
+    web = start(runtime=Runtime.CONTAINER)
+    assert look(web, 1, {80: LOOPBACK, 9229: OPEN}) == "fine"  # a database does this while it initializes
+    assert look(web, 10, {80: LOOPBACK, 9229: OPEN}) == "80 127.0.0.1"
+
+
+@pytest.mark.parametrize(("name", "port", "facts"), [("web", 9229, {80: OPEN}), ("api", 80, {80: LOOPBACK})])
+def test_an_optional_port_is_a_problem_for_thirty_seconds_after_a_caller(name, port, facts):
+    task = start(name, Runtime.CONTAINER)
+    assert look(task, 20, facts) == "fine"
+    task.ports[port].turned_away_at = 20
+    assert look(task, 49, facts) == f"{port} turns callers away"
+    assert look(task, 50, facts) == "fine"
+
+
+def test_a_hang_up_of_an_open_port_is_forgotten():
+    sink = start("sink", Runtime.CONTAINER)
+    sink.ports[80].turned_away_at = 20
+    look(sink, 20, {80: OPEN})
+    look(sink, 21, {})
+    assert look(sink, 30, {}) == "fine"
+
+
+def test_unknown_facts_raise_no_alarm():
+    web = start()
+    assert look(web, 10, {}) == "80 is closed"
+    web.observe(None, 11)
+    assert judge_ports(web).silent is None
+
+
+@pytest.mark.parametrize("name", ["web", "api"])
+def test_the_ports_that_a_procfile_line_chose_are_judged_together(name):
+    line = start_procfile_line(name)
+    look(line, 1, {3000: OPEN, 3001: OPEN})
+    look(line, 11, {3000: OPEN, 3001: OPEN})
+    look(line, 20, {3000: OPEN})
+    assert look(line, 90, {3000: OPEN, 9229: OPEN}) == "fine"
+    look(line, 110, {9229: OPEN})
+    assert look(line, 115, {9229: OPEN}) == "3000 is closed"
+    assert look(line, 116, {4000: OPEN}) == "fine"
+
+
+@pytest.mark.parametrize(("opened_at", "closed_at"), [(1, 9), (61, 200)])
+@pytest.mark.parametrize(("name", "verdict"), [("worker", "fine"), ("web", "4444 is closed")])
+def test_a_brief_or_late_port_matters_only_if_a_web_has_no_other(opened_at, closed_at, name, verdict):
+    line = start_procfile_line(name)
+    look(line, opened_at, {4444: OPEN})
+    look(line, closed_at - 1, {4444: OPEN})
+    look(line, closed_at, {})
+    assert look(line, 300, {}) == verdict
+    assert look(line, 301, {}, may_listen_unseen=True) == "fine"
