@@ -3,7 +3,9 @@
     client       reads, writes, the read-only guard and the hand-over to the docker command
     failover     chooses one of the contexts, and moves to another when it fails
     engine       the requests to one context; `engine_info` reads its `docker info`
-    transport    connections through `docker system dial-stdio`
+    transport    connections through `docker system dial-stdio`, which `stdio_process` runs
+    ssh/         one login for all the connections of an ssh context
+    relay        lets a docker command use those connections
     errors       what can go wrong
     credentials  recognises a credential by its name or notation
     redaction    hides credentials, environment values and join tokens

@@ -10,6 +10,7 @@ import json
 import time
 from collections.abc import AsyncIterator, Collection, Mapping
 from contextlib import aclosing, asynccontextmanager, suppress
+from http import HTTPStatus
 from typing import Any
 
 import msgspec
@@ -28,11 +29,13 @@ from swarmtui.docker_swarm.errors import (
 from swarmtui.docker_swarm.failover import Failover
 from swarmtui.docker_swarm.fields import JsonFields
 from swarmtui.docker_swarm.redaction import redacted
+from swarmtui.docker_swarm.relay import Relay
 from swarmtui.docker_swarm.snapshot import Listing, Snapshot, SnapshotBuilder, network_ids
-from swarmtui.docker_swarm.transport import docker_invocation
+from swarmtui.docker_swarm.transport import docker_environment
 from swarmtui.engine.responses import parse_json_object
 from swarmtui.objects.records import Cluster, Node
 
+NO_ENGINE = "unix:///dev/null"  # for a docker command that must not connect to anything
 FILTERED_SERVICES_MAX = 50  # most services in one filter, since the engine looks up each separately
 
 
@@ -63,6 +66,7 @@ class DockerSwarm:
     def __init__(self, name: str, write: bool = False) -> None:
         self.name = name
         self.write = write
+        self.changes_sent = 0  # also by the docker command, but without those that Docker has refused
         self._failover = Failover(name, [SwarmEngine(context) for context in dict.fromkeys(name.split(","))])
         self._network_names: dict[str, str] = {}  # cached, because Docker cannot rename a network
 
@@ -271,26 +275,40 @@ class DockerSwarm:
     async def delete(self, path: str, query: Query = None) -> None:
         await self._write("DELETE", path, query)
 
-    async def docker_command(self, *words: str) -> tuple[list[str], dict[str, str]]:
-        """Return the arguments and environment for handing a change to the docker command."""
+    @asynccontextmanager
+    async def docker_command(self) -> AsyncIterator[Relay]:
+        """Yield the way to a manager for a docker command that makes a change."""
         self.require_write_access()
 
-        async def verified_context(engine: SwarmEngine) -> str:
-            # The docker command resolves the context again, so check on a fresh connection that it is the same swarm.
-            async with aclosing(SwarmEngine(engine.context)) as fresh:
-                await self._failover.verify(fresh)
-            return engine.context
+        async def verified(engine: SwarmEngine) -> SwarmEngine:
+            if engine.dialer.ssh:
+                await self._failover.verify(engine)
+            else:  # each new connection resolves the context again, so check that one leads to the same swarm
+                async with aclosing(SwarmEngine(engine.context)) as fresh:
+                    await self._failover.verify(fresh)
+            return engine
 
-        return docker_invocation(await self._failover.read(verified_context, verifies=False), *words)
+        relay = Relay(await self._failover.read(verified, verifies=False))
+        try:
+            async with relay.serving():
+                yield relay
+        finally:
+            self.changes_sent += relay.changes_sent
+
+    def ssh_relay(self, context: str) -> Relay | None:
+        """Return a relay through the ssh login of one of the contexts, or None if that does not use ssh."""
+        self.require_write_access()
+        engine = next(engine for engine in self._failover.engines if engine.context == context)
+        return Relay(engine) if engine.dialer.ssh else None
 
     async def client_warning(self) -> str:
         """Return a warning if the docker command is older than the engine, or ""."""
-        arguments, environment = docker_invocation(self.context, "version", "--format", "{{.Client.APIVersion}}")
+        arguments = ["docker", "--host", NO_ENGINE, "version", "--format", "{{.Client.DefaultAPIVersion}}"]
         version = ""
-        with trio.move_on_after(RESPONSE_LIMIT_S):
+        with trio.move_on_after(RESPONSE_LIMIT_S), suppress(OSError):  # the hand-over reports a missing docker
             process = await trio.run_process(
                 arguments,
-                env=environment,
+                env=docker_environment(),
                 capture_stdout=True,
                 capture_stderr=True,
                 check=False,
@@ -316,7 +334,12 @@ class DockerSwarm:
     async def _write(self, method: str, path: str, query: Query = None, body: Any = None) -> Any:
         self.require_write_access()
         engine = await self.verify()
+        self.changes_sent += 1
         try:
             return await engine.request_json(method, path, query, body)
+        except SwarmRefused as error:
+            if error.status < HTTPStatus.INTERNAL_SERVER_ERROR:
+                self.changes_sent -= 1
+            raise
         except (SwarmUnreachable, NoSwarmLeader) as error:
             raise ChangeUnconfirmed.because(str(error)) from None

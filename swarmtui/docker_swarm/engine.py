@@ -10,7 +10,7 @@ import json
 import re
 import time
 from collections.abc import AsyncIterator, Iterator, Mapping
-from contextlib import asynccontextmanager, contextmanager
+from contextlib import asynccontextmanager, contextmanager, suppress
 from typing import Any
 from urllib.parse import quote, urlencode
 
@@ -27,13 +27,17 @@ from swarmtui.docker_swarm.errors import (
 )
 from swarmtui.docker_swarm.fields import JsonFields
 from swarmtui.docker_swarm.redaction import redacted, redacted_error
-from swarmtui.docker_swarm.transport import Dialer
+from swarmtui.docker_swarm.transport import CONNECTION_CLOSED, Dialer
 from swarmtui.engine.responses import parse_json_object
+from swarmtui.util.exception_groups import open_unwrapping_nursery
 from swarmtui.util.screen_text import one_line
 
 API_VERSION_MIN = (1, 41)
 RESPONSE_LIMIT_S = 30.0  # longer than the 20 s after which Docker reports that it has no leader
 SLOW_RESPONSE_LIMIT_S = 60.0  # for registry lookups, and the first connection, which may ask for a password
+LOGIN_CHECK_AFTER_S = 10.0  # if a request over ssh takes this long, a ping tests whether the login still works
+SSH_PING_LIMIT_S = 15.0  # after which the login is dropped; logging in does not count towards it
+PING_ROUTE = "/_ping"
 REGISTRY_ROUTE = "/distribution/"
 RESPONSE_BYTES_MAX = 256 * 1024 * 1024
 REQUEST_CONNECTIONS_MAX = 4  # opened only for concurrent requests
@@ -50,7 +54,6 @@ _NO_LEADER = re.compile(
     r"does not have a leader|no elected cluster leader|lost leader|deadline exceeded"
     r"|code = (DeadlineExceeded|Unavailable)"
 )
-_UNANSWERED_WRITE = "error during connect: Post"  # the docker command's words if the connection breaks during a write
 
 Query = Mapping[str, str] | None
 
@@ -65,15 +68,16 @@ class SwarmEngine:
         self.context = context
         self.api_version = ""
         self.info = EngineInfo()
-        self._dialer = Dialer(context)
+        self.dialer = Dialer(context)
         self._stream_scopes: set[trio.CancelScope] = set()
+        self._is_checking_login = False
         # Only the first connection may ask for a password, so further ones can fail. Streams therefore have their own
         # pool, and never occupy that connection.
         self._requests = httpcore.AsyncConnectionPool(
-            network_backend=self._dialer, max_connections=REQUEST_CONNECTIONS_MAX
+            network_backend=self.dialer, max_connections=REQUEST_CONNECTIONS_MAX
         )
         self._streams = httpcore.AsyncConnectionPool(
-            network_backend=self._dialer,
+            network_backend=self.dialer,
             max_connections=STREAMS_MAX,
             max_keepalive_connections=1,
             keepalive_expiry=STREAM_REUSE_S,
@@ -82,11 +86,13 @@ class SwarmEngine:
     @property
     def dials(self) -> int:
         """How many connections have been opened."""
-        return self._dialer.dials
+        return self.dialer.dials
 
     async def aclose(self) -> None:
         await self._requests.aclose()
         await self._streams.aclose()
+        if self.dialer.ssh:
+            self.dialer.ssh.close()
 
     async def close_idle_connections(self) -> None:
         with trio.CancelScope(shield=True):
@@ -99,9 +105,9 @@ class SwarmEngine:
         for scope in self._stream_scopes:
             scope.cancel()
 
-    async def ping(self, *, skips_queue: bool = False) -> None:
-        """Fetch the engine's API version. This works without a leader."""
-        async with self._exchange("GET", "/_ping", skips_queue=skips_queue) as response:
+    async def ping(self, *, skips_queue: bool = False, limit_s: float | None = None) -> None:
+        """Fetch the engine's API version. This works without a leader. If it gets no answer, the ssh login ends."""
+        async with self._exchange("GET", PING_ROUTE, skips_queue=skips_queue, limit_s=limit_s) as response:
             await self._read_body(response)
         headers = {name.lower(): value for name, value in response.headers}
         version = headers.get(b"api-version", b"").decode("latin-1")
@@ -124,7 +130,7 @@ class SwarmEngine:
         self, method: str, path: str, query: Query = None, body: Any = None, headers: Query = None, shape: Any = Any
     ) -> Any:
         """Return the unredacted response."""
-        async with self._exchange(method, path, query, body, headers) as response:
+        async with self._checking_login(), self._exchange(method, path, query, body, headers) as response:
             return await self._read_json(response, shape)
 
     async def get_bytes(self, path: str, query: Query = None) -> bytes:
@@ -153,18 +159,18 @@ class SwarmEngine:
         headers: Query = None,
         is_stream: bool = False,
         skips_queue: bool = False,
+        limit_s: float | None = None,
     ) -> AsyncIterator[httpcore.Response]:
         """Send a request, and yield its response if that is a success. `is_stream` lifts the time limit on reading."""
         if not _ROUTE.fullmatch(path):
             raise SwarmError(f"swarmtui does not request {path!r} from Docker")
-        prefix = "" if path == "/_ping" else f"/v{self.api_version}"
+        prefix = "" if path == PING_ROUTE else f"/v{self.api_version}"
         suffix = f"?{urlencode(query)}" if query else ""
         url = f"http://docker{prefix}{quote(path, safe='/:@', errors='replace')}" + suffix
-        is_slow = path.startswith(REGISTRY_ROUTE) or not self._dialer.dials
-        limit_s = SLOW_RESPONSE_LIMIT_S if is_slow else RESPONSE_LIMIT_S
+        limit_s = limit_s or self._time_limit_s(path)
         limits = {"write": limit_s, "pool": limit_s, "read": None if is_stream else limit_s}
         pool = self._streams if is_stream or skips_queue else self._requests
-        with self._translate_connection_errors():
+        with self.translate_connection_errors():
             try:
                 async with pool.stream(
                     method,
@@ -182,9 +188,39 @@ class SwarmEngine:
                 httpcore.ProtocolError,
                 httpcore.NetworkError,
             ) as error:
+                if self.dialer.ssh and path == PING_ROUTE and isinstance(error, httpcore.ReadTimeout):
+                    self.dialer.ssh.drop()
                 if pool is self._requests and not path.startswith(REGISTRY_ROUTE):
                     await self._drop_other_connections(error)
                 raise
+
+    def _time_limit_s(self, path: str) -> float:
+        if path.startswith(REGISTRY_ROUTE) or not self.dials:
+            return SLOW_RESPONSE_LIMIT_S
+        return SSH_PING_LIMIT_S if self.dialer.ssh and path == PING_ROUTE else RESPONSE_LIMIT_S
+
+    @asynccontextmanager
+    async def _checking_login(self) -> AsyncIterator[None]:
+        """Ping if the body is slow. Otherwise, every later request would use an ssh login that has died unnoticed."""
+
+        async def check() -> None:
+            await trio.sleep(LOGIN_CHECK_AFTER_S)
+            if self._is_checking_login:
+                return
+            self._is_checking_login = True
+            try:
+                with suppress(SwarmError):
+                    await self.ping(skips_queue=True)
+            finally:
+                self._is_checking_login = False
+
+        if not self.dialer.ssh:
+            yield
+            return
+        async with open_unwrapping_nursery() as nursery:
+            nursery.start_soon(check)
+            yield
+            nursery.cancel_scope.cancel()
 
     async def _drop_other_connections(self, error: Exception) -> None:
         """Give up the connections that probably died along with a request's, as they do when a laptop sleeps.
@@ -212,7 +248,7 @@ class SwarmEngine:
     # --------------------------------------------------------------------------------------------------------- errors
 
     @contextmanager
-    def _translate_connection_errors(self) -> Iterator[None]:
+    def translate_connection_errors(self) -> Iterator[None]:
         try:
             yield
         except httpcore.PoolTimeout:
@@ -220,7 +256,7 @@ class SwarmEngine:
         except httpcore.TimeoutException:
             raise SwarmUnreachable(f"{self.context} does not respond") from None
         except httpcore.ProtocolError:
-            raise SwarmUnreachable(f"cannot reach {self.context}: the connection was closed") from None
+            raise SwarmUnreachable(f"cannot reach {self.context}: {CONNECTION_CLOSED}") from None
         except httpcore.NetworkError as error:
             raise SwarmUnreachable(f"cannot reach {self.context}: {error}") from None
 
@@ -240,9 +276,9 @@ class SwarmEngine:
         )
 
 
-def is_unconfirmed_write(docker_errors: str) -> bool:
-    """Whether the standard error of a failed docker command says that its change may have been applied."""
-    return _UNANSWERED_WRITE in docker_errors or bool(_NO_LEADER.search(docker_errors))
+def reports_no_leader(docker_errors: str) -> bool:
+    """Whether the standard error of a failed docker command says that the swarm has no leader."""
+    return bool(_NO_LEADER.search(docker_errors))
 
 
 def version_numbers(version: str) -> tuple[int, ...]:

@@ -38,7 +38,9 @@ T = TypeVar("T")
 OVERDUE_S = 0.75  # a read that takes this long starts a search
 HEAD_START_S = 1.0  # how long a search waits for the current manager before it asks the others
 LEADER_WAIT_S = 1.0  # how long a manager that responds has to show that it has a leader
-SEARCH_LIMIT_S = 8.0
+PROBE_INTERVAL_S = 2.0  # between the probes of one context, while a search waits for a slower one
+SEARCH_LIMIT_S = 20.0  # enough to connect on a slow link, and for a ping to find that an ssh login has died
+OPEN_LEADERLESS_S = 8.0  # how long the other contexts have at the start, once a manager has answered without a leader
 OPEN_GRACE_S = 2.0  # how long the other contexts have at the start, once a manager has answered
 
 
@@ -155,7 +157,7 @@ class Failover:
             except SwarmError as error:
                 self.open_errors[engine] = error
                 if isinstance(error, NoSwarmLeader):
-                    end_within(SEARCH_LIMIT_S)
+                    end_within(OPEN_LEADERLESS_S)
             else:
                 del self.open_errors[engine]
                 end_within(OPEN_GRACE_S)
@@ -210,7 +212,7 @@ class Failover:
         self._moved = trio.Event()
 
     async def _close_unused_connections(self) -> None:
-        """Close the other engines' connections. An idle one can die unnoticed, and would then delay a move."""
+        """Close the other engines' connections, which could die unnoticed and delay a move. Their ssh logins stay."""
         for engine in self.engines:
             if engine is not self.current:
                 await engine.close_idle_connections()
@@ -226,16 +228,31 @@ class _Search:
         self._accept = accept
         self._responding: set[SwarmEngine] = set()  # those that answered a ping and may be managers of this swarm
         self._current_failed = trio.Event()
+        self._unfinished: set[SwarmEngine] = set()  # those whose first probe has not ended
+        self._all_probed = trio.Event()
         self._scope = trio.CancelScope()
 
     async def run(self, others: Sequence[SwarmEngine]) -> None:
+        self._unfinished = {self._current, *others}
         with self._scope, trio.move_on_after(SEARCH_LIMIT_S):
             async with open_unwrapping_nursery() as nursery:
-                nursery.start_soon(self._probe, self._current, nursery)
+                nursery.start_soon(self._keep_probing, self._current, nursery)
                 with trio.move_on_after(HEAD_START_S):
                     await self._current_failed.wait()
                 for engine in others:
-                    nursery.start_soon(self._probe, engine, nursery)
+                    nursery.start_soon(self._keep_probing, engine, nursery)
+
+    async def _keep_probing(self, engine: SwarmEngine, nursery: trio.Nursery) -> None:
+        """Probe until all have been probed once, so that a silent engine does not hide another's recovery."""
+        await self._probe(engine, nursery)
+        self._unfinished.discard(engine)
+        if not self._unfinished:
+            self._all_probed.set()
+        async with open_unwrapping_nursery() as repeats:
+            repeats.start_soon(_cancel_when_set, self._all_probed, repeats.cancel_scope)
+            while True:
+                await trio.sleep(PROBE_INTERVAL_S)
+                await self._probe(engine, nursery)
 
     async def _probe(self, engine: SwarmEngine, nursery: trio.Nursery) -> None:
         is_current = engine is self._current

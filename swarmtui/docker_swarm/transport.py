@@ -1,34 +1,38 @@
-"""Connects httpcore to an engine through `docker --context NAME system dial-stdio`, one process per connection.
+"""Connects httpcore to an engine through `docker system dial-stdio`, one process per connection.
 
-That leaves ssh, TLS and their settings to Docker. The command is missing from `docker --help`, but Docker's own ssh
-contexts depend on it. If this process is killed, each child reads the end of its input and exits.
+For an ssh context, we run that command on the server, as Docker does, but in a session of a shared login; see `ssh`.
+For other contexts it runs here, which leaves TLS and its settings to Docker. It is missing from `docker --help`.
 """
 
 from __future__ import annotations
 
+import math
 import os
 import re
 import socket
-import subprocess
-import tempfile
+import time
 from collections.abc import Collection
 from contextlib import suppress
 from typing import Any
 
 import httpcore
-import psutil
 import trio
 
 from swarmtui.docker_swarm.errors import NoSuchContext, SwarmUnreachable
-from swarmtui.platforms.psutil_errors import UNREADABLE
-from swarmtui.util.screen_text import one_line
+from swarmtui.docker_swarm.ssh.login import LOGIN_LIMIT_S
+from swarmtui.docker_swarm.ssh.sharing import NO_SESSION, SharedLogins
+from swarmtui.docker_swarm.ssh.target import parse_target, read_settings
+from swarmtui.docker_swarm.stdio_process import StdioProcess, describe_errors
+from swarmtui.engine.address import NoEngine, host_of_context
 
-ERROR_BYTES_MAX = 4096
+RETRY_S = 0.5  # between the connections to a context whose last one has failed
+RETRY_POLL_S = 0.05
+SSH_FAILED = 255  # ssh's exit code for an error of its own
+CONNECTION_CLOSED = "the connection was closed"
 DEFAULT_CONTEXT = "default"
 DEFAULT_CONTEXT_VARIABLES = ("DOCKER_HOST", "DOCKER_TLS", "DOCKER_TLS_VERIFY", "DOCKER_CERT_PATH")
 OVERRIDING_VARIABLES = (*DEFAULT_CONTEXT_VARIABLES, "DOCKER_CONTEXT", "DOCKER_API_VERSION")
 _CONTEXT_NAME = re.compile(r"[a-zA-Z0-9][a-zA-Z0-9_.+-]*")
-_LOG_LINE = re.compile(r'^time=".*', re.MULTILINE)
 _UNKNOWN_CONTEXT = re.compile(r'context not found|context "[^"]*" does not exist')
 
 
@@ -46,91 +50,156 @@ def docker_environment(kept_names: Collection[str] = ()) -> dict[str, str]:
     return {name: value for name, value in os.environ.items() if name in kept_names or name not in OVERRIDING_VARIABLES}
 
 
+async def _find_ssh(context: str) -> SharedLogins | None:
+    """Return the logins for an ssh context. Return None to leave the context, and its errors, to the docker command."""
+    _, environment = docker_invocation(context)
+    try:
+        url = (
+            environment.get("DOCKER_HOST", "") if context == DEFAULT_CONTEXT else host_of_context(context, environment)
+        )
+    except NoEngine:
+        return None
+    target = parse_target(url)
+    if target is None:
+        return None
+    settings = await read_settings(target, environment)
+    return SharedLogins(target, settings, environment) if settings else None
+
+
 class Dialer(httpcore.AsyncNetworkBackend):
-    """Opens each connection as a `dial-stdio` process.
+    """Opens the connections to one context. While they fail, its callers share one attempt every RETRY_S.
 
     Only the first connection may prompt for a password or a host key, because after that the console owns the terminal.
-    Docker starts ssh without a terminal, so a prompt needs SSH_ASKPASS.
     """
 
     def __init__(self, context: str) -> None:
-        self._context = context
-        self.dials = 0  # how many connections have been opened
+        self.context = context
+        self.dials = 0  # how many processes have been started
+        self.ssh: SharedLogins | None = None  # set by the first connection to an ssh context
+        self.failure: httpcore.ReadError | None = None  # of the last connection, if that ended without any answer
+        self._retry_at = -math.inf
 
     async def connect_tcp(self, *_: Any, **__: Any) -> httpcore.AsyncNetworkStream:
+        return await self.dial()
+
+    async def dial(self) -> Connection:
         await trio.lowlevel.checkpoint()
-        self.dials += 1
-        return _Connection(self._context, may_prompt=self.dials == 1)
-
-
-class _Connection(httpcore.AsyncNetworkStream):
-    def __init__(self, context: str, may_prompt: bool) -> None:
-        arguments, environment = docker_invocation(context, "system", "dial-stdio")
-        if not may_prompt:
-            environment["SSH_ASKPASS_REQUIRE"] = "never"  # Otherwise each retry could open a password dialog.
-        self._context = context
-        self._stderr = tempfile.TemporaryFile()  # noqa: SIM115  # closed with the connection
-        our_end, child_end = socket.socketpair()
+        await self._wait_for_turn()
+        connection = Connection(self)
         try:
-            self._process = subprocess.Popen(
-                arguments,
-                stdin=child_end.fileno(),
-                stdout=child_end.fileno(),
-                stderr=self._stderr,
-                env=environment,
-                start_new_session=not may_prompt,
-            )
+            await connection.start()
+        except BaseException:
+            await connection.aclose()
+            raise
+        return connection
+
+    async def start_process(self, stdin: socket.socket, refusing_paths: Collection[str]) -> tuple[StdioProcess, str]:
+        """Return the process for a connection, and the socket of its ssh login or ""."""
+        arguments, environment = docker_invocation(self.context, "system", "dial-stdio")
+        if not self.dials and not self.ssh:
+            found = await _find_ssh(self.context)
+            self.ssh = self.ssh or found  # a concurrent caller may have been quicker
+        control_path = ""
+        try:
+            if self.ssh:
+                control_path = await self.ssh.find_login(refusing_paths)
+                arguments = self.ssh.session_arguments(control_path)
+            self.dials += 1
+            may_prompt = self.dials == 1 and not self.ssh
+            return StdioProcess(arguments, environment, stdin, may_prompt=may_prompt), control_path
         except OSError as error:
-            our_end.close()
-            self._stderr.close()
             reason = "it is not installed or not on PATH" if isinstance(error, FileNotFoundError) else error.strerror
-            raise SwarmUnreachable(f"cannot run the docker command: {reason}") from None
-        finally:
-            child_end.close()
-        self._stream = trio.SocketStream(trio.socket.from_stdlib_socket(our_end))
+            raise SwarmUnreachable(f"cannot run the {'ssh' if self.ssh else 'docker'} command: {reason}") from None
+
+    async def _wait_for_turn(self) -> None:
+        earlier_failure = self.failure
+        while self.failure and time.monotonic() < self._retry_at:
+            await trio.sleep(RETRY_POLL_S)
+            if self.failure not in (None, earlier_failure):
+                raise httpcore.ConnectError(str(self.failure))
+        if self.failure:
+            self._retry_at = time.monotonic() + RETRY_S
+
+
+class Connection(httpcore.AsyncNetworkStream):
+    """One connection to an engine. If an ssh login refuses its session, it moves to another, with its unread input."""
+
+    def __init__(self, dialer: Dialer) -> None:
+        self._dialer = dialer
+        our_end, self._child_input = socket.socketpair()
+        self._input = trio.SocketStream(trio.socket.from_stdlib_socket(our_end))
+        self._process: StdioProcess | None = None
+        self._control_paths: list[str] = []  # of the ssh logins that were tried; the last one is in use
+        self._has_answered = False
+
+    async def start(self) -> None:
+        with trio.move_on_after(LOGIN_LIMIT_S):
+            self._process, control_path = await self._dialer.start_process(self._child_input, self._control_paths)
+            if control_path:
+                self._control_paths.append(control_path)
+            else:
+                self._child_input.close()
+            return
+        raise httpcore.ConnectTimeout
 
     async def read(self, max_bytes: int, timeout: float | None = None) -> bytes:  # noqa: ASYNC109
-        data = b""
-        with trio.move_on_after(timeout or float("inf")):
-            with suppress(trio.BrokenResourceError, trio.ClosedResourceError):
-                data = bytes(await self._stream.receive_some(max_bytes))
-            if not data:
-                self._raise_docker_error()
-            return data
-        raise httpcore.ReadTimeout
+        while True:
+            assert self._process is not None
+            if data := await _receive(self._process.output, max_bytes, timeout or math.inf):
+                self._note_answer()
+                return data
+            if self._dialer.ssh and self._control_paths[-1] in self._dialer.ssh.dropped_paths:
+                raise httpcore.ReadTimeout
+            if self._has_answered or NO_SESSION not in self._process.errors:
+                await self._raise_unless_ended_normally(self._process)
+                return b""
+            self._process.close()
+            await self.start()
 
     async def write(self, buffer: bytes, timeout: float | None = None) -> None:  # noqa: ASYNC109
-        with trio.move_on_after(timeout or float("inf")):
+        with trio.move_on_after(timeout or math.inf):
             with suppress(trio.BrokenResourceError, trio.ClosedResourceError):  # the next read reports why
-                await self._stream.send_all(buffer)
+                await self._input.send_all(buffer)
             return
         raise httpcore.WriteTimeout
 
-    def _raise_docker_error(self) -> None:
-        """Raise the error that the docker command has written to its standard error. Return if there is none."""
-        if self._stderr.closed:
-            return
-        text = os.pread(self._stderr.fileno(), ERROR_BYTES_MAX, 0).decode(errors="replace")
-        text = _LOG_LINE.sub("", text)
-        if _UNKNOWN_CONTEXT.search(text):
-            raise NoSuchContext(f"the Docker context {self._context} does not exist; see: docker context ls")
-        if "Host key verification failed" in text:
-            raise httpcore.ReadError("its ssh host key is unknown or has changed; connect with ssh to check it")
-        # Docker appends the error from ssh to a long message of its own.
-        if lines := text.rpartition("stderr=")[2].strip().splitlines():
-            raise httpcore.ReadError(one_line(lines[-1]).removeprefix("failed to open the raw stream connection: "))
+    def end_input(self) -> None:
+        self._input.socket.close()
 
     async def aclose(self) -> None:
-        """Kill the process. This never awaits, so a cancellation cannot leave the process running."""
-        if self._process.poll() is None:
-            with suppress(*UNREADABLE):
-                for child in psutil.Process(self._process.pid).children():
-                    child.terminate()  # lets ssh restore the terminal and stop its ProxyCommand
-            self._process.kill()
-            self._process.wait()
-        self._stream.socket.close()
-        self._stderr.close()
+        if self._process is not None:
+            self._process.close()
+        self._child_input.close()
+        self.end_input()
 
     def get_extra_info(self, info: str) -> Any:
         """Report whether the stream is readable. httpcore uses this to detect a closed idle connection."""
-        return self._stream.socket.is_readable() if info == "is_readable" else None
+        return self._process.output.socket.is_readable() if self._process and info == "is_readable" else None
+
+    def _note_answer(self) -> None:
+        if self._has_answered:
+            return
+        self._has_answered = True
+        self._child_input.close()
+        self._dialer.failure = None
+        if self._dialer.ssh:
+            self._dialer.ssh.note_answer(self._control_paths[-1])
+
+    async def _raise_unless_ended_normally(self, process: StdioProcess) -> None:
+        if await process.wait_for_exit() != SSH_FAILED and self._has_answered:
+            return
+        if not self._dialer.ssh and _UNKNOWN_CONTEXT.search(process.errors):
+            raise NoSuchContext(f"the Docker context {self._dialer.context} does not exist; see: docker context ls")
+        error = httpcore.ReadError(describe_errors(process.errors) or CONNECTION_CLOSED)
+        if not self._has_answered:
+            self._dialer.failure = error
+        raise error
+
+
+async def _receive(stream: trio.SocketStream, max_bytes: int, limit_s: float) -> bytes:
+    with trio.move_on_after(limit_s):
+        try:
+            return bytes(await stream.receive_some(max_bytes))
+        except (trio.BrokenResourceError, trio.ClosedResourceError):
+            return b""
+    raise httpcore.ReadTimeout

@@ -43,7 +43,7 @@ def find_engine(environment: Mapping[str, str], exists: Callable[[str], bool] = 
         return address
     context = environment.get("DOCKER_CONTEXT") or read_docker_config(environment).get("currentContext")
     if context and context != "default":
-        return _parse_host(_host_of_context(str(context), environment), f"the docker context {context}")
+        return _parse_host(host_of_context(str(context), environment), f"the docker context {context}")
     podman_sockets = _podman_sockets(environment)
     for path in (DOCKER_SOCKET, *podman_sockets):
         if exists(path):
@@ -115,7 +115,7 @@ def _read_json_object(path: Path) -> dict[str, Any]:
     return parsed if isinstance(parsed, dict) else {}
 
 
-def _host_of_context(name: str, environment: Mapping[str, str]) -> str:
+def host_of_context(name: str, environment: Mapping[str, str]) -> str:
     folder = hashlib.sha256(name.encode("utf-8", "surrogateescape")).hexdigest()
     meta = _read_json_object(config_directory(environment) / "contexts" / "meta" / folder / "meta.json")
     try:

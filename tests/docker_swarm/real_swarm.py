@@ -2,7 +2,7 @@
 
 Each node is the `dockerd` on PATH in its own network, PID, UTS and mount namespaces. A bridge in one more network
 namespace connects them. Nothing has a default route, so a pull fails at once and Docker uses the node's own copy of
-`IMAGE`.
+`IMAGE`. With `ssh`, the contexts lead through an sshd on each node, behind the rule of `ufw limit ssh`.
 
 Every namespace is held by a shell that reads its standard input. If the test is killed, the pipes close, the kernel
 ends all processes of the nodes, and the bridge's shell removes the files and control groups. The shells stay in the
@@ -15,10 +15,11 @@ import argparse
 import json
 import os
 import subprocess
+import sys
 import tempfile
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -27,6 +28,8 @@ import httpcore
 import pytest
 
 from swarmtui.docker_swarm.changes import ATTEMPTS_MAX, OUT_OF_SEQUENCE
+from swarmtui.engine.delayed_peers import PROGRAM
+from tests.docker_swarm.ssh_server import SshFiles
 from tests.support.real_engine.container_engine import (
     IMAGE,
     START_TIMEOUT_S,
@@ -43,7 +46,8 @@ BRIDGE_ADDRESS = f"{SUBNET}.254"
 # Each node holds a shared lock on the directory until its last process has ended.
 _BRIDGE = f"""
 trap '' PIPE
-ip link set lo up && ip link add br0 up type bridge && ip address add {BRIDGE_ADDRESS}/24 dev br0 && echo ready
+ip link set lo up && ip link add br0 address 02:00:00:00:00:fe up type bridge &&
+    ip address add {BRIDGE_ADDRESS}/24 dev br0 && echo ready
 exec >&-
 read -r _
 flock "$1" rm -rf "$1"
@@ -75,21 +79,26 @@ class SwarmNode:
         self.name, self.ip = f"n{number}", f"{SUBNET}.{number}"
         self.socket, self.log = swarm.directory / f"{self.name}.sock", swarm.directory / f"{self.name}.log"
         self.address = f"unix://{self.socket}"
+        self.ssh_log = swarm.directory / f"{self.name}.ssh.log"
         self._process: subprocess.Popen[bytes] | None = None
 
     def start(self) -> None:
         """Boot the machine with its previous data, and wait until its engine responds."""
         directory = self._swarm.directory
         self._starts += 1  # the kernel removes the previous link in the background
+        with_sshd = []
+        if ssh := self._swarm.ssh:
+            with_sshd = ["sh", "-c", f'{ssh.server_script(self.address, self.ssh_log)} & exec "$@"', "sh"]
         command = [
             *("flock", "--shared", directory, "unshare", "--net", "--uts", "--mount", "sh", "-c", _NODE, "sh"),
             *(self.name, self.ip, f"02:00:00:00:00:{self._number:02x}", str(self._swarm.bridge_pid)),
+            *with_sshd,
             *("dockerd", "--data-root", directory / self.name, "--host", self.address, "--group", "root"),
             *("--config-file", directory / "daemon.json", "--insecure-registry", f"{SUBNET}.0/24"),
             *("--exec-opt", "native.cgroupdriver=cgroupfs", "--cgroup-parent", f"/{directory.name}"),
             *("--iptables=false", "--ip6tables=false", "--ip-forward=false", "--bridge=none", *storage_flags()),
         ]
-        environment = {"PATH": os.environ["PATH"], "LINK": f"{self.name}-{self._starts}"}
+        environment = {"PATH": os.environ["PATH"], "LINK": self._link}
         with self.log.open("ab") as log:
             self._process = subprocess.Popen(
                 command, stdin=subprocess.PIPE, stdout=log, stderr=log, env=environment, process_group=0
@@ -104,6 +113,17 @@ class SwarmNode:
         if self._process is not None:
             self._process.communicate(b"\n", STOP_TIMEOUT_S)
             self._process = None
+
+    def unplug(self) -> None:
+        """Drop all packets from and to the machine, until `plug`."""
+        subprocess.run(self._swarm.in_network("ip", "link", "set", self._link, "nomaster"), check=True)
+
+    def plug(self) -> None:
+        subprocess.run(self._swarm.in_network("ip", "link", "set", self._link, "master", "br0"), check=True)
+
+    @property
+    def _link(self) -> str:
+        return f"{self.name}-{self._starts}"
 
     def run(self, *words: str, stdin: bytes = b"") -> subprocess.CompletedProcess[bytes]:
         """Run a docker command that may fail."""
@@ -136,13 +156,36 @@ class RealSwarm:
     def __init__(self, directory: Path, bridge_pid: int, size: int) -> None:
         self.directory, self.bridge_pid, self.config = directory, bridge_pid, directory / "config"
         self.environment = {"DOCKER_CONFIG": str(self.config)}
+        self.ssh: SshFiles | None = None
         self.nodes = [SwarmNode(self, number) for number in range(1, size + 1)]
         self.context, self.docker, self.inspect = self.nodes[0].name, self.nodes[0].docker, self.nodes[0].inspect
+
+    def use_ssh(self) -> None:
+        """Call this before `start`. In `environment`, `ssh n1` then works too."""
+        self.ssh = SshFiles(self.directory)
+        self.ssh.write_client(self.bridge_pid)
+        for node in self.nodes:
+            self.ssh.configure(f"Host {node.name}", f"HostName {node.ip}")
+        self.ssh.configure("Host *")
+        self.environment["PATH"] = f"{self.ssh.bin}{os.pathsep}{os.environ['PATH']}"
+
+    def in_network(self, *words: str) -> list[str]:
+        return ["nsenter", "--net", "--target", str(self.bridge_pid), *words]
+
+    @contextmanager
+    def delayed(self, round_trip_s: float) -> Iterator[None]:
+        """Delay the packets of ssh, but not those between the nodes."""
+        command = self.in_network(sys.executable, "-I", str(PROGRAM))
+        with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as process:
+            print(json.dumps({node.ip: [round_trip_s, 0] for node in self.nodes}), file=process.stdin, flush=True)
+            assert process.stdout.readline()
+            yield
 
     def start(self, managers: int) -> None:
         (self.directory / "daemon.json").write_text("{}")
         for index, node in enumerate(self.nodes):
-            node.docker("context", "create", node.name, "--docker", f"host={node.address}")
+            host = f"ssh://{node.name}" if self.ssh else node.address
+            node.docker("context", "create", node.name, "--docker", f"host={host}")
             node.start()
             node.docker("import", "-", IMAGE, stdin=busybox_archive())
             if managers and index == 0:
@@ -190,7 +233,7 @@ class RealSwarm:
 
 
 @contextmanager
-def real_swarm(managers: int = 1, workers: int = 0) -> Iterator[RealSwarm]:
+def real_swarm(managers: int = 1, workers: int = 0, *, ssh: bool = False) -> Iterator[RealSwarm]:
     """Start a swarm. With no managers, the nodes are engines that have not joined one."""
     directory = Path(tempfile.mkdtemp(prefix="swarm-", dir="/var/tmp"))  # short, because socket paths are limited
     command = ["unshare", "--net", "sh", "-c", _BRIDGE, "sh", str(directory), directory.name]
@@ -199,6 +242,8 @@ def real_swarm(managers: int = 1, workers: int = 0) -> Iterator[RealSwarm]:
     try:
         assert bridge.stdout is not None
         assert bridge.stdout.readline(), "cannot create a bridge in a new network namespace"
+        if ssh:
+            swarm.use_ssh()
         swarm.start(managers)
         yield swarm
     finally:
@@ -229,20 +274,28 @@ def main() -> None:
     parser.add_argument("--managers", type=int, default=1)
     parser.add_argument("--workers", type=int, default=0)
     parser.add_argument("--seconds", type=float, default=600)
+    parser.add_argument("--ssh", action="store_true", help="reach the nodes through sshd, behind `ufw limit ssh`")
+    parser.add_argument("--round-trip", type=float, default=0, metavar="SECONDS", help="of the ssh connections")
     options = parser.parse_args()
-    with suppress(KeyboardInterrupt), real_swarm(options.managers, options.workers) as swarm:
+    with suppress(KeyboardInterrupt), ExitStack() as stack:
+        swarm = stack.enter_context(real_swarm(options.managers, options.workers, ssh=options.ssh))
+        if options.round_trip:
+            stack.enter_context(swarm.delayed(options.round_trip))
+        if swarm.ssh:
+            print(f'export PATH="{swarm.ssh.bin}:$PATH"  # Try: ssh n1 hostname. Logins: $SWARM_DIR/n1.ssh.log')
         print(f"export DOCKER_CONFIG={swarm.config} SWARM_DIR={swarm.directory} SWARM_PID={os.getpid()}")
         print(f"# Contexts: {', '.join(node.name for node in swarm.nodes)}. Image: {IMAGE}. To stop: kill $SWARM_PID")
+        print("# To drop a node's packets, and to stop that: touch $SWARM_DIR/n1.unplug or $SWARM_DIR/n1.plug")
         print("# To kill or restart a node: touch $SWARM_DIR/n1.kill or $SWARM_DIR/n1.start", flush=True)
         deadline = time.monotonic() + options.seconds
         while time.monotonic() < deadline:
             time.sleep(0.2)
             for node in swarm.nodes:
-                for action in ("kill", "start"):
+                for action in ("kill", "start", "unplug", "plug"):
                     if (request := swarm.directory / f"{node.name}.{action}").exists():
-                        node.kill()
                         if action == "start":
-                            node.start()
+                            node.kill()
+                        getattr(node, action)()
                         request.unlink()
 
 

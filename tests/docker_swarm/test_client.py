@@ -6,7 +6,7 @@ import os
 import pytest
 import trio
 
-from swarmtui.docker_swarm import engine
+from swarmtui.docker_swarm import engine, transport
 from swarmtui.docker_swarm.client import DockerSwarm, connect
 from swarmtui.docker_swarm.errors import (
     ChangeUnconfirmed,
@@ -104,9 +104,12 @@ async def test_an_engine_that_is_not_a_manager_is_rejected_with_the_reason(fake_
 async def test_refused_requests_are_never_sent(fake_swarm):
     async with connect("prod") as swarm:
         fake_swarm.requests.clear()
-        for attempt in (swarm.post, swarm.delete, swarm.get_for_update, swarm.docker_command):
+        for attempt in (swarm.post, swarm.delete, swarm.get_for_update):
             with pytest.raises(ReadOnly, match="--write"):
                 await attempt("/services/web")
+        with pytest.raises(ReadOnly, match="--write"):
+            async with swarm.docker_command():
+                pass
         for path in ("/swarm", "/swarm/unlockkey", "/services/../swarm", "//swarm", "/v1.41/swarm"):
             with pytest.raises(SwarmError, match="does not request"):
                 await swarm.get(path)
@@ -119,7 +122,8 @@ async def test_no_write_reaches_another_swarm(fake_swarm):
             other.cluster_id = "other"
             write_context(fake_swarm.config, "prod", other.address)
             with pytest.raises(WrongSwarm):
-                await swarm.docker_command("stack", "rm", "shop")
+                async with swarm.docker_command():
+                    pass
         fake_swarm.cluster_id = "new"
         with pytest.raises(WrongSwarm):
             await swarm.delete("/services/web")
@@ -178,3 +182,21 @@ async def test_a_snapshot_tolerates_a_service_removed_between_requests(fake_swar
     fake_swarm.intercept = lambda request: fake_swarm.remove_service("db") if "filters" in request.query else None
     async with connect("prod") as swarm:
         assert [task.name for task in (await swarm.snapshot(ids)).tasks] == ["web.1"]
+
+
+@pytest.mark.slow
+async def test_streams_share_their_attempts_at_a_failing_context(fake_swarm, monkeypatch):
+    monkeypatch.setattr(transport, "RETRY_S", 1000)
+    fake_swarm.disconnect()
+    failing = engine.SwarmEngine("prod")
+
+    async def fail_to_follow():
+        with pytest.raises(SwarmUnreachable, match="cannot reach prod"):
+            async with failing.stream("/events"):
+                pass
+
+    await fail_to_follow()
+    async with trio.open_nursery() as nursery:
+        for _ in range(5):
+            nursery.start_soon(fail_to_follow)
+    assert failing.dials == 2

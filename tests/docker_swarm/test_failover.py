@@ -2,6 +2,7 @@
 
 import pytest
 import trio
+import trio.testing
 
 from swarmtui.docker_swarm import failover, logs
 from swarmtui.docker_swarm.client import DockerSwarm, connect
@@ -107,8 +108,9 @@ async def test_a_change_moves_before_it_is_sent_but_never_afterwards(fake_nodes)
         n2.intercept = die_during_the_write
         with pytest.raises(ChangeUnconfirmed):
             await swarm.delete("/services/web")
-        argv, _ = await swarm.docker_command("stack", "ls")
-    assert argv[:3] == ["docker", "--context", "n3"]
+        async with swarm.docker_command() as relay:
+            await trio.run_process([*relay.argv, "secret", "ls"], env=relay.environment)
+    assert "/secrets" in [request.path for request in n3.requests]
     assert [len(writes(engine)) for engine in (n1, n2, n3)] == [0, 1, 0]
 
 
@@ -155,4 +157,31 @@ async def test_a_cancelled_search_leaves_no_process_and_does_not_block_the_next(
             nursery.cancel_scope.cancel()
         assert not docker_children()
         n2.recover()
+        assert len(await swarm.nodes()) == 4
+
+
+async def test_a_search_waits_for_a_manager_that_takes_8_s_to_connect(fake_nodes, mock_clock):
+    mock_clock.rate = 1
+    n1, n2, *_ = fake_nodes
+    async with connect("n1,n2") as swarm, trio.open_nursery() as nursery:
+        n1.disconnect()
+        n2.hang()
+        n2.requests.clear()
+        nursery.start_soon(swarm.nodes)
+        while not n2.requests:
+            await trio.sleep(0.01)
+        mock_clock.jump(8)
+        await trio.testing.wait_all_tasks_blocked()
+        n2.recover()
+    assert swarm.context == "n2"
+
+
+async def test_a_silent_context_does_not_hide_the_recovery_of_another(fake_nodes, monkeypatch):
+    monkeypatch.setattr(failover, "PROBE_INTERVAL_S", 0.01)
+    monkeypatch.setattr(failover, "SEARCH_LIMIT_S", 1000)
+    n1, n2, *_ = fake_nodes
+    async with connect("n1,n2") as swarm:
+        n1.hang()
+        refusals = iter([(503, {"message": "starting"})])
+        n2.intercept = lambda _: next(refusals, None)
         assert len(await swarm.nodes()) == 4

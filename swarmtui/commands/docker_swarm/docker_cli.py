@@ -11,8 +11,8 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.machine import docker_command
-from swarmtui.docker_swarm.engine import is_unconfirmed_write
-from swarmtui.docker_swarm.errors import ChangeUnconfirmed
+from swarmtui.docker_swarm.engine import reports_no_leader
+from swarmtui.docker_swarm.errors import ChangeUnconfirmed, NoSwarmLeader
 from swarmtui.docker_swarm.redaction import redacted_error
 
 
@@ -29,19 +29,19 @@ async def run_docker(
     quiet: bool = False,
     ignore: re.Pattern[str] | None = None,
 ) -> None:
-    """Run docker and show its output and warnings. Raises CommandFailed or ChangeUnconfirmed.
+    """Run docker and show its output and warnings. Raises CommandFailed or SwarmError.
 
     `quiet` hides the output, and `ignore` matches warnings to hide. Secret values in `specs` are redacted from errors.
     """
-    argv, environment = await context.swarm.docker_command(*words)
-    result = await docker_command.run_docker(
-        environment,
-        tuple(argv),
-        stdin=stdin,
-        capture_stdout=True,
-        capture_stderr=True,
-        start_new_session=context.stays_connected,  # ssh must not prompt on the console's terminal
-    )
+    async with context.swarm.docker_command() as relay:
+        result = await docker_command.run_docker(
+            relay.environment,
+            (*relay.argv, *words),
+            stdin=stdin,
+            capture_stdout=True,
+            capture_stderr=True,
+            start_new_session=context.stays_connected,  # a credential helper must not prompt on the console's terminal
+        )
     if not quiet:
         for line in result.stdout.decode(errors="replace").splitlines():
             context.out.show(Line(line))
@@ -49,9 +49,10 @@ async def run_docker(
     if ignore:
         errors = ignore.sub("", errors)
     errors = errors.strip()
-    if result.returncode and is_unconfirmed_write(errors):
-        raise ChangeUnconfirmed.because(errors)
     if result.returncode:
-        raise CommandFailed(errors or f"docker exited with code {result.returncode}")
+        outage = relay.failure or (NoSwarmLeader(errors) if reports_no_leader(errors) else None)
+        if outage and relay.changes_sent:
+            raise ChangeUnconfirmed.because(str(outage))
+        raise outage or CommandFailed(errors or f"docker exited with code {result.returncode}")
     for line in filter(None, errors.splitlines()):
         context.out.show(Note(line))

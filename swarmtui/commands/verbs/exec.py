@@ -105,14 +105,27 @@ async def _exec_in_container(
 
 async def run_docker_exec(context: Context, arguments: Arguments) -> None:
     from swarmtui.commands.docker_swarm.containers import locate_container
+    from swarmtui.docker_swarm.errors import ChangeUnconfirmed
     from swarmtui.docker_swarm.transport import docker_invocation
 
     _required_command(arguments)
     context_name, container = await locate_container(context, replica_name(arguments.value(TARGET), arguments))
-    docker, environment = docker_invocation(context_name)
-    options, environment = exec_variables(env_overrides(arguments, context), environment)
-    argv = _docker_exec_command(docker, container, arguments, options)
-    if code := await context.machine.run_program(argv, environment, GRACE_MAX_S, fails_on_signal=True):
+
+    async def run(docker: Sequence[str], shell: Mapping[str, str]) -> int:
+        options, environment = exec_variables(env_overrides(arguments, context), shell)
+        argv = _docker_exec_command(docker, container, arguments, options)
+        return await context.machine.run_program(argv, environment, GRACE_MAX_S, fails_on_signal=True)
+
+    if relay := context.swarm.ssh_relay(context_name):
+        async with relay.serving():
+            code = await run(relay.argv, relay.environment)
+        if code and relay.failure and relay.changes_sent:
+            raise ChangeUnconfirmed(f"{relay.failure}; the command may still be running")
+        if code and relay.failure:
+            raise relay.failure
+    else:
+        code = await run(*docker_invocation(context_name))
+    if code:
         raise FailedWith("", code)
 
 

@@ -5,7 +5,8 @@ from __future__ import annotations
 import json
 import re
 from collections import defaultdict
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
@@ -102,9 +103,9 @@ async def deploy(context: Context, arguments: Arguments) -> None:
     await watch.record_earlier_exits()
     context.interrupted = "no service was changed"
     await set_labels(context.swarm, prepared.values.relabelled)
-    context.interrupted = f"stack {stack} may be partly deployed; deploy it again to finish"
     try:
-        await _execute_deploy(context, arguments, prepared)
+        with _warning_of_partial_deploy(context, stack):
+            await _execute_deploy(context, arguments, prepared)
     except (CommandFailed, SwarmError) as error:
         raise Reworded(error, f"{error}; {context.interrupted}") from None
     if not arguments.get_flag("detach"):
@@ -113,6 +114,17 @@ async def deploy(context: Context, arguments: Arguments) -> None:
         )
         names = [prepared.plan.full_name(key) for key in prepared.plan.tables["services"]]
         await watch.wait(names, arguments.get(DEPLOY_TIMEOUT) or DEFAULT_TIMEOUT_S)
+
+
+@contextmanager
+def _warning_of_partial_deploy(context: Context, stack: str) -> Iterator[None]:
+    """Set what an error or a Ctrl-C says about the stack, if the body has sent a change."""
+    earlier_changes = context.swarm.changes_sent
+    try:
+        yield
+    finally:
+        if context.swarm.changes_sent != earlier_changes:
+            context.interrupted = f"stack {stack} may be partly deployed; deploy it again to finish"
 
 
 def _diff_text(context: Context, prepared: _Deploy) -> str:

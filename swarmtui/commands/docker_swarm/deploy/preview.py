@@ -7,10 +7,8 @@ them on.
 
 from __future__ import annotations
 
-import socket
-import tempfile
-from collections.abc import AsyncIterator, Mapping, Sequence
-from contextlib import asynccontextmanager
+from collections.abc import Mapping, Sequence
+from contextlib import AbstractAsyncContextManager
 from http import HTTPStatus
 from typing import Any
 
@@ -27,8 +25,8 @@ from swarmtui.commands.machine.docker_command import run_docker
 from swarmtui.docker_swarm.client import DockerSwarm
 from swarmtui.docker_swarm.errors import SwarmError, SwarmRefused
 from swarmtui.docker_swarm.redaction import redacted_error
+from swarmtui.docker_swarm.relay import serve_private_socket
 from swarmtui.docker_swarm.transport import docker_environment
-from swarmtui.util.exception_groups import open_unwrapping_nursery
 
 MANAGER_INFO = {"Swarm": {"LocalNodeState": "active", "ControlAvailable": True}}
 
@@ -136,8 +134,7 @@ def _to_api_error(error: BaseException) -> ApiError:
     return ApiError(str(error), HTTPStatus.BAD_GATEWAY)
 
 
-@asynccontextmanager
-async def _serve_fake_api(recorder: _Recorder, api_version: str) -> AsyncIterator[str]:
+def _serve_fake_api(recorder: _Recorder, api_version: str) -> AbstractAsyncContextManager[str]:
     """Serve the fake API on a private socket and yield its address.
 
     It offers the engine's `api_version`, so that the docker command negotiates the same version as in the real deploy.
@@ -146,12 +143,4 @@ async def _serve_fake_api(recorder: _Recorder, api_version: str) -> AsyncIterato
     async def serve(stream: trio.SocketStream) -> None:
         await ApiConnection(stream, recorder.answer, _to_api_error, api_version).serve()
 
-    # Use /tmp, because TMPDIR may be too long for a socket path.
-    with tempfile.TemporaryDirectory(prefix="swarmtui-", dir="/tmp") as directory, socket.socket(socket.AF_UNIX) as raw:
-        path = f"{directory}/preview.sock"
-        raw.bind(path)
-        raw.listen()
-        async with open_unwrapping_nursery() as nursery:
-            nursery.start_soon(trio.serve_listeners, serve, [trio.SocketListener(trio.socket.from_stdlib_socket(raw))])
-            yield f"unix://{path}"
-            nursery.cancel_scope.cancel()
+    return serve_private_socket(serve)

@@ -1,0 +1,253 @@
+"""ssh contexts, against a real sshd behind a firewall that counts and limits the logins."""
+
+import os
+import shlex
+import stat
+import subprocess
+import sys
+from contextlib import AsyncExitStack, suppress
+from pathlib import Path
+
+import psutil
+import pytest
+import trio
+
+from swarmtui.docker_swarm import engine, logs
+from swarmtui.docker_swarm.client import DockerSwarm, connect
+from swarmtui.docker_swarm.errors import SwarmUnreachable
+from swarmtui.docker_swarm.poller import PollState
+from swarmtui.docker_swarm.ssh import sharing
+from swarmtui.docker_swarm.ssh.target import parse_target
+from tests.commands.docker_swarm.shell import Shell
+from tests.docker_swarm.fake_engine import write_context
+from tests.docker_swarm.observing import observing
+from tests.docker_swarm.real_swarm import wait_until
+from tests.docker_swarm.ssh_server import ssh_server
+
+pytestmark = pytest.mark.slow
+
+CONNECT = """
+import trio
+from swarmtui.docker_swarm.client import connect
+async def main():
+    async with connect("remote") as swarm, swarm.stream("/events"):
+        print("connected", flush=True)
+        await trio.sleep(60)
+trio.run(main)
+"""
+
+
+@pytest.fixture
+def sshd(fake_swarm):
+    with ssh_server(fake_swarm) as server:
+        yield server
+
+
+def have_ended(processes):
+    for process in processes:
+        with suppress(psutil.NoSuchProcess):
+            if process.status() != psutil.STATUS_ZOMBIE:
+                return False
+    return True
+
+
+def ssh_children():
+    return [child for child in psutil.Process().children() if child.name() == "ssh"]
+
+
+def users_ssh(*options):
+    return subprocess.run(["ssh", *options, "127.0.0.1", "true"], stdin=subprocess.DEVNULL, check=False).returncode
+
+
+async def open_streams(count):
+    async with connect("remote") as swarm, AsyncExitStack() as stack:
+        for _ in range(count):
+            await stack.enter_async_context(swarm.stream("/events"))
+
+
+@pytest.mark.parametrize(
+    "url",
+    [
+        "ssh://Prod",
+        "ssh://me%40corp@prod:2222/run/user/1000/docker.sock",
+        "ssh://[::1]:22",
+        "ssh://me:password@prod",
+        "ssh://prod?option=1",
+    ],
+)
+def test_a_url_means_what_it_means_to_docker(fake_swarm, tmp_path, monkeypatch, url):
+    def meaning(arguments):
+        end = arguments.index("--")
+        options = {name: arguments[arguments.index(name) + 1] for name in ("-l", "-p") if name in arguments}
+        return options, shlex.split(" ".join(arguments[end:]).replace("--host=", "--host "))
+
+    record = tmp_path / "arguments"
+    (tmp_path / "ssh").write_text(f'#!/bin/sh\nprintf "%s\\n" "$@" > {shlex.quote(str(record))}\n')
+    (tmp_path / "ssh").chmod(0o755)
+    monkeypatch.setenv("PATH", str(tmp_path), prepend=os.pathsep)
+    write_context(fake_swarm.config, "remote", url)
+    subprocess.run(["docker", "--context", "remote", "node", "ls"], check=False)
+    target = parse_target(url)
+    assert bool(target) == record.exists()
+    if target:
+        assert meaning(target.arguments()) == meaning(record.read_text().splitlines())
+
+
+def test_a_change_by_the_docker_command_needs_no_login_of_its_own(fake_swarm, sshd, monkeypatch):
+    service = fake_swarm.add_service("web")
+    monkeypatch.setenv("DOCKER_HOST", "ssh://127.0.0.1")
+    Shell("default", monkeypatch)("--write service update --detach --env-add MODE=new web")
+    assert service["Spec"]["TaskTemplate"]["ContainerSpec"]["Env"] == ["MODE=new"]
+    assert sshd.attempts == 1
+    assert not ssh_children()
+
+
+@pytest.mark.parametrize(("sessions_max", "streams", "logins"), [(10, 9, 1), (2, 4, 3)])
+async def test_a_further_login_is_made_only_when_the_others_are_full(fake_swarm, sessions_max, streams, logins):
+    with ssh_server(fake_swarm, f"MaxSessions {sessions_max}") as sshd:
+        await open_streams(streams)
+        assert sshd.attempts == logins
+
+
+async def test_a_server_that_allows_no_session_gets_three_logins(fake_swarm):
+    with ssh_server(fake_swarm, "MaxSessions 0") as sshd:
+        with pytest.raises(SwarmUnreachable, match="allows no session"):
+            await DockerSwarm("remote").open()
+        assert sshd.attempts == 3
+
+
+async def test_the_logins_are_kept_while_their_engines_fail(fake_swarm, fake_nodes, sshd):
+    n1, n2, *_ = fake_nodes
+    for node in (n1, n2):
+        write_context(fake_swarm.config, node.context, f"ssh://127.0.0.1{node.socket}")
+    async with observing("n1,n2") as seen:
+        for failing, working in ((n1, n2), (n2, n1)):
+            working.recover()
+            failing.disconnect()
+            await seen.next(lambda update, name=working.context: (update.context, update.reason) == (name, ""))
+    assert sshd.attempts == 2
+
+
+async def test_all_streams_share_the_paced_attempts_at_a_server_that_refuses(fake_swarm, sshd, monkeypatch):
+    assert 3 * sharing.RETRY_S > 30
+    monkeypatch.setattr(logs, "RETRY_S", 0.01)
+    monkeypatch.setattr(sharing, "RETRY_S", 1000)
+    fake_swarm.add_service("web")
+    (task,) = fake_swarm.tasks_of("web")
+    fake_swarm.log(task, "before")
+    key = sshd.files.authorized_keys.read_text()
+    async with observing("remote") as seen:
+        followers = [seen.follow("web") for _ in range(3)]
+        for lines in followers:
+            await lines.next()
+        (login,) = seen.swarm._failover.current.dialer.ssh._logins
+        login.started_at -= sharing.RETRY_S
+        sshd.files.authorized_keys.write_text("")
+        sshd.kill_sessions()
+        for lines in followers:
+            await lines.next(lambda line: "Permission denied" in line.text)
+        for _ in range(3):
+            update = await seen.next(lambda update: "Permission denied" in update.reason)
+        assert update.reason == "cannot reach remote: root@127.0.0.1: Permission denied (publickey)."
+        assert (update.state, len(update.snapshot.nodes)) == (PollState.UNREACHABLE, 3)
+        assert sshd.attempts == 2
+
+        sshd.files.authorized_keys.write_text(key)
+        monkeypatch.setattr(sharing, "RETRY_S", 0)
+        fake_swarm.log(task, "after")
+        for lines in followers:
+            await lines.next(lambda line: line.text == "after")
+    assert sshd.attempts == 3
+
+
+async def test_a_login_is_dropped_if_a_ping_gets_no_answer_but_not_for_a_slow_request(fake_swarm, sshd, monkeypatch):
+    monkeypatch.setattr(sharing, "RETRY_S", 0)
+    monkeypatch.setattr(engine, "LOGIN_CHECK_AFTER_S", 0.1)
+    async with connect("remote") as swarm:
+        fake_swarm.lose_leader(hang=True)
+        with monkeypatch.context() as patch:
+            patch.setattr(engine, "RESPONSE_LIMIT_S", 0.5)
+            with pytest.raises(SwarmUnreachable, match="remote does not respond"):
+                await swarm.nodes()
+        fake_swarm.recover()
+        assert await swarm.nodes()
+        assert sshd.attempts == 1
+
+        sshd.drop_present_connections()
+        with monkeypatch.context() as patch:
+            patch.setattr(engine, "SSH_PING_LIMIT_S", 0.1)
+            with pytest.raises(SwarmUnreachable, match="remote does not respond"):
+                await swarm.nodes()
+        assert await swarm.nodes()
+        assert sshd.attempts == 2
+
+
+@pytest.mark.parametrize("is_running", [True, False])
+async def test_the_users_shared_login_is_used_and_never_closed(sshd, monkeypatch, is_running):
+    sshd.files.configure(f"ControlPath {sshd.files.directory}/%C", "ControlMaster auto", "ControlPersist 120")
+    if is_running:
+        assert users_ssh() == 0
+        sshd.files.authorized_keys.unlink()  # as with a second factor, we cannot log in ourselves
+    await open_streams(2)
+    async with connect("remote") as swarm:
+        sshd.drop_packets()
+        monkeypatch.setattr(engine, "SSH_PING_LIMIT_S", 0.1)
+        with pytest.raises(SwarmUnreachable, match="does not respond"):
+            await swarm.ping()
+    assert sshd.attempts == 1
+    assert users_ssh("-O", "exit") == 0
+
+
+async def test_no_session_of_the_user_can_join_a_login_that_ends_with_the_command(sshd):
+    sshd.files.configure(f"ControlPath {sshd.files.directory}/%C", "ControlMaster auto")
+    async with connect("remote") as swarm, swarm.stream("/events"):
+        assert users_ssh("-O", "check") != 0
+    assert sshd.attempts == 1
+
+
+async def test_an_alias_with_a_jump_host_works(fake_swarm, sshd):
+    sshd.files.configure("Host Prod", "HostName 127.0.0.2", "ProxyJump 127.0.0.1", "RequestTTY force")
+    write_context(fake_swarm.config, "remote", "ssh://Prod")
+    await open_streams(2)
+    assert sshd.attempts == 2  # the server is its own jump host
+
+
+async def test_only_the_first_login_may_prompt(fake_swarm, tmp_path, monkeypatch):
+    askpass = tmp_path / "askpass"
+    askpass.write_text("#!/bin/sh\necho yes\n")
+    askpass.chmod(0o755)
+    monkeypatch.setenv("SSH_ASKPASS", str(askpass))
+    monkeypatch.setenv("SSH_ASKPASS_REQUIRE", "force")
+    with ssh_server(fake_swarm, "MaxSessions 1") as sshd:
+        sshd.files.known_hosts.unlink()
+        async with connect("remote") as swarm:
+            sshd.files.known_hosts.unlink()
+            with pytest.raises(SwarmUnreachable, match="host key is unknown"):
+                async with swarm.stream("/events"):
+                    pass
+
+
+async def test_a_cancelled_login_leaves_no_process(sshd):
+    sshd.drop_packets()
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(DockerSwarm("remote").open)
+        await trio.to_thread.run_sync(wait_until, lambda: sshd.attempts, "an attempt")
+        assert ssh_children()
+        nursery.cancel_scope.cancel()
+    assert not ssh_children()
+
+
+def test_the_login_and_its_private_socket_end_with_a_killed_client_even_if_the_server_is_silent(sshd):
+    with psutil.Popen([sys.executable, "-c", CONNECT], stdout=subprocess.PIPE) as process:
+        try:
+            assert process.stdout.readline() == b"connected\n"
+            children = process.children(recursive=True)
+            arguments = children[0].cmdline()
+            directory = Path(arguments[arguments.index("-S") + 1]).parent
+            assert stat.S_IMODE(directory.stat().st_mode) == 0o700
+            sshd.drop_packets()
+        finally:
+            process.kill()
+    assert len(children) == 4
+    wait_until(lambda: have_ended(children), "ssh to exit")
+    assert not directory.exists()
