@@ -122,6 +122,10 @@ class SwarmNode:
         subprocess.run(self._swarm.in_network("ip", "link", "set", self._link, "master", "br0"), check=True)
 
     @property
+    def logins(self) -> int:
+        return self.ssh_log.read_text().count("Accepted publickey")
+
+    @property
     def _link(self) -> str:
         return f"{self.name}-{self._starts}"
 

@@ -44,7 +44,7 @@ CHANGES = [
 COMPOSE = """
 name: shop
 services:
-  web: {image: app}
+  web: {image: app, deploy: {replicas: 1}}
   api: {image: app, secrets: [token]}
 secrets:
   token: {environment: HOME}
@@ -144,6 +144,7 @@ def test_the_table_has_every_changing_command():
 
 
 @pytest.mark.soak
+@pytest.mark.timeout(900)
 @pytest.mark.parametrize("line", CHANGES)
 def test_the_packets_are_dropped_at_each_request(line):
     changing_steps = []
