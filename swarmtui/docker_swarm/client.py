@@ -174,7 +174,7 @@ class DockerSwarm:
 
     async def inspect_container(self, context: str, container_id: str, shape: type[msgspec.Struct]) -> Any:
         """Return the fields that `shape` declares, unredacted. Only the context of the container's node has them."""
-        engine = next(engine for engine in self._failover.engines if engine.context == context)
+        engine = self._engine_of(context)
         return await engine.request_json("GET", f"/containers/{container_id}/json", shape=shape)
 
     async def nodes(self) -> tuple[Node, ...]:
@@ -298,7 +298,7 @@ class DockerSwarm:
     def ssh_relay(self, context: str) -> Relay | None:
         """Return a relay through the ssh login of one of the contexts, or None if that does not use ssh."""
         self.require_write_access()
-        engine = next(engine for engine in self._failover.engines if engine.context == context)
+        engine = self._engine_of(context)
         return Relay(engine) if engine.dialer.ssh else None
 
     async def client_warning(self) -> str:
@@ -322,6 +322,9 @@ class DockerSwarm:
         return f"the docker command (API {version}) is older than {engine} and may drop settings that it does not know"
 
     # ------------------------------------------------------------------------------------------------------- requests
+
+    def _engine_of(self, context: str) -> SwarmEngine:
+        return next(engine for engine in self._failover.engines if engine.context == context)
 
     async def _get_listing(self, path: str, query: Query = None) -> Listing:
         return await self._read(path, query, shape=list[msgspec.Raw] | None) or []

@@ -27,7 +27,7 @@ from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.records import Service, Task
 from swarmtui.wire.task_calls import OUTPUT_TAIL_MAX, OutputLine
 
-FOLLOWED_MAX = 8  # each service takes a connection, and sshd starts to refuse logins at 10
+FOLLOWED_MAX = 8  # each service takes a connection, and sshd allows ten for each login
 SORTED_LINES_MAX = 100_000  # longer output is sorted in parts of this size
 SILENCE_S = 10.0  # timeout for a silent stream: Docker keeps it open while waiting for a failed node
 

@@ -121,6 +121,13 @@ def delays_removal(task: Mapping[str, Any], down_node_ids: Collection[str]) -> b
 
 
 async def _wait_with_timeout(context: Context, stack: str, condition: Callable[[], Awaitable[bool]]) -> None:
-    with trio.move_on_after(STOP_TIMEOUT_S):
-        return await wait_until(context, condition)
-    raise CommandFailed(f"timed out waiting for {stack} to stop; try again with: swarmtui stack rm {stack}")
+    """Wait for the condition. It times out only while the manager answers, as the outcome is otherwise unknown."""
+    deadline = trio.current_time() + STOP_TIMEOUT_S
+
+    async def check() -> bool:
+        is_met = await condition()
+        if not is_met and trio.current_time() > deadline:
+            raise CommandFailed(f"timed out waiting for {stack} to stop; try again with: swarmtui stack rm {stack}")
+        return is_met
+
+    await wait_until(context, check)

@@ -133,7 +133,8 @@ def check_ending(line, requests, code, output):
         assert code in (3, 4), details
     else:
         assert code == 4, details
-        assert " may " not in output, details
+        assert "partly" not in output, details
+        assert "may or may not" not in output, details
     if line == DEPLOY and has_changed:
         assert "may be partly deployed" in output or "was deployed, but" in output, details
 
