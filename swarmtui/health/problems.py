@@ -73,6 +73,7 @@ class HealthFacts(Struct, frozen=True, kw_only=True):
     replicas: Sequence[Replicas] = ()
     troubles: Sequence[Trouble] = ()
     host: HostReport | None = None
+    is_host_silent: bool = False
     faults: Sequence[ActiveFault] = ()
     disk_errors: Mapping[str, str] = {}  # by the node's name
     quorum_advice: str = ""  # how to restore a lost quorum
@@ -88,6 +89,7 @@ def find_problems(facts: HealthFacts) -> tuple[Problem, ...]:
         *_quorum_problems(facts),
         *map(_trouble_problem, worst_first(facts.troubles)),
         *_missing_tasks(facts),
+        *_silent_host(facts),
         *_dead_nodes(facts),
         *_disk_problems(facts),
         *(_fault_problem(fault) for fault in facts.faults if not fault.task),  # a paused task is its service's trouble
@@ -134,6 +136,14 @@ def _missing_tasks(facts: HealthFacts) -> Iterator[Problem]:
             word = f"{counts.running}/{counts.wanted}"
             cause = f"{name} has {counts.running} of {counts.wanted} tasks running"
             yield Problem(ProblemKind.MISSING_TASKS, name, word, cause, f"see: swarmtui service ps {name}")
+
+
+def _silent_host(facts: HealthFacts) -> Iterator[Problem]:
+    """The nodes end with the host, so it matters only while they work."""
+    if facts.is_host_silent and facts.quorum.health.takes_writes:
+        cause = "the host process does not respond, so it forwards no connection"
+        next_step = "if it is paused, send SIGCONT to the PID in .swarmtui/host.json"
+        yield Problem(ProblemKind.NODE, "", "HOST SILENT", cause, next_step)
 
 
 def _dead_nodes(facts: HealthFacts) -> Iterator[Problem]:

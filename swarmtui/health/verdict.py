@@ -10,6 +10,7 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable, Sequence
 
 from msgspec import Struct
+from msgspec.structs import replace
 
 from swarmtui.health.convergence import Convergence, compute_convergence
 from swarmtui.health.ports import port_troubles
@@ -45,7 +46,7 @@ class ServiceVerdict(Struct, frozen=True):
         name = self.service.name
         trouble = diagnose_service(self.service, self.tasks, self.convergence, now)
         if trouble is None and self.frozen:
-            text = f"{self.frozen[0].name} was paused by another program"
+            text = f"{self.frozen[0].name} is paused, as by docker pause or SIGSTOP"
             return Trouble(name, TroubleKind.TASK_PAUSED, text, f"resume it with: swarmtui resume {name}")
         return trouble
 
@@ -106,9 +107,11 @@ def judge_services(services: Iterable[Service], tasks: Iterable[Task], nodes: Se
 
 
 def find_troubles(verdicts: Sequence[ServiceVerdict], host: HostReport | None, now: float) -> tuple[Trouble, ...]:
-    """Return the troubles of all services, worst first. Those of their ports need the `host`."""
+    """Return the troubles of all services, worst first. Those of ports and frozen tasks need the `host`."""
     troubles = []
     for verdict in verdicts:
+        if host is not None and host.frozen_task_ids:
+            verdict = replace(verdict, frozen=[task for task in verdict.tasks if task.id in host.frozen_task_ids])
         convergence = verdict.convergence
         trouble = (
             verdict.trouble(now)

@@ -26,6 +26,7 @@ The host takes no part in consensus or failure detection. It restarts a node on 
    connection_counter      what became of the connections to published ports
    port_holder             whether a port that is taken will soon be free
    listening/              what each task listens on, according to the kernel
+   frozen_watch            which tasks another program has paused (`looks`: when both look at the tasks)
    unhealthy_callers       connections between tasks that need each other to become healthy
    bridge                  connections from containers to processes
    pinned_images           the tags that keep the services' images on the engine

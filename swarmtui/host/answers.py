@@ -11,7 +11,6 @@ from swarmtui.datadir.output_directory import journal_directory
 from swarmtui.host.events import EventRing
 from swarmtui.host.faults import InvalidFault
 from swarmtui.host.journal import stream_journal
-from swarmtui.host.listening.watch import ListenerWatch
 from swarmtui.host.node_control import NodeControl
 from swarmtui.host.node_registry import NodeRegistry
 from swarmtui.host.ports import PublishedPorts
@@ -33,7 +32,6 @@ class HostForAnswers(Protocol):
     task_timers: TaskTimers
     node_registry: NodeRegistry
     ports: PublishedPorts
-    listeners: ListenerWatch
     events: EventRing
     layout: Layout
 
@@ -42,6 +40,7 @@ class HostForAnswers(Protocol):
     @property
     def is_shutting_down(self) -> bool: ...
     def report(self) -> host_calls.HostReport: ...
+    async def look_at_tasks(self) -> None: ...
     def shut_down(self) -> None: ...
     async def wait_until_down(self) -> None: ...
 
@@ -107,7 +106,7 @@ class CallHandlers:
         return journal_directory(self._host.layout.directory, node.name)
 
     async def _report(self) -> host_calls.HostReport:
-        await self._host.listeners.refresh()
+        await self._host.look_at_tasks()
         return self._host.report()
 
     async def _run_operation(self, operation: Callable[[], Awaitable[str | Done]]) -> Done:

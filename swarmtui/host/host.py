@@ -37,6 +37,7 @@ from swarmtui.host.faults import FaultTable
 from swarmtui.host.feed import Feed
 from swarmtui.host.forking.early_nodes import EarlyNodes
 from swarmtui.host.forking.spawning import ForkServer, Spawn
+from swarmtui.host.frozen_watch import FrozenWatch
 from swarmtui.host.journal import HostJournal
 from swarmtui.host.leftovers import kill_leftovers, read_processes, write_processes
 from swarmtui.host.listening.watch import ListenerWatch
@@ -69,7 +70,7 @@ from swarmtui.util.threads import run_in_thread
 from swarmtui.version import __version__
 from swarmtui.wire.admission import RefusedInput
 from swarmtui.wire.connection import Connection
-from swarmtui.wire.host_calls import HostReport
+from swarmtui.wire.host_calls import LOOK_WAIT_S, HostReport
 from swarmtui.wire.listener import serve
 from swarmtui.wire.node_calls import SetLinkFaults
 from swarmtui.wire.responder import answer_calls
@@ -119,10 +120,11 @@ class Host:
         self.node_registry.set_dependencies(self.power, self._feed, self._node_client, self._start_supervisor)
         self.task_timers = TaskTimers(lambda: self._feed.newest_view, lambda: self.manifest, self._node_client, events)
         guard = PortGuard(manifest.id, project_directory(directory, manifest), events)
-        self.listeners = ListenerWatch(directory, lambda: self._feed.newest_view, self.power.power_state)
+        self._listeners = ListenerWatch(directory, lambda: self._feed.newest_view, self.power.power_state)
         self.ports = PublishedPorts(
-            lambda: self._feed.newest_view, self.power.power_state, events, self._network.proxy, guard, self.listeners
+            lambda: self._feed.newest_view, self.power.power_state, events, self._network.proxy, guard, self._listeners
         )
+        self._frozen = FrozenWatch(directory, manifest.id, lambda: self._feed.newest_view, self._is_node_usable)
         self._bridge = BridgePorts(
             directory,
             lambda: self._feed.newest_view,
@@ -212,7 +214,8 @@ class Host:
             "recording that the cluster is up": self._startup.run,
             "tagging the services' images": self._pinned_images.run,
             "counting connections": partial(self.ports.counter.run, self._journal.on_change),
-            "following the tasks' ports": partial(self.listeners.run, self._on_listeners_changed),
+            "following the tasks' ports": partial(self._listeners.run, self._on_listeners_changed),
+            "looking for paused tasks": self._frozen.run,
             "writing the journal": self._journal.run,
             "deleting the output of deleted clusters": partial(run_in_thread, prune_orphans, wall_time()),
             "shutting down": self._shutdown.run,
@@ -238,7 +241,13 @@ class Host:
         """Wait until every node has stopped."""
         await self._shutdown.done.wait()
 
+    async def look_at_tasks(self) -> None:
+        """Bring the facts for `report` up to date. A look that takes longer goes on, for the next report."""
+        with trio.move_on_after(LOOK_WAIT_S):
+            await run_concurrently([self._listeners.refresh, self._frozen.refresh])
+
     def report(self) -> HostReport:
+        frozen_task_ids = self._frozen.frozen_task_ids()
         return HostReport(
             name=self.manifest.name,
             cluster_id=self.manifest.id,
@@ -251,9 +260,10 @@ class Host:
             version=__version__,
             started_at=self._started_at,
             is_shutting_down=self.is_shutting_down,
-            silent_ports=self.listeners.silent_ports(),
-            reloading_services=self.listeners.undecided_services(),
-            task_ports=self.listeners.task_ports(),
+            silent_ports=self._listeners.silent_ports(frozen_task_ids),
+            reloading_services=tuple(sorted(self._listeners.undecided_services() | self._frozen.undecided_services)),
+            frozen_task_ids=frozen_task_ids,
+            task_ports=self._listeners.task_ports(),
         )
 
     def _journal_facts(self) -> tuple[object, ...]:

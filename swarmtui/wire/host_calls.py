@@ -15,6 +15,7 @@ from swarmtui.objects.manifest import NodeEntry
 from swarmtui.objects.traffic import OUTSIDE, End, TrafficRule
 from swarmtui.wire.node_calls import LinkFault, RecordsChanged
 
+LOOK_WAIT_S = 0.1  # how long the host's report waits for a new look at the tasks
 CONNECTION_DRAIN_S = 2.0  # how long a node waits for the answer to DrainTask
 LEAVE_LIMIT_S = 8.0  # how long a container may then take to give up its service's DNS names
 
@@ -209,8 +210,9 @@ class HostReport:
     started_at: float = 0.0  # Unix time of the cluster's last start; 0 if the host predates this field
     is_shutting_down: bool = False
     silent_ports: tuple[SilentPort, ...] = ()
-    reloading_services: tuple[str, ...] = ()  # those whose port has just closed or stalled, or may be about to open
+    reloading_services: tuple[str, ...] = ()  # those of which it will soon be known whether they answer
     task_ports: tuple[TaskPorts, ...] | None = None  # None from a host that predates this field
+    frozen_task_ids: tuple[str, ...] = ()  # those that another program has paused
 
 
 class WatchConnections(Struct, frozen=True):

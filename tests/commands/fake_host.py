@@ -16,6 +16,7 @@ from swarmtui.wire.host_calls import (
     FaultReports,
     GetFaults,
     HostReport,
+    Listener,
     NodePower,
     Power,
     PublishedPort,
@@ -42,6 +43,7 @@ class FakeHost:
         self.active: tuple[FaultReport, ...] = ()
         self.ended: tuple[FaultReport, ...] = ()
         self.links: dict[str, tuple[LinkFault, ...]] = {}  # keyed by the ID of the node that enforces them
+        self.listeners: tuple[Listener, ...] = ()  # of every task
         self.published: tuple[PublishedPort, ...] = ()
 
     async def report(self, timeout_s: float = 1.0) -> HostReport:
@@ -63,7 +65,7 @@ class FakeHost:
             directory,
             version=__version__,
             started_at=self.started_at,
-            task_ports=tuple(TaskPorts(task.id) for task in self._cluster.store.all(Task)),
+            task_ports=tuple(TaskPorts(task.id, self.listeners) for task in self._cluster.store.all(Task)),
         )
 
     async def power(self, node: str, action: str, for_s: float | None = None, *, order: str = "") -> str:

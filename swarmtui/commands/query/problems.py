@@ -19,7 +19,7 @@ from swarmtui.wire.host_calls import HostReport
 from swarmtui.wire.node_calls import Records
 
 RELOAD_POLL_S = 0.25
-LATE_HOST_S = 1.0
+LATE_HOST_S = 2.0
 
 
 async def poll_after_reloads(context: Context) -> tuple[ClusterStatus, Records | None, HostReport | None]:

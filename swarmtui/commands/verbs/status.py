@@ -34,7 +34,7 @@ async def run_status(context: Context, arguments: Arguments) -> None:
     tables = tables_from_records(records) if records is not None else TableSnapshot(0, False)
     verdicts = tables.verdicts()
     facts = polled_facts(status, tables.nodes, verdicts, host, context.wall())
-    problems = find_problems(replace(facts, quorum_advice=advice))
+    problems = find_problems(replace(facts, quorum_advice=advice, is_host_silent=host is None))
     waiting = _describe_waiting_services(tables, verdicts, context.wall()) if status.quorum.held else ()
     text = format_status(status, problems, advice, waiting, facts.faults) + _upgrade_note(host)
     context.out.show(Document(status_json(status, problems), with_selection(text, selecting_options(context))))

@@ -428,6 +428,7 @@ class Model:
             replicas=[service.replicas for service in service_rows],
             troubles=[service.trouble for service in service_rows if service.trouble],
             host=self.host,
+            is_host_silent=self.host is None and bool(self.host_reason),
             faults=active_faults,
             disk_errors={name: node.disk for name, node in self.nodes.items() if node.disk},
         )

@@ -120,9 +120,10 @@ class _ServiceEntry:
     def row(self, host: HostReport | None, now: float) -> ServiceRow:
         if self.context.outages.is_down:
             return attrs.evolve(self._base_row, state=ServiceState.STOPPED, text="stopped with swarmtui down")
-        # The cached row ignores the host and the time. So it does not suit a service with ports, about which the host
-        # may report a problem, or one in a crash loop, which expires.
-        if (host is not None and self._base_row.ports) or find_crash_loop(self._slots_with_failures, now):
+        # The cached row ignores the host and the time. So it does not suit a service about which the host may report a
+        # problem, or one in a crash loop, which expires.
+        needs_host = host is not None and bool(self._base_row.ports or host.frozen_task_ids)
+        if needs_host or find_crash_loop(self._slots_with_failures, now):
             return self._diagnosed_row(host, now)
         return self._row_without_crash_loop
 
@@ -211,6 +212,8 @@ def _add_trouble_to_row(row: ServiceRow, verdict: ServiceVerdict, trouble: Troub
     service = verdict.service
     tasks = verdict.tasks
     if trouble is not None and trouble.kind is TroubleKind.TASK_PAUSED:
+        if not any(map(is_paused, tasks)):  # another program has paused it, which no record shows
+            row = attrs.evolve(row, state=ServiceState.PAUSED)
         # A task that died with its node is still recorded as paused.
         return attrs.evolve(row, trouble=trouble, text=trouble.reason) if row.state is ServiceState.PAUSED else row
     if trouble is not None:

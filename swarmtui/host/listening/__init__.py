@@ -1,7 +1,6 @@
 """Keeps the facts about what each running task listens on. It asks the kernel, so the programs notice nothing.
 
 watch               the facts of all tasks, for forwarding and for the host's report; start here
-looks               when to look: at intervals, and when something waits for the answer
 process_sockets     reads the sockets of processes
 container_sockets   reads the sockets of a container
 port_facts          sums up the sockets of one port

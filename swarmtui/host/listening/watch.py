@@ -7,7 +7,7 @@ the engine's exec is slow, so it is made only when something waits for the answe
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Container, Iterable
 from functools import partial
 from pathlib import Path
 
@@ -20,8 +20,8 @@ from swarmtui.health.ports import declared_ports
 from swarmtui.host.feed import ManagerView
 from swarmtui.host.listening import last_resort
 from swarmtui.host.listening.container_sockets import ContainerSockets
-from swarmtui.host.listening.looks import Looks
 from swarmtui.host.listening.process_sockets import ProcessSockets
+from swarmtui.host.looks import RECENT_S, Looks
 from swarmtui.host.port_targets import PortTarget, is_running_but_not_healthy, is_usable
 from swarmtui.objects.health import is_paused
 from swarmtui.objects.records import Task
@@ -34,8 +34,6 @@ from swarmtui.wire.host_calls import Power, SilentPort, TaskPorts
 LOOK_INTERVAL_S = 2.0
 PORTABLE_LOOK_INTERVAL_S = 10.0  # without `sock_diag`, each look scans all processes
 NEW_CONTAINER_INTERVAL_S = 0.1  # until it listens
-REPORT_WAIT_S = 0.1  # how long a report waits for new looks
-RECENT_S = 1.0  # facts of this age need not be read again at any cost
 TASK_BATCH_S = 0.02  # changes of tasks within this time are handled together
 
 _Program = tuple[object, ...]  # what a task's successors have in common with it, unless their command or ports change
@@ -208,11 +206,10 @@ class ListenerWatch:
     # ------------------------------------------------------------------------------------------------------- the report
 
     async def refresh(self) -> None:
-        """Look at all tasks again, and wait briefly for the results."""
+        """Look at all tasks again."""
         self._update_tasks()
         worth_a_look = [watched for watched in self._active() if not (watched.needs_exec and watched.is_settled)]
-        with trio.move_on_after(REPORT_WAIT_S):
-            await _look_at(worth_a_look)
+        await _look_at(worth_a_look)
 
     def _active(self) -> Iterable[_Watched]:
         return filter(self._is_active, self._watched.values())
@@ -220,18 +217,19 @@ class ListenerWatch:
     def task_ports(self) -> tuple[TaskPorts, ...]:
         return tuple(watched.summary for watched in self._watched.values() if watched.summary)
 
-    def silent_ports(self) -> tuple[SilentPort, ...]:
-        """Return the first port of each service that does not answer."""
+    def silent_ports(self, frozen_ids: Container[str] = ()) -> tuple[SilentPort, ...]:
+        """Return the first port of each service that does not answer, unless the task is known to be frozen."""
         by_service: dict[str, SilentPort] = {}
         for watched in self._active():
-            if silent := watched.verdict.silent:
+            silent = watched.verdict.silent
+            if silent and watched.history.task.id not in frozen_ids:
                 by_service.setdefault(silent.service, silent)
         return tuple(by_service.values())
 
-    def undecided_services(self) -> tuple[str, ...]:
+    def undecided_services(self) -> set[str]:
         """Name the services of which it will soon be known whether they answer."""
         undecided = (watched for watched in self._active() if watched.verdict.is_undecided or _is_outdated(watched))
-        return tuple(sorted({watched.history.task.service_name for watched in undecided}))
+        return {watched.history.task.service_name for watched in undecided}
 
     def why_turning_away(self, target: PortTarget) -> SilentPort | None:
         watched = self._watched.get(target.task.id)

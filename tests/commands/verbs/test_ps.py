@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import socket
-
 import attrs
 import pytest
 
@@ -12,7 +10,7 @@ from swarmtui.commands.framework.output import Listing
 from swarmtui.interpreter.formats import listing_lines, parse_format
 from swarmtui.objects.records import Service, Task, TaskStatus
 from swarmtui.objects.states import TaskState
-from tests.support.tiers import linux_only
+from swarmtui.wire.host_calls import Listener
 
 FAILED = TaskStatus(TaskState.FAILED, exit_code=3)
 
@@ -86,14 +84,12 @@ async def test_only_the_default_table_adds_the_health_to_the_state(run_command, 
         assert text not in await printed(run_command, form)
 
 
-@linux_only("the list of listening ports")
 async def test_the_table_shows_an_assigned_port_only_while_something_listens(run_command, cluster):
-    with socket.socket() as server:
-        server.bind(("127.0.0.1", 0))
-        port = server.getsockname()[1]
-        await run_command("service create -d --name web -e PORT={{.Task.Slot}} -- sleep 1")
-        add_running_task(cluster, slot=port)
-        assert f":{port}/tcp" not in await printed(run_command)
-        assert f":{port}/tcp" in await printed(run_command, "json")
-        server.listen()
-        assert f":{port}/tcp" in await printed(run_command)
+    await run_command("service create -d --name web -e PORT={{.Task.Slot}} -- sleep 1")
+    add_running_task(cluster, slot=5000)
+    assert ":5000/tcp" not in await printed(run_command)
+    assert ":5000/tcp" in await printed(run_command, "json")
+    cluster.host.listeners = (Listener("0.0.0.0", 5000),)
+    assert ":5000/tcp" in await printed(run_command)
+    cluster.host.listeners = (Listener("::1", 5173),)
+    assert (await printed(run_command)).endswith(" [::1]:5173/tcp")

@@ -184,6 +184,7 @@ async def test_ls_shows_dockers_columns(run_command, cluster):
         "Replicas": "3/3 (max 2 per node)",
         "Image": service.spec.task_template.container_spec.image,
         "Ports": "127.0.0.1:8080->auto/tcp",
+        "ListeningPorts": [],
     }
 
 

@@ -24,6 +24,7 @@ import trio
 from trio._core import _run as trio_run
 
 import swarmtui
+from swarmtui.agent import frozen_tasks
 from swarmtui.agent.processes import listeners, port_holders
 from swarmtui.host import retries
 from swarmtui.host.events import EventRing
@@ -123,6 +124,7 @@ def _patch_scans(patch: pytest.MonkeyPatch) -> None:
     _replace(patch, ports, "is_unclaimed", lambda host, port, **_: not DIALLER.get().is_listening(f"{host}:{port}"))
     _replace(patch, sock_diag, "is_available", lambda: True)
     _replace(patch, sock_diag, "listeners", _listeners)
+    _replace(patch, frozen_tasks, "is_stopped", lambda pid, **_: False)
     _replace(patch, sock_diag, "connections", list)
     _replace(patch, listeners, "find_own_sockets", _find_own_sockets)
     _replace(patch, port_holders, "find_port_conflict", _find_port_conflict)

@@ -86,6 +86,7 @@ def test_a_killed_leader_is_replaced_even_while_the_host_is_stopped(cluster: Rea
     leader = cluster.leader()
     host = psutil.Process(cluster.host_pid())
     host.send_signal(signal.SIGSTOP)
+    assert "HOST SILENT" in cluster.run("status").stdout
     psutil.Process(cluster.node(leader)["pid"]).send_signal(signal.SIGKILL)
     wait_for(lambda: cluster.status()["leader"] not in (leader, None), "another leader")
     others = {node["name"] for node in cluster.status()["nodes"]} - {leader}
@@ -93,3 +94,14 @@ def test_a_killed_leader_is_replaced_even_while_the_host_is_stopped(cluster: Rea
     kept = {name: task.pid for name, task in before.items() if task.node != leader}
     assert {name: after[name].pid for name in kept} == kept
     host.send_signal(signal.SIGCONT)
+
+
+@pytest.mark.slow
+def test_a_task_that_another_program_has_stopped_is_a_problem_until_it_is_resumed(cluster: RealCluster):
+    cluster.up(FILE.format(name="frozen", managers=1, workers=0, web=1))
+    (task,) = cluster.wait_running("web", 1).values()
+    psutil.Process(task.pid).suspend()
+    wait_for(lambda: "web PAUSED" in cluster.run("status").stdout, "the pause")
+    assert "not healthy (web PAUSED)" in cluster.run("up", "-d").stdout
+    cluster.run("resume", "web")
+    wait_for(lambda: "HEALTHY" in cluster.run("status").stdout, "its end")

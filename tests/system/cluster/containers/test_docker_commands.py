@@ -100,6 +100,14 @@ def test_a_container_that_docker_has_stopped_is_a_problem_and_a_one_shot_is_not(
     assert "HEALTHY" in project.run("status").stdout.split()
 
 
+def test_a_container_that_docker_has_paused_is_a_problem(project: RealCluster, engine: OwnEngine) -> None:
+    counting(project)
+    engine.docker("pause", "shop-web-1")
+    wait_for(lambda: "web PAUSED" in project.run("status").stdout, "the pause")
+    project.run("resume", "web")
+    wait_for(lambda: "HEALTHY" in project.run("status").stdout, "its end")
+
+
 def test_no_container_sees_or_changes_the_clusters_directory(project: RealCluster) -> None:
     project.directory /= "shop"
     project.directory.mkdir()

@@ -1,10 +1,12 @@
-"""Repeats a look at some sockets, and lets any number of askers share the next one."""
+"""Repeats a look at the tasks, and lets any number of askers share the next one."""
 
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable
 
 import trio
+
+RECENT_S = 1.0  # facts of this age need not be read again at any cost
 
 
 class Looks:

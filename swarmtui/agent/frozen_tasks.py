@@ -5,7 +5,7 @@ Their records still say that they run, so this asks the system and the container
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from contextlib import aclosing, suppress
 from pathlib import Path
 
@@ -36,12 +36,12 @@ async def find_frozen_tasks(directory: Path, cluster_id: str, tasks: Iterable[Ta
     process_tasks = [task for task in running if task.status.pid and not task.status.container_id]
     states = None
     if container_tasks:
-        states = await _container_states(directory, cluster_id)
+        states = await _container_states(directory, cluster_id, ("running", "paused") if strict else ("paused",))
     stopped = await _tasks_that_stay_stopped(process_tasks, with_children=strict)
     paused = [task for task in container_tasks if states and states.get(task.status.container_id) == "paused"]
     ended = [task for task in process_tasks if _has_ended(task.status.pid)]
     if states is not None:
-        ended += [task for task in container_tasks if states.get(task.status.container_id) not in ("running", "paused")]
+        ended += [task for task in container_tasks if task.status.container_id not in states]
     if not strict:
         return stopped + paused
     return stopped + paused + [task for task in ended if task.status.state is TaskState.RUNNING]
@@ -51,14 +51,15 @@ async def _tasks_that_stay_stopped(tasks: list[Task], *, with_children: bool) ->
     """Return the tasks whose process is stopped in every sample taken during THROTTLED_S."""
     with trio.move_on_after(THROTTLED_S):
         while True:  # there is no event to wait for, so poll
-            tasks = [task for task in tasks if _is_stopped(task.status.pid, with_children=with_children)]
+            tasks = [task for task in tasks if is_stopped(task.status.pid, with_children=with_children)]
             if not tasks:
                 break
             await trio.sleep(SAMPLE_INTERVAL_S)
     return tasks
 
 
-def _is_stopped(pid: int, *, with_children: bool) -> bool:
+def is_stopped(pid: int, *, with_children: bool = False) -> bool:
+    """Whether a signal has stopped the process, or `with_children` any of its descendants."""
     with suppress(*UNREADABLE):
         process = psutil.Process(pid)
         children = process.children(recursive=True) if with_children else []
@@ -74,8 +75,8 @@ def _has_ended(pid: int) -> bool:
     return process is None or process.zombie
 
 
-async def _container_states(directory: Path, cluster_id: str) -> dict[str, str] | None:
-    """Return each container's state by ID, or None if an engine does not answer.
+async def _container_states(directory: Path, cluster_id: str, wanted: Sequence[str]) -> dict[str, str] | None:
+    """Return the state of each container in one of the `wanted` states by ID, or None if an engine does not answer.
 
     An unreachable engine is no error here, because the agents report it in their tasks' statuses.
     """
@@ -87,7 +88,7 @@ async def _container_states(directory: Path, cluster_id: str) -> dict[str, str] 
     with trio.move_on_after(ENGINE_TIMEOUT_S), suppress(EngineAway, EngineRefused):
         for address in node_engines(directory):
             async with aclosing(Engine(address)) as engine:
-                containers = await engine.list_containers({CLUSTER: cluster_id})
+                containers = await engine.list_containers({CLUSTER: cluster_id}, status=wanted)
                 states |= {container["Id"]: container["State"] for container in containers}
         return states
     return None
