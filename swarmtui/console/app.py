@@ -455,13 +455,13 @@ class ConsoleApp(ShareableApp):
             self.run_worker(sequence.run(commands), group="commands", exit_on_error=False)
 
     def run_typed_command(self, words: list[str]) -> None:
-        if words and not run_console_command(self, words):
+        if words and not run_console_command(self, self._key_context, words):
             self.dispatcher.submit(self.dispatcher.typed_invocation(words), typed=True)
 
     async def _console_command_answer(self, words: Sequence[str]) -> Answer | None:
         """Run the command if the console implements it itself. Such a command answers with a notification."""
         self._last_notification = Answer(0)
-        if not run_console_command(self, words):
+        if not run_console_command(self, self._key_context, words):
             return None
         await self.wait_for_refresh()  # `save` runs only then
         return self._last_notification

@@ -3,15 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import TYPE_CHECKING
+from typing import Protocol
 
 from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.console.actions.context import KeyContext
 from swarmtui.console.arrangement import NODES
+from swarmtui.console.keys.commands import KeyTarget
 from swarmtui.console.layouts import EVENTS, SERVICES, TASKS
 from swarmtui.console.output_follower import EVERYTHING
-
-if TYPE_CHECKING:
-    from swarmtui.console.app import ConsoleApp
+from swarmtui.console.theme_switcher import ThemeSwitcher
 
 QUIT_COMMANDS = ("q", "quit", "exit", "leave")
 # As in k9s, the name of a kind of object opens its pane.
@@ -23,7 +23,20 @@ PANE_NAMES = {
 }
 
 
-def run_console_command(app: ConsoleApp, words: Sequence[str]) -> bool:
+class ConsoleActions(Protocol):
+    """The actions of the application that have a command."""
+
+    theme_switcher: ThemeSwitcher
+
+    def action_leave(self) -> None: ...
+    def action_help(self) -> None: ...
+    def action_save(self, name: str = "") -> None: ...
+    def action_record(self, name: str = "") -> None: ...
+    def action_show_pane(self, number: int) -> None: ...
+    def show_output(self, target: KeyTarget | None, *more: KeyTarget) -> None: ...
+
+
+def run_console_command(app: ConsoleActions, context: KeyContext, words: Sequence[str]) -> bool:
     """Run the command if the console implements it itself, and return whether it did."""
     match words:
         case [name] if name in QUIT_COMMANDS:
@@ -31,9 +44,9 @@ def run_console_command(app: ConsoleApp, words: Sequence[str]) -> bool:
         case ["theme", name]:
             app.theme_switcher.switch_to(name)
         case ["theme"]:
-            app.action_theme()
+            app.theme_switcher.switch_to_next()
         case ["save" | "sd", *names] if len(names) <= 1:
-            app.call_after_refresh(app.action_save, *names)  # wait until the input line is gone
+            context.app.call_after_refresh(app.action_save, *names)  # wait until the input line is gone
         case ["record", *names] if len(names) <= 1 and not "".join(names).startswith("-"):
             app.action_record(*names)
         case ["help"]:
@@ -41,17 +54,17 @@ def run_console_command(app: ConsoleApp, words: Sequence[str]) -> bool:
         case [name] if name in PANE_NAMES:
             app.action_show_pane(PANE_NAMES[name])
         case ["logs" | "log", *rest] if all(word in ("-f", "--follow") for word in rest if word.startswith("-")):
-            _show_named_output(app, [word for word in rest if not word.startswith("-")])
+            _show_named_output(app, context, [word for word in rest if not word.startswith("-")])
         case _:
             return False
     return True
 
 
-def _show_named_output(app: ConsoleApp, words: list[str]) -> None:
+def _show_named_output(app: ConsoleActions, context: KeyContext, words: list[str]) -> None:
     from swarmtui.console.actions.risk import resolve_log_targets  # keeps start-up fast
 
     try:
-        targets = resolve_log_targets(words, app.state.model, app.state.live_snapshot()) or [EVERYTHING]
+        targets = resolve_log_targets(words, context.state.model, context.state.live_snapshot()) or [EVERYTHING]
         app.show_output(*targets)
     except CommandFailed as error:
-        app.notify(str(error), severity="error")
+        context.app.notify(str(error), severity="error")
