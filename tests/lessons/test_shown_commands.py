@@ -17,8 +17,8 @@ from swarmtui.interpreter.typed_line import split_commands
 from swarmtui.lessons.lesson import Exercise, Lesson, LessonStep, split_client
 from swarmtui.lessons.variables import PLACEHOLDER
 
-# In a sentence, a command ends at a punctuation mark, or at one of these words.
-NEXT_WORDS = "→|adds|and|does|gives|holds|makes|or|removes|says|sends|shows|starts|takes|to|would"
+# In a sentence, a command ends at punctuation or at one of these words. The last is a verb, such as "adds".
+NEXT_WORDS = "→|and|or|to|would|[a-z]{3,}s"
 COMMAND_IN_TEXT = re.compile(rf"(?:(?<!\S):|: (?=swarmtui ))([a-z].*?)(?=[.,](?: |$)| (?:{NEXT_WORDS}) |$)")
 
 
