@@ -14,6 +14,7 @@ from swarmtui.raft.inputs import Proposed
 from swarmtui.raft.membership import LeaderMembership
 from swarmtui.raft.messages import AnyMessage, AppendReply, ReadReply, ReadRequest, SnapshotReply
 from swarmtui.raft.notes import Note
+from swarmtui.raft.progress import Progress
 from swarmtui.raft.reads import Read, ReadRounds
 from swarmtui.raft.reasons import Why
 from swarmtui.raft.replication import Replication
@@ -141,15 +142,8 @@ class Leader:
         self.notice_at = self.core.now + self.core.options.commit_notice_s
         self.notice_commit = self.core.log.commit
 
-    def lowest_peer_index(self) -> int:
-        """Return the last index that every reachable peer has, or will have once it receives its snapshot."""
-        core = self.core
-        needed = core.log.last
-        for progress in self.progress.values():
-            heard_at = progress.heard_at
-            if progress.connected and heard_at is not None and core.now - heard_at < core.options.election_timeout_s:
-                needed = min(needed, progress.outgoing.mark.index if progress.outgoing else progress.match)
-        return needed
+    def responsive_peers(self) -> list[Progress]:
+        return [progress for peer, progress in self.progress.items() if self.replication.is_responsive(peer)]
 
     # ---- messages in the current term ----
 

@@ -28,7 +28,7 @@ class RaftOptions:
     read_timeout_s: float = 1.0  # how long a follower waits for a read index
     snapshot_chunk_bytes: int = 256 * 1024
     keep_entries: int = 500  # entries kept after compaction for slow followers, as in swarmkit
-    keep_bytes_max: int = 64 * 1024 * 1024  # limit on the size of the entries kept for followers
+    keep_bytes_max: int = 64 * 1024 * 1024  # limit on the entries kept for followers that have needed no snapshot
     transfer_timeout_s: float = 1.0
     catch_up_rounds_max: int = 10  # rounds before a learner's promotion is paused (dissertation 4.2.1)
     catch_up_pause_s: float = 5.0  # how long a promotion is paused; a learner that is silent this long is paused too

@@ -54,8 +54,14 @@ class Progress:
     commit_sent: int = 0
     went_back_at: float = -inf  # when a rejection last interrupted pipelining
     outgoing: Outgoing | None = None
+    snapshot_bytes: int = 0  # the size of the last snapshot that it needed
     in_flight: deque[tuple[int, int]] = attrs.field(factory=deque)  # (last index, bytes) per pending message
     in_flight_bytes: int = 0
+
+    @property
+    def continues_after(self) -> int:
+        """The last index that the peer has, or will have once it receives its snapshot."""
+        return self.outgoing.mark.index if self.outgoing else self.match
 
     def probe(self, next_index: int) -> None:
         """Enter the probe state at `next_index`, treating messages in flight as lost."""
@@ -82,6 +88,7 @@ class Progress:
         self.paused = False
         self._clear_in_flight()
         self.outgoing = Outgoing(mark, now)
+        self.snapshot_bytes = mark.size_bytes
 
     def _clear_in_flight(self) -> None:
         self.outgoing = None

@@ -30,6 +30,8 @@ from swarmtui.raft.messages import AppendReply, ReadReply, ReadRequest, Snapshot
 from swarmtui.raft.options import InvalidOptions, RaftOptions
 from tests.raft.helpers import append, chunk, install, mark_of, noop, with_log
 
+KIB = 1024
+
 
 def narrations(cluster, id: str) -> list[str]:
     return [str(effect) for effect in cluster.effects[id] if isinstance(effect, Narrate)]
@@ -185,9 +187,9 @@ def write(cluster, count: int, size: int = 10) -> None:
         cluster.feed(leader.node_id, Proposed(ticket, leader.term, (bytes(size),)))
 
 
-def snapshot(cluster, id: str) -> SnapshotMark:
+def snapshot(cluster, id: str, size_bytes: int = 10) -> SnapshotMark:
     core = cluster.cores[id]
-    mark = SnapshotMark(core.applied, core.term_at(core.applied), core.configuration_at(core.applied), 10, "")
+    mark = SnapshotMark(core.applied, core.term_at(core.applied), core.configuration_at(core.applied), size_bytes, "")
     cluster.feed(id, SnapshotTaken(mark))
     return mark
 
@@ -218,6 +220,36 @@ def test_compaction_keeps_recent_and_needed_entries_within_the_limit(make_cluste
     dropped = before[: log.first - first]
     assert compact.forgotten[: len(dropped)] == dropped, "to end many is left to whoever has the time"
     assert bool(compact.forgotten) == bool(dropped)
+
+
+@pytest.mark.parametrize("is_installed", [False, True])
+@pytest.mark.parametrize(
+    ("written_kib", "silent_s", "is_kept"),
+    [(100, 0, True), (250, 0, False), (100, 1, False)],
+    ids=["more than the usual limit", "more than it could ever follow", "it no longer answers"],
+)
+def test_a_peer_that_gets_a_snapshot_can_continue_from_it(make_cluster, written_kib, silent_s, is_kept, is_installed):
+    """Otherwise it would need another snapshot, during which as much is written again."""
+    cluster = make_cluster(3, options=RaftOptions(keep_entries=0, keep_bytes_max=64 * KIB))
+    leader = cluster.cores[cluster.elect()]
+    peer = next(iter(leader.progress))
+    cluster.down.add(peer)
+    write(cluster, 5)
+    cluster.run(1.0)
+    sent = snapshot(cluster, leader.node_id, 30 * KIB)
+    cluster.down.clear()
+    cluster.run(0.3)
+    progress = leader.progress[peer]
+    assert progress.outgoing.mark == sent
+    cluster.down.add(peer)
+    if is_installed:
+        progress.replicate(sent.index + 1)
+        progress.acknowledge(sent.index)
+
+    write(cluster, written_kib, KIB)
+    cluster.run(silent_s)
+    snapshot(cluster, leader.node_id, 30 * KIB)
+    assert (leader.log.base == sent.index) is is_kept
 
 
 def test_compaction_keeps_no_entries_on_a_full_disk(make_cluster):
