@@ -57,6 +57,10 @@ class FaultTraits(Struct, frozen=True, kw_only=True):
                 return False
 
     @property
+    def cuts_off_groups(self) -> bool:
+        return self.target is FaultTarget.NETWORK and self.drops_all_messages
+
+    @property
     def is_harmful(self) -> bool:
         return self.target is not FaultTarget.PACE
 

@@ -155,7 +155,7 @@ class HostChanges:
 
 def _fault_of_event(event: Event, fault: HostFault) -> FaultChange:
     nodes = tuple(fault.nodes)
-    sides = partition_sides(fault, event.text) if nodes and fault.kind == FaultKind.PARTITION else []
+    sides = partition_sides(fault, event.text) if nodes and traits_of(fault.kind).cuts_off_groups else []
     classes: dict[str, type[FaultChange]] = {FaultAction.BEGIN: FaultBegan, FaultAction.END: FaultEnded}
     change_class = classes.get(fault.action, FaultChanged)
     named_sides = tuple(frozenset(side.intersection(nodes)) for side in sides)

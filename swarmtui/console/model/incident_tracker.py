@@ -49,7 +49,7 @@ from swarmtui.objects.events.data import (
     new_role,
     reason_code,
 )
-from swarmtui.objects.fault_kinds import FaultKind, traits_of
+from swarmtui.objects.fault_kinds import traits_of
 from swarmtui.wire.host_calls import HostReport
 
 OUTAGES_MAX = 12
@@ -440,7 +440,7 @@ class IncidentTracker:
 def _incident_of(fault: FaultChange, assessment: ClusterAssessment) -> Incident:
     verb = traits_of(fault.kind).power_state
     opened = Incident(fault.time, verb, fault.nodes, (fault.id,), command_id=fault.order)
-    if fault.kind == FaultKind.PARTITION:
+    if traits_of(fault.kind).cuts_off_groups:
         _, *others = main_side_first(fault.sides or assessment.partition_sides, assessment.voters)
         cut_off = frozenset[str]().union(*others)
         opened.verb = incident.CUT_OFF

@@ -16,7 +16,7 @@ from swarmtui.console.view import View
 from swarmtui.host.fault_events import fault_events
 from swarmtui.host.faults import FaultTable
 from swarmtui.objects.events import Event
-from swarmtui.objects.fault_kinds import FaultKind
+from swarmtui.objects.fault_kinds import FAULT_KINDS, FaultKind
 from swarmtui.objects.records import Service, UpdateStatus
 from swarmtui.objects.states import UpdateState
 from swarmtui.wire.host_calls import Power
@@ -185,6 +185,17 @@ def test_the_row_of_a_partition_and_the_cards_call_the_same_nodes_cut_off(observ
     cut_off = [node.name for node in snapshot.nodes if node.cut_off]
     assert sorted(snapshot.banner.cause.removesuffix(" cut off").replace("/", "").split()) == cut_off
     assert not snapshot.sides[0].intersection(cut_off)
+
+
+@pytest.mark.parametrize(("is_known", "cause"), [(True, "n5 cut off"), (False, "island n5")])
+def test_another_kind_of_fault_cuts_nodes_off_only_if_its_row_says_so(observed, monkeypatch, is_known, cause) -> None:
+    if is_known:
+        monkeypatch.setitem(FAULT_KINDS, "island", FAULT_KINDS[FaultKind.PARTITION])
+    whole = FaultTable(tuple(observed.cluster.nodes))
+    ((_, data),) = fault_events(whole, whole.partition([["n5"]], observed.now))
+    data.kind = "island"
+    observed.cluster.emit(EventSeen(Event(observed.now, "you", 1, "fault", "island n5", data=data.as_dict())))
+    assert observed.snapshot().banner.cause == cause
 
 
 def partition(observed, sides):
