@@ -176,12 +176,20 @@ def test_a_drain_that_is_committed_first_conflicts_with_the_assignment(cluster: 
 
 
 def test_pending_assignments_count_towards_node_usage(cluster: MiniCluster) -> None:
-    """The second service is scheduled while the first one's assignments are still pending."""
-    cluster.service("a", 3)
-    cluster.service("b", 3)
-    cluster.lag = 0.9
+    """The second service is scheduled before the first one's assignments are applied."""
+    cluster.run(0.1)
+    cluster.lag = 1.0  # only the test applies proposals
+    for name, replicas in (("a", 2), ("b", 1)):
+        cluster.service(name, replicas)
+        cluster.round()
+        creation = cluster.in_flight.pop()
+        cluster.manager.on_outcome(creation, cluster.commit(creation.transaction).verdict, cluster.moment)
+        cluster.round()
+    assert len(cluster.in_flight) == 2
+    assert [task.node_id for task in cluster.store.tasks()] == ["", "", ""]
+    cluster.lag = 0.0
     cluster.run(0.5)
-    assert cluster.spread("a") == cluster.spread("b") == {"n1": 1, "n2": 1, "n3": 1}
+    assert sorted(task.node_id for task in cluster.store.tasks()) == ["n1", "n2", "n3"]
 
 
 def test_removing_a_label_evicts_the_tasks_that_need_it(cluster: MiniCluster) -> None:

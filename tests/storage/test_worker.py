@@ -18,26 +18,23 @@ from swarmtui.storage.worker import DiskOverloaded, Rendezvous, open_disk_worker
 async def test_work_is_done_in_order_on_one_thread() -> None:
     done: list[int] = []
     threads: set[int] = set()
+    all_queued = threading.Event()
 
     def work(number: int) -> int:
+        all_queued.wait()
         done.append(number)
         threads.add(threading.get_ident())
         return number * 2
 
-    async def ask(number: int) -> None:
-        answers.append(await disk.run(work, number))
-
-    answers: list[int] = []
+    answers: list[outcome.Outcome[int]] = []
     async with open_disk_worker() as disk:
-        for number in range(20):  # submitted one by one, so that their order is known
-            await ask(number)
-        async with trio.open_nursery() as nursery:
-            for number in range(20, 40):
-                nursery.start_soon(ask, number)
+        for number in range(20):
+            disk.begin(answers.append, work, number)
+        all_queued.set()
+        assert await disk.run(work, 20) == 40
         assert disk.waiting == 0
-    assert sorted(done) == list(range(40))
-    assert done[:20] == list(range(20))
-    assert sorted(answers) == [number * 2 for number in range(40)]
+    assert done == list(range(21))
+    assert [answer.unwrap() for answer in answers] == [number * 2 for number in range(20)]
     assert len(threads) == 1
     assert threading.get_ident() not in threads
 

@@ -145,7 +145,7 @@ def test_the_recipes_for_pytest_django_and_anyio_pass(tmp_path: Path) -> None:
 
 
 PROCFILE_APP = """
-import http.server, os, sqlite3, psycopg
+import http.server, os, socketserver, sqlite3, psycopg
 
 class Count(http.server.BaseHTTPRequestHandler):
     def do_GET(self):
@@ -160,7 +160,8 @@ class Count(http.server.BaseHTTPRequestHandler):
         self.end_headers()
         self.wfile.write(str(counts).encode())
 
-http.server.HTTPServer(("127.0.0.1", int(os.environ["PORT"])), Count).serve_forever()
+socketserver.TCPServer.allow_reuse_address = True
+socketserver.TCPServer(("127.0.0.1", int(os.environ["PORT"])), Count).serve_forever()
 """
 PROCFILE_TESTS = """
 from urllib.request import urlopen

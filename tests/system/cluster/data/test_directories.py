@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import shutil
 from collections.abc import Iterator
 from pathlib import Path
@@ -79,4 +80,6 @@ def test_the_tasks_of_a_copy_never_call_the_database_of_the_original(others: Pat
 
     moved = RealCluster(shop.directory.rename(others / "moved"))
     moved.run("up", "-d")
-    assert "timed out stopping" not in (moved.data / "host.log").read_text()
+    # The old host stops its tasks although its directory has moved. It names a service only if that does not exit.
+    (shutdown,) = re.findall("shutting down.*every node has stopped", (moved.data / "host.log").read_text(), re.DOTALL)
+    assert not re.search(r"\bworker\b", shutdown)

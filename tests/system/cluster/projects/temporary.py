@@ -15,7 +15,7 @@ from tests.system.cluster.real_cluster import RealCluster, ended, is_alive
 WEB = """
 services:
   web:
-    command: [sh, -c, 'cp word "$$DATA" && exec python -m http.server -b 127.0.0.1 -d "$$DATA" $$PORT']
+    command: [sh, -c, 'cp word "$$DATA" && exec python -m tests.support.web_server $$PORT "$$DATA"']
     environment: {DATA: '{{.Volume "data"}}'}
     ports: ["${WEB_PORT:-0}:auto"]
     healthcheck: {http: /word, interval: 100ms, start_period: 30s, start_interval: 100ms}

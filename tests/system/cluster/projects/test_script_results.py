@@ -12,7 +12,7 @@ from tests.support.waiting import wait_for
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
-RELOADER = f"{PYTHON} -m http.server -b 127.0.0.1 $PORT >/dev/null & echo $! > server.pid; exec sleep 1000"
+RELOADER = f"{PYTHON} -m tests.support.web_server $PORT >/dev/null & echo $! > server.pid; exec sleep 1000"
 
 
 def test_the_results_need_no_parsing_of_english(cluster):

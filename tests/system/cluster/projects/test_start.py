@@ -101,7 +101,7 @@ def test_an_async_block_adds_the_output_to_an_exception_and_cannot_wait_for_its_
             pytest.fail("it started")
 
     port = free_port()
-    service = f"command: python -m http.server -b 127.0.0.1 {port}, ports: ['{port}:{port}']"
+    service = f"command: python -m tests.support.web_server {port}, ports: ['{port}:{port}']"
     Path("compose.yaml").write_text(f"services: {{db: {{{service}, healthcheck: {{output: Serving}}}}}}")
     with pytest.raises(StartFailed, match=f"port {port}, which is taken by a cluster that this test has") as raised:
         trio.run(use) if library == "trio" else asyncio.run(use())

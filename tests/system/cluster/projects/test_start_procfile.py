@@ -68,7 +68,7 @@ def test_redis_with_the_tasks_port_loads_only_the_data_that_is_allowed() -> None
 
 def test_start_warns_of_a_database_and_both_start_and_reset_wait_until_web_listens(recwarn) -> None:
     Path("Procfile").write_text("web: sh serve")
-    Path("serve").write_text("sleep 3; exec python -m http.server -b 127.0.0.1 $PORT")
+    Path("serve").write_text("sleep 3; exec python -m tests.support.web_server $PORT")
     Path("db.sqlite3").touch()
     with swarmtui.start() as cluster:
         socket.create_connection(tuple(cluster.services.address("web").split(":"))).close()

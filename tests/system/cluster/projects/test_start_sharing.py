@@ -23,7 +23,7 @@ pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.usefixtures("pr
 PROJECT = """
 services:
   app: {{command: [sh, -c, "touch started; exec sleep 100"], healthcheck: {{test: test -e started}}}}
-  cache: {{command: python -m http.server -b 127.0.0.1 $PORT, ports: ["{0}:auto"]}}
+  cache: {{command: python -m tests.support.web_server $PORT, ports: ["{0}:auto"]}}
   search: {{command: sleep 100, ports: ["{1}:auto"], profiles: [search]}}
   unreadable: {{command: sleep 100, env_file: missing.env, profiles: [other]}}
 """
