@@ -7,6 +7,7 @@ from typing import Any
 from swarmtui.console.actions.context import KeyContext
 from swarmtui.console.actions.dispatch import CommandDispatcher, CommandResult
 from swarmtui.console.app import ConsoleApp
+from swarmtui.console.clock import Clock
 from swarmtui.console.keys.commands import Invocation, KeyTarget, Question
 from swarmtui.console.live.swarm_link import SwarmLink
 from swarmtui.console.modals.confirm import Confirm
@@ -72,6 +73,7 @@ class SwarmApp(ConsoleApp):
         swarm = link.swarm
         self._selected: KeyTarget | None = None
         self._open_output_at: float | None = None
+        options.setdefault("now", Clock(swarm.now).now)  # it is compared with Docker's timestamps
         super().__init__(swarm_manifest(swarm.name, swarm.cluster_id), link, watch=not swarm.write, **options)
 
     def make_dispatcher(self, context: KeyContext) -> CommandDispatcher:

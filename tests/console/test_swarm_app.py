@@ -118,6 +118,16 @@ def test_a_migrations_paused_update_is_shown_only_if_it_failed(console, fake_swa
     console(scene)
 
 
+@pytest.mark.slow
+def test_a_crash_loop_is_judged_by_the_managers_clock(console, fake_swarm):
+    async def scene(screen):
+        fake_swarm.add_crashes("solo", run_s=2, delay_s=5, ended_in_s=fake_swarm.clock_ahead_s)
+        await screen.shows("solo CRASHING")
+
+    fake_swarm.clock_ahead_s = 600
+    console(scene)
+
+
 def test_a_task_is_lost_at_the_time_when_its_node_went_down():
     node = Node(id="id4", spec=NodeSpec("n4"), status=NodeStatus(NodeState.DOWN), updated_at=50.0)
     assessment = SwarmAssessment({}, [node], SimpleNamespace(managers=()), 60.0)

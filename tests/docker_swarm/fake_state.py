@@ -169,7 +169,9 @@ class FakeState:
         The last crash is `ended_in_s` from now. As in Docker, each task is created when the one before it ends.
         """
         with self.changed:
-            (waiting,) = self.tasks_of(name)
+            (replaced,) = self.tasks_of(name)
+            waiting = self.tasks.pop(replaced["ID"]) | self._new()
+            self.tasks[waiting["ID"]] = waiting
             for template in (waiting["Spec"], self.find("services", name)["Spec"]["TaskTemplate"]):
                 template["RestartPolicy"] = {"Delay": delay_s * 10**9}
             waiting |= {"CreatedAt": now(ended_in_s), "DesiredState": "ready"}

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
 
@@ -83,7 +82,7 @@ class SwarmLink:
     def _emit_update(self, update: PollResult) -> None:
         before = self._last_poll
         self._last_poll = update
-        for observation in _observations(before, update, self.swarm.context):
+        for observation in _observations(before, update, self.swarm.context, self.swarm.now()):
             self._sink(observation)
 
     def _on_exit(self, error: BaseException | None) -> None:
@@ -95,7 +94,7 @@ class SwarmLink:
             )
 
 
-def _observations(before: PollResult, update: PollResult, context: str) -> Iterator[Observation]:
+def _observations(before: PollResult, update: PollResult, context: str, now: float) -> Iterator[Observation]:
     """Convert a poll into observations. An event of the kind `gap` reports a change in the connection's state."""
     seen = SwarmSeen(failure=update.reason, is_leaderless=update.state is PollState.NO_LEADER, context=update.context)
     if update.snapshot is not None:
@@ -105,12 +104,12 @@ def _observations(before: PollResult, update: PollResult, context: str) -> Itera
         yield RecordsSeen("", RecordsChanged(update.number, False, update.changed, update.removed))
     yield from map(EventSeen, update.events[:EVENTS_MAX])
     if before.context and update.context not in ("", before.context):
-        yield _connection_event(context, f"now using {update.context} instead of {before.context}")
+        yield _connection_event(context, now, f"now using {update.context} instead of {before.context}")
     is_first = before.snapshot is None and update.snapshot is not None
     if is_first or update.state is not before.state:
         text = update.reason or ("connected to the swarm" if is_first else "the swarm responds again")
-        yield _connection_event(context, text)
+        yield _connection_event(context, now, text)
 
 
-def _connection_event(context: str, text: str) -> EventSeen:
-    return EventSeen(Event(time.time(), context, 0, EventKind.GAP.value, text, data=EventData(derived=True).as_dict()))
+def _connection_event(context: str, now: float, text: str) -> EventSeen:
+    return EventSeen(Event(now, context, 0, EventKind.GAP.value, text, data=EventData(derived=True).as_dict()))
