@@ -6,14 +6,15 @@ A committed entry is a filled `[3]` and an uncommitted one a hollow `(3)`, so th
 from __future__ import annotations
 
 import enum
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 
 import attrs
 
 from swarmtui.console.drawing.ink import CHANGED, Line, Pen, Span, last_digits, line_width, term_ink
 
 TERM_DIGITS_MAX = 4  # only the last digits are shown, because --force-new-cluster makes terms long
-INDEX_DIGITS_MAX = 9
+INDEX_DIGITS_MAX = 9  # only --force-new-cluster makes an index longer
+SHORT_INDEX_DIGITS_MIN = 3
 ELISION = "… "
 CHANGE_MARK = "*"
 BRACKET_CELLS = len("[]")
@@ -111,12 +112,24 @@ def log_boxes(indexes: Sequence[int], rows: Sequence[BoxRow], width: int, *, spa
     return lines
 
 
+def index_width(indexes: Iterable[int]) -> int:
+    """Return the width in which `last_digits` shows these indexes. Very long ones keep only the digits that differ."""
+    texts = [str(index) for index in indexes]
+    widths = [len(text) for text in texts if len(text) <= INDEX_DIGITS_MAX]
+    if long_texts := [text for text in texts if len(text) > INDEX_DIGITS_MAX]:
+        digits = SHORT_INDEX_DIGITS_MIN
+        while len({text[:-digits] for text in long_texts}) > 1:
+            digits += 1
+        widths.append(len("…") + digits)
+    return min(INDEX_DIGITS_MAX, max(widths, default=1))
+
+
 def _index_row(pen: Pen, indexes: Sequence[int], has_elision_before: Sequence[bool], cell_width: int) -> Line:
     """Draw the indexes. If they are wider than a box, label only some boxes.
 
     The labelled boxes are counted from the end of each run, so that the labels keep their places as the log grows.
     """
-    digits = min(INDEX_DIGITS_MAX, len(str(max(indexes, default=0))))
+    digits = index_width(indexes)
     label_interval = digits // cell_width + 1
     shown = set(indexes)
     run_ends = [index for index in indexes if index + 1 not in shown]
@@ -126,7 +139,7 @@ def _index_row(pen: Pen, indexes: Sequence[int], has_elision_before: Sequence[bo
             column += len(ELISION)
         run_end = next(end for end in run_ends if end >= index)
         if (run_end - index) % label_interval == 0 and pen.column <= column:
-            label = last_digits(index, max(digits, cell_width - 1)).center(cell_width - 1)
+            label = last_digits(index, digits).center(cell_width - 1)
             pen.move_to(column + 1).write(label, "quiet")
         column += cell_width
     return pen.line()

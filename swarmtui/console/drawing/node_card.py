@@ -22,8 +22,7 @@ ROOMY_TEXT_WIDTH = 20
 GAUGE_CELLS_MAX = 10
 CARDS_CACHED = 32
 TITLE_EDGES = 6  # the corners, the spaces around the name, and the mark of the selection
-ZONE_EDGES = 3  # the corners and the stroke before the name
-HEAD_EDGES = 5  # the same, plus a stroke on each side of the arrow's head
+HEAD_EDGES = 6  # the corners, the stroke before the name, and an arrow's head with a stroke on each side
 FOOTER_EDGES = 5  # the corners, and the strokes that remain beside the term
 ARROW_HEAD_INSET = 3  # cells from the card's right edge to where a move arrives
 ARROW_TAIL_INSET = 5  # and to where one leaves
@@ -57,6 +56,7 @@ class Card:
     role: str
     term: int = 0
     timer: float | None = None
+    timer_text: str = ""  # shown after the timer's bar
     votes: tuple[bool, ...] = ()
     note: Span | None = None
     zone: str = ""  # shown beside the name if it fits
@@ -84,20 +84,32 @@ def node_card(card: Card, width: int, task_rows: int = 0) -> Sequence[Line]:
     term = _term_spans(card, width)
     if card.timer is not None and card.votes and card.standing is CardStyle.CANDIDATE:
         if task_rows and not any(card.body) and not card.tasks:
-            rows.insert(2, ((margin, ""), *_timer_row(card.timer, room)))
+            rows.insert(2, ((margin, ""), *_timer_row(card.timer, card.timer_text, room)))
         else:
-            footer = _gauge(Pen(max(0, width - FOOTER_EDGES - line_width(term))), card.timer)
-    name = shorten(card.name, width - TITLE_EDGES)
-    name_ink = "strong" if ink == "frame" else ink
-    title = (f" ▸ {name} ", "title-focus") if card.is_selected else (f" {name} ", name_ink)
+            footer = _gauge(Pen(max(0, width - FOOTER_EDGES - line_width(term))), card.timer, card.timer_text)
     height = CARD_ROWS + task_rows
     head = [("▼", card.arrow_ink)] if card.arrow_ink else []
-    titles = [title]
-    gap = " " if card.is_selected else ""  # the selection's background covers the space after the name
-    zone = f"{gap}zone {card.zone} ", "quiet"
-    if card.zone and line_width([title, zone, *head]) + (HEAD_EDGES if head else ZONE_EDGES) <= width:
-        titles.append(zone)
-    return framed(rows, width, height, titles, head, footer=footer, footer_detail=term, strokes=strokes, ink=ink)
+    title = _title(card, width, "strong" if ink == "frame" else ink)
+    return framed(rows, width, height, title, head, footer=footer, footer_detail=term, strokes=strokes, ink=ink)
+
+
+def _title(card: Card, width: int, name_ink: str) -> list[Span]:
+    """Return the name and, if it fits, the zone. The spaces around them give way before the zone does."""
+    name = shorten(card.name, width - TITLE_EDGES)
+    zone = f"zone {card.zone}"
+    if card.is_selected:  # the selection's background covers the spaces of the name
+        name_ink = "title-focus"
+        alone = f" ▸ {name} "
+        forms = [(alone, f" {zone} "), (f"▸ {name}", f" {zone} "), (f"▸{name}", f" {zone}")]
+    else:
+        alone = f" {name} "
+        forms = [(alone, f"{zone} "), (alone, zone)]
+    room = width - (HEAD_EDGES if card.arrow_ink else FRAME_CELLS)
+    for name_text, zone_text in forms:
+        title = [(name_text, name_ink), (zone_text, "quiet")]
+        if card.zone and line_width(title) <= room:
+            return title
+    return [(alone, name_ink)]
 
 
 def _term_spans(card: Card, width: int) -> list[Span]:
@@ -126,18 +138,25 @@ def _election_row(card: Card, room: int) -> Line:
             texts = [f"{count} {noun}, needs {majority(voters)}", f"{count}, needs {majority(voters)}"]
         texts.append(f"{count}/{voters} votes")
         return pen.write(next((text for text in texts if len(text) <= room), texts[-1])).line()
-    return () if card.timer is None else _timer_row(card.timer, room)
+    return () if card.timer is None else _timer_row(card.timer, card.timer_text, room)
 
 
-def _timer_row(timer: float, room: int) -> Line:
-    label = "election timer " if room >= ROOMY_TEXT_WIDTH else "timer "
-    return _gauge(Pen(room).write(label, "quiet"), timer)
+def _timer_row(timer: float, text: str, room: int) -> Line:
+    label = "election timer " if room - len(text) >= ROOMY_TEXT_WIDTH else "timer "
+    if len(label + text) > room:
+        label = ""
+    return _gauge(Pen(room).write(label, "quiet"), timer, text)
 
 
-def _gauge(pen: Pen, timer: float) -> Line:
-    cells = min(GAUGE_CELLS_MAX, pen.room)
+def _gauge(pen: Pen, timer: float, text: str) -> Line:
+    """Draw a bar in the room that the text after it leaves. A text that does not fit is left out."""
+    if len(text) > pen.room:
+        text = ""
+    elif text and len(text) < pen.room:
+        text = f" {text}"
+    cells = min(GAUGE_CELLS_MAX, pen.room - len(text))
     full = max(0, min(cells, round(timer * cells)))
-    return pen.write("▮" * full, "follower").write("▯" * (cells - full), "frame").line()
+    return pen.write("▮" * full, "follower").write("▯" * (cells - full), "frame").write(text, "strong").line()
 
 
 def wrap_words(words: Sequence[Span], width: int, rows: int) -> list[Line]:

@@ -27,7 +27,7 @@ TIME_WIDTH = 9
 TEXT_WIDTH_MIN = 20
 ROWS_MAX = 300
 NOTE = (
-    "Drawn from the nodes' events, without unanswered requests. A solid arrow arrived, as its receiver reported. "
+    "Drawn from the nodes' events, without unanswered pre-votes. A solid arrow arrived, as its receiver reported. "
     "A dashed one was sent, and may have arrived. ✗ marks one that a fault dropped. "
     "Like pre-vote messages share the row of the first, and × counts repetitions."
 )
@@ -86,7 +86,7 @@ class ElectionPage(TextPage):
 def election_lines(events: Sequence[Event], width: int) -> list[Line]:
     """Draw the diagram with a column of times. A reason that does not fit continues on the next lines."""
     names = participants(events)
-    timed_rows = fold_pre_votes(election_rows(events))
+    timed_rows = fold_pre_votes(election_rows(events, names))
     room = max(TEXT_WIDTH_MIN, text_width(names, width - TIME_WIDTH))
     times = ["seconds"]
     rows = []

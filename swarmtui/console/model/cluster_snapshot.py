@@ -61,6 +61,7 @@ class NodeRow:
     tasks: tuple[TaskRow, ...]
     role_history: ConditionChanges
     record: Node | None
+    stopped_timer_s: float | None = None  # what remains of a stopped timer, in seconds at full speed
 
 
 @attrs.frozen

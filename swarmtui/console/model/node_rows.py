@@ -49,6 +49,7 @@ def _node_row(
         votes=_votes(node, assessment, leaderships) if condition in CONDITIONS_WITH_VOTES else frozenset(),
         electorate=leaderships.voters_in(node.term) if condition is NodeCondition.LEADER else (),
         timer=node.election_timer(assessment.now) if condition.is_responding else None,
+        stopped_timer_s=_stopped_timer_s(node, assessment),
         availability=node.availability,
         cut_off=node.name in assessment.cut_off_nodes,
         since=node.outage_began_at(condition),
@@ -61,6 +62,12 @@ def _node_row(
             node.condition_began_at(condition, assessment.now), assessment.history_condition(node.name), node.term
         ),
     )
+
+
+def _stopped_timer_s(node: NodeKnowledge, assessment: ClusterAssessment) -> float | None:
+    if assessment.timers_run or node.mark is None or node.mark.timer_left_s is None:
+        return None
+    return node.mark.timer_left_s / assessment.pace  # `pace stop` slows the timers down before it stops them
 
 
 def _votes(node: NodeKnowledge, assessment: ClusterAssessment, leaderships: Leaderships) -> frozenset[str]:

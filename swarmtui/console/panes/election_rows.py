@@ -1,8 +1,8 @@
 """Turns the events of real elections into rows of a sequence diagram.
 
-Nodes report decisions, not messages. A request is drawn only if its answer was reported, so lost requests do not
-appear. An answer is drawn as arrived only if the candidate reported it: as a refusal, or among the votes that
-elected it.
+Nodes report decisions, not messages. A request is drawn as arrived only if its answer was reported. A candidate asks
+every voter, so its other requests are drawn as sent. An answer is drawn as arrived only if the candidate reported it:
+as a refusal, or among the votes that elected it.
 """
 
 from __future__ import annotations
@@ -36,6 +36,7 @@ from swarmtui.objects.events import Event, EventKind
 from swarmtui.objects.events.data import EventName, RaftNote, RaftRole, ReasonCode, new_role, reason_code
 
 ANSWERS = (EventName.VOTE_GRANTED, EventName.VOTE_REFUSED, *PRE_VOTE_ANSWERS)
+NO_ANSWER = "(no answer)"
 LEADER_LOSSES = (ReasonCode.DIAL_REFUSED, ReasonCode.CONTACT_LOST)
 
 
@@ -89,8 +90,12 @@ def participants(events: Sequence[Event]) -> list[str]:
     return natural_order([*names, *(name for event in events for name in voters_at_win(event))])
 
 
-def election_rows(events: Sequence[Event]) -> Iterator[tuple[float, DiagramRow]]:
-    """Yield the rows of one election, each with the time of the event that it is drawn from."""
+def election_rows(events: Sequence[Event], voters: Sequence[str] = ()) -> Iterator[tuple[float, DiagramRow]]:
+    """Yield the rows of one election, each with the time of the event that it is drawn from.
+
+    `voters` are used if the election has no winner that names them.
+    """
+    voters = [name for event in events for name in voters_at_win(event)] or voters
     if not began_with_closed_port(events):
         events = [event for event in events if not notices_closed_port(event)]
     events = _leader_first(events)
@@ -108,13 +113,31 @@ def election_rows(events: Sequence[Event]) -> Iterator[tuple[float, DiagramRow]]
             rows = _event_to_rows(event, has_arrived=position in arrived)
             if (event.node, event.seq) in in_new_term:
                 rows.insert(1, DiagramRow(event.node, "", f"{event.node} moves to term {event.term}", ink="follower"))
+            if election_step(event) == RaftRole.CANDIDATE:
+                rows += _unanswered_requests(event.node, voters, events)
             yield from ((event.time, row) for row in rows)
+
+
+def _unanswered_requests(candidate: str, voters: Sequence[str], events: Sequence[Event]) -> list[DiagramRow]:
+    """Return a row for each voter whose answer to the candidate's RequestVote nobody has reported."""
+    answered = {candidate}
+    for event in events:
+        step = election_step(event)
+        if step in (EventName.VOTE_GRANTED, EventName.VOTE_REFUSED) and candidate_of(event) == candidate:
+            answered.add(voter_of(event))
+        elif step == RaftRole.LEADER and event.node == candidate:
+            answered.update(winning_votes(event))
+    return [unanswered_request(candidate, voter, "RequestVote") for voter in voters if voter not in answered]
+
+
+def unanswered_request(candidate: str, voter: str, text: str) -> DiagramRow:
+    return DiagramRow(candidate, voter, text, NO_ANSWER, in_flight=True, group=(candidate, text, NO_ANSWER))
 
 
 def fold_pre_votes(timed_rows: Iterable[tuple[float, DiagramRow]]) -> list[tuple[float, DiagramRow]]:
     """Merge the rows of each group into its first row, which then has all their arrows and counts the repetitions.
 
-    A group is one node's pre-vote requests, or the answers to them that have the same outcome.
+    A group is one node's pre-vote requests, the answers to them that have the same outcome, or its unanswered requests.
     """
     groups: dict[Hashable, list[tuple[float, DiagramRow]]] = {}
     for position, (time, row) in enumerate(timed_rows):

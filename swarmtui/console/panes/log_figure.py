@@ -14,8 +14,8 @@ from itertools import chain, pairwise
 import attrs
 
 from swarmtui.console.drawing.frame import padded
-from swarmtui.console.drawing.ink import Line, Pen, Span, one_line, shorten, term_ink
-from swarmtui.console.drawing.log_boxes import ELISION, Box, BoxRow, EntryState, box_width, log_boxes
+from swarmtui.console.drawing.ink import Line, Pen, Span, last_digits, one_line, shorten, term_ink
+from swarmtui.console.drawing.log_boxes import ELISION, Box, BoxRow, EntryState, box_width, index_width, log_boxes
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot, NodeRow
 from swarmtui.console.model.log_cache import Cell, LogCache, LogRow
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
@@ -248,9 +248,11 @@ def _describe_conflicts(log_cache: LogCache, snapshot: ClusterSnapshot, width: i
     rows = [row for row in conflicts if not row.is_overwritten][: min(CONFLICTS_DESCRIBED, rows_below_heading)]
     if not rows:
         return []
-    lines = [
-        Pen(width).write(f"{row.index} ", "bad").write(one_line(without_condition(row.text))).line() for row in rows
-    ]
+    digits = index_width(row.index for row in rows)
+    lines = []
+    for row in rows:
+        pen = Pen(width).write(f"{last_digits(row.index, digits)} ", "bad")
+        lines.append(pen.write(one_line(without_condition(row.text))).line())
     return [(("conflicting entries, to be overwritten", "bad"),), *lines]
 
 
@@ -269,6 +271,7 @@ def _describe_newest_entries(
                 break
             runs.append([])
         runs[-1].append((index, term, text))
+    digits = index_width([end, *(index for run in runs for index, _, _ in run)])
     lines: list[Line] = []
     for run in runs:
         index, term, text = run[0]
@@ -278,7 +281,7 @@ def _describe_newest_entries(
             more = " (and more like it)"
         else:
             more = f" (+{len(run) - 1} similar)"
-        pen = Pen(width).write(f"{index:>{len(str(end))}} ", term_ink(term))
+        pen = Pen(width).write(f"{last_digits(index, digits):>{digits}} ", term_ink(term))
         description = one_line(without_condition(text))
         room = max(1, pen.room - len(more))
         indent = pen.column

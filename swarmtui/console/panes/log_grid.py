@@ -1,7 +1,8 @@
 """Draws the Raft log as a diagram of boxes or, while the user browses it, as a list with one column per manager.
 
 In the list, a cell is filled once its own node knows that the entry is committed, which shows how a commit spreads. A
-row on which all managers agree is dim. Conflicting entries get a row each, and an overwritten one is struck out.
+row on which all managers agree is dim, unless a filter has chosen it. Conflicting entries get a row each, and an
+overwritten one is struck out.
 """
 
 from __future__ import annotations
@@ -14,7 +15,7 @@ import attrs
 
 from swarmtui.console.drawing.frame import FRAME_CELLS, PADDED_FRAME_CELLS
 from swarmtui.console.drawing.ink import Line, Pen, Span, fit_to_width, last_digits, line_width, one_line, term_ink
-from swarmtui.console.drawing.log_boxes import legend, legend_of_signs
+from swarmtui.console.drawing.log_boxes import index_width, legend, legend_of_signs
 from swarmtui.console.model.log_cache import Cell, LogCache, LogRow
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.row_filter import row_filter
@@ -49,7 +50,8 @@ class GridWidths:
     entry: int
     cell: int
     gap: int
-    has_state: bool = True
+    has_state: bool
+    index_digits: int
 
 
 class LogGrid(StreamPane):
@@ -236,7 +238,9 @@ class LogGrid(StreamPane):
             if not has_state:
                 entry += STATE_WIDTH + 1
             entry = min(ENTRY_WIDTH_MAX, max(ENTRY_WIDTH_MIN, entry))
-            self._widths = GridWidths(width, term, entry, cell, gap, has_state)
+            listed = self._matches if self.filter else (*self._rows.values(), *self._conflicts.values())
+            index_digits = min(INDEX_WIDTH - 1, index_width(row.index for row in listed))
+            self._widths = GridWidths(width, term, entry, cell, gap, has_state, index_digits)
         return self._widths
 
     def _should_drop_state(self, entry_width: int) -> bool:
@@ -270,7 +274,8 @@ class LogGrid(StreamPane):
         row = self._listed_row(position) or self._rows.get(self.row_key(position)[0])
         if row is None:
             return ()
-        return log_line(row, self._column_widths(width), self.shift, self.cursor_marker(position))
+        widths = self._column_widths(width)
+        return log_line(row, widths, self.shift, self.cursor_marker(position), is_match=bool(self.filter))
 
 
 def _split_legend(figure: LogFigure, top_width: int) -> tuple[list[Span], list[Span]]:
@@ -296,14 +301,16 @@ def row_key(row: LogRow) -> tuple[int, int]:
     return row.index, (row.term or 0) if row.is_conflict else 0
 
 
-def log_line(row: LogRow, widths: GridWidths, shift: int = 0, pointer: Span = (" ", "")) -> Line:
+def log_line(
+    row: LogRow, widths: GridWidths, shift: int = 0, pointer: Span = (" ", ""), *, is_match: bool = False
+) -> Line:
     """Draw one index across all nodes. `shift` scrolls the entry's text by that many characters."""
     is_agreed = is_committed_everywhere(row)
-    ink = "quiet" if is_agreed else ""
+    ink = "quiet" if is_agreed and not is_match else ""
     pen = (
         Pen(widths.width)
         .write(*pointer)
-        .write_number(last_digits(row.index, INDEX_WIDTH - 1), INDEX_WIDTH - 1, ink)
+        .write_number(last_digits(row.index, widths.index_digits), INDEX_WIDTH - 1, ink)
         .skip()
     )
     if row.term is None:
@@ -359,7 +366,7 @@ def cell_span(node_cell: Cell, width: int) -> Span:
         return "▤".center(width), "quiet"
     if node_cell.term is None:
         return "…".center(width), "quiet"
-    text = last_digits(node_cell.term, width).center(width)
+    text = last_digits(node_cell.term, min(width, TERM_DIGITS_MAX)).center(width)
     if node_cell.state == "deleted":
         return text, "struck"
     if node_cell.committed:

@@ -1,8 +1,7 @@
 """Draws the messages that a lesson's page is about, as a sequence diagram.
 
 An arrow needs a node's report. For an entry, that is the follower's log, or the leader's list of the copies that it
-knows of. For a repair, it is the follower's events. For an election, see `election_rows`. A request that nobody has
-answered gets a note, but no arrow.
+knows of. For a repair, it is the follower's events. For an election, see `election_rows`.
 """
 
 from __future__ import annotations
@@ -15,7 +14,13 @@ from swarmtui.console.drawing.frame import FRAME_CELLS
 from swarmtui.console.drawing.ink import PLAIN, Line
 from swarmtui.console.model.log_cache import NO_COMMIT
 from swarmtui.console.model.node_condition import NodeCondition
-from swarmtui.console.panes.election_rows import election_rows, elections_in, fold_pre_votes
+from swarmtui.console.panes.election_rows import (
+    NO_ANSWER,
+    election_rows,
+    elections_in,
+    fold_pre_votes,
+    unanswered_request,
+)
 from swarmtui.console.panes.framed_pane import FramedPane
 from swarmtui.console.panes.sequence_diagram import DiagramRow, sequence_diagram, text_width
 from swarmtui.console.view import View
@@ -23,8 +28,6 @@ from swarmtui.explain.entries import truncations_in
 from swarmtui.explain.event_fields import recipient
 from swarmtui.lessons.lesson import Messages, MessageTopic
 from swarmtui.objects.events.data import EventName, RaftRole, ReasonCode, event_name, new_role, reason_code
-
-REQUESTS = {NodeCondition.PRE_CANDIDATE: "PreVote", NodeCondition.CANDIDATE: "RequestVote"}
 
 
 class MessagePane(FramedPane):
@@ -39,7 +42,8 @@ class MessagePane(FramedPane):
         text_room = text_width(names, width - FRAME_CELLS)
         rows = [_without_cut_detail(row, text_room) for row in rows]
         lines = sequence_diagram(names, rows, width - FRAME_CELLS)
-        legend = [(" dashed: only its sender reported it ", "quiet")] if any(row.in_flight for row in rows) else []
+        has_dashes = any(row.in_flight or row.unanswered for row in rows)
+        legend = [(" ╌▹ sent, but not known to have arrived ", "quiet")] if has_dashes else []
         return self.draw_framed(lines, (width, height), "Messages", detail=[(f" {subject} ", "quiet")], footer=legend)
 
 
@@ -67,21 +71,41 @@ def _latest_election(view: View, room: int) -> tuple[str, list[DiagramRow]]:
     if not elections:
         return "no election yet", []
     term = max(elections)
-    timed_rows = [(time, row) for time, row in election_rows(elections[term]) if row.ink != "follower"]
+    voters = view.snapshot.voters
+    timed_rows = [(time, row) for time, row in election_rows(elections[term], voters) if row.ink != "follower"]
     rows = _folded(timed_rows)
-    real_election = _folded([(time, row) for time, row in timed_rows if row.group is None])
-    notes = [
-        DiagramRow("", "", f"{node.name}'s {request}:", "no answer yet", "warn")
-        for node in view.snapshot.managers
-        if (request := REQUESTS.get(node.condition))
-        and not any((row.source, row.text) == (node.name, request) for row in rows)
-    ]
-    if len(rows) + len(notes) > room and real_election:
+    real_election = _folded([(time, row) for time, row in timed_rows if row.group is None or row.detail == NO_ANSWER])
+    pre_votes = _unanswered_pre_votes(view, rows)
+    if len(rows) + len(pre_votes) > room and real_election:
         rows = real_election
     leadership = view.snapshot.leadership
     if len(rows) > room and leadership.name and leadership.term == term:
         rows = [row for row in rows if _candidate(row) == leadership.name]
-    return f"election for term {term}", [*rows, *notes][-room:]
+    if len(rows) > room:
+        rows = _with_requests_in_one_row(rows)
+    return f"election for term {term}", [*rows, *pre_votes][-room:]
+
+
+def _unanswered_pre_votes(view: View, rows: Sequence[DiagramRow]) -> list[DiagramRow]:
+    """Return a row for each pre-vote that is going on, and that nobody has answered."""
+    answered = {row.source for row in rows if row.text == "PreVote"}
+    requests = []
+    for node in view.snapshot.managers:
+        if node.condition is NodeCondition.PRE_CANDIDATE and node.name not in answered:
+            others = (voter for voter in view.snapshot.voters if voter != node.name)
+            requests += [(view.now, unanswered_request(node.name, voter, "PreVote")) for voter in others]
+    return _folded(requests)
+
+
+def _with_requests_in_one_row(rows: Sequence[DiagramRow]) -> list[DiagramRow]:
+    """Move the arrows of each candidate's unanswered requests to the row of its answered ones, if it has any."""
+    unanswered = {row.source: row for row in rows if row.detail == NO_ANSWER}
+    merged = list(rows)
+    for row in rows:
+        if row.text == "RequestVote" and not row.in_flight and (other := unanswered.pop(row.source, None)):
+            merged[merged.index(row)] = attrs.evolve(row, unanswered=((other.source, other.target), *other.more))
+            merged.remove(other)
+    return merged
 
 
 def _candidate(row: DiagramRow) -> str:

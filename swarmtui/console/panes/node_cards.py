@@ -58,6 +58,7 @@ def build_card(
         role=_role_text(node, standing),
         term=node.term if node.is_manager else 0,
         timer=node.timer[0] / node.timer[1] if node.timer and node.is_manager else None,
+        timer_text="" if node.stopped_timer_s is None else f"{node.stopped_timer_s:.2f}s",
         votes=tuple(name in node.votes for name in node.electorate or snapshot.voters) if node.votes else (),
         note=_status_note(node, snapshot),
         zone=_zone(node, snapshot),

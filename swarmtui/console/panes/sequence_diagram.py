@@ -28,6 +28,7 @@ class DiagramRow:
     in_flight: bool = False  # the message is not known to have arrived
     glyph: str = "●"  # marks an event on its lifeline
     more: tuple[tuple[str, str], ...] = ()  # the (source, target) of similar messages that share the row
+    unanswered: tuple[tuple[str, str], ...] = ()  # further messages in the row, which are drawn as in flight
     group: Hashable = None  # rows of the same group may be folded into one
 
 
@@ -50,6 +51,12 @@ def text_width(names: Sequence[str], width: int) -> int:
 
 def _draw_row(row: DiagramRow, columns: dict[str, int], width: int) -> Line:
     marks = _marks(row, columns)
+    unanswered = DiagramRow("", "", "", in_flight=True, more=row.unanswered)
+    for x, mark in _marks(unanswered, columns).items():
+        if x not in marks or mark in "◃▹":
+            marks[x] = mark
+        elif mark in "├┼┤" and mark != marks[x]:
+            marks[x] = "┼"
     lifelines = dict.fromkeys(columns.values(), "│")
     pen = Pen(width)
     for is_marked, cells in groupby(range(max(lifelines, default=0) + TEXT_OFFSET), marks.__contains__):

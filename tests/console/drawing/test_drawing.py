@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -86,3 +87,32 @@ def test_long_indexes_label_the_same_columns_after_each_write():
     for last in range(1010, 1014):
         labels = text_of(log_boxes(range(last - 7, last + 1), [row], 80))[0]
         assert labels.rstrip() == f"index     {last - 6}    {last - 4}    {last - 2}    {last}"
+
+
+@pytest.mark.parametrize("is_selected", [False, True])
+def test_a_card_has_its_zone_even_with_six_cards_in_80_columns(is_selected: bool) -> None:
+    card = Card("n1", CardStyle.FOLLOWER, "follower", zone="a", is_selected=is_selected)
+    for width in range(12, 26):
+        title = text_of(node_card(card, width))[0]
+        assert "zone a" in title
+        assert ("▸" in title) == is_selected
+
+
+def test_the_seconds_of_a_timer_are_never_cut() -> None:
+    card = Card("n1", CardStyle.FOLLOWER, "follower", timer=0.5, timer_text="4.27s")
+    for width in range(11, 32):
+        assert "4.27s" in text_of(node_card(card, width))[2]
+
+
+@pytest.mark.parametrize(
+    ("indexes", "labels"),
+    [
+        ([3148250084662, 3148250084663], "…662 …663"),
+        ([3148250084999, 3148250085000], "…4999 …5000"),
+        ([12, 3148250084663], "12 …663"),
+        ([184662, 184663], "184662 184663"),
+    ],
+)
+def test_the_indexes_after_a_forced_recovery_keep_the_digits_that_differ(indexes: list[int], labels: str) -> None:
+    row = BoxRow((("n1", ""),), (Box(EntryState.COMMITTED, 31482501),) * 2)
+    assert text_of(log_boxes(indexes, [row], 80))[0].split()[1:] == labels.split()

@@ -25,11 +25,12 @@ def arrows(events):
     return [(row.source, row.target, row.text) for _, row in election_rows(events) if row.target]
 
 
-def test_only_reported_answers_get_arrows():
+def test_only_reported_answers_get_arrows_and_an_unanswered_request_is_dashed():
     events = election(voters=VOTERS)
     assert elections_in(reversed(events)) == {7: events}
     assert participants(events) == list(VOTERS)
-    assert arrows(events) == [("n5", "n4", "RequestVote"), ("n4", "n5", "vote granted")]
+    assert arrows(events) == [("n5", "n1", "RequestVote"), ("n5", "n4", "RequestVote"), ("n4", "n5", "vote granted")]
+    assert [row.target for _, row in election_rows(events) if row.in_flight and row.source == "n5"] == ["n1"]
 
 
 def test_a_request_is_drawn_before_the_new_term_that_it_causes():

@@ -24,3 +24,19 @@ def test_the_boxes_return_after_scrolling(ui):
         assert LIST_HEADER not in await press(app, pilot, "0")
 
     ui(scene)
+
+
+@pytest.mark.slow
+def test_an_agreed_entry_is_dim_unless_a_filter_has_chosen_it(ui):
+    async def scene(app, cluster, pilot):
+        def ink_of_oldest_write() -> str:
+            grid = app.main_screen.log_grid
+            return next(ink for position in range(grid.count) for text, ink in grid.row(position, 80) if "put" in text)
+
+        await run_for(app, cluster, 3)
+        await press(app, pilot, "1")
+        assert ink_of_oldest_write() == "quiet"
+        await press(app, pilot, "slash", "p", "enter")
+        assert ink_of_oldest_write() == ""
+
+    ui(scene)

@@ -17,14 +17,19 @@ pytestmark = pytest.mark.slow
 
 
 def arrows(console: VirtualConsole, messages: Messages, room: int = 20) -> dict[str, set[tuple[str, str]]]:
+    """Return the arrows by their text. A question mark follows the text of the dashed ones."""
     model = console.model
     view = View(console.snapshot, model.log, model.events.events, model.output, time.time())
     _, rows = message_rows(messages, view, room)
-    return {row.text: {(row.source, row.target), *row.more} for row in rows if row.target}
+    drawn = {f"{row.text}?": set(row.unanswered) for row in rows if row.unanswered}
+    for row in rows:
+        if row.target:
+            drawn[f"{row.text}?" if row.in_flight else row.text] = {(row.source, row.target), *row.more}
+    return drawn
 
 
 @simulated
-async def test_no_message_is_drawn_to_a_manager_that_is_cut_off(world: World):
+async def test_no_message_is_drawn_as_arrived_at_a_manager_that_is_cut_off(world: World):
     await world.must("up -d --managers 3 --timing classroom")
     await world.lead("n1")
     async with watching(world) as console, connect_to(world.cluster_directory) as cluster:
@@ -39,10 +44,12 @@ async def test_no_message_is_drawn_to_a_manager_that_is_cut_off(world: World):
         await world.must("kill n1")
         await console.until("a pre-vote", lambda snapshot: snapshot.node("n2").condition.name == "PRE_CANDIDATE")
         election = Messages(MessageTopic.ELECTION)
-        assert arrows(console, election) == {}
+        assert set(arrows(console, election)) == {"PreVote?"}
         await world.must("heal n3")
         await console.until("a new leader", lambda snapshot: snapshot.leadership.name == "n2")
-        assert arrows(console, election, room=4) == {"RequestVote": {("n2", "n3")}, "vote granted": {("n3", "n2")}}
+        expected = {"RequestVote": {("n2", "n3")}, "RequestVote?": {("n2", "n1")}, "vote granted": {("n3", "n2")}}
+        for room in (4, 5):
+            assert arrows(console, election, room) == expected
 
 
 @simulated

@@ -248,8 +248,8 @@ def test_in_a_new_epoch_indexes_and_terms_show_the_digits_that_differ() -> None:
     grid._rows = {row.index: row for row in rows}
     texts = ["".join(text for text, _ in log_line(row, grid._column_widths(80))) for row in rows]
     assert [text.split()[:4] for text in texts] == [
-        ["…494965", "t…211", "put", "color"],
-        ["…494966", "t…211", "put", "color"],
+        ["…965", "t…211", "put", "color"],
+        ["…966", "t…211", "put", "color"],
     ]
     assert texts[0].count("…211 ") == 6
 
