@@ -1,6 +1,6 @@
 """Regenerate the manual's pictures of the console from real clusters: `python -m tests.system.docs.pictures`.
 
-It takes about two minutes, and needs the ports 5000 and 8080.
+It takes about three minutes, and needs the ports 5000 and 8080.
 """
 
 from __future__ import annotations
@@ -12,9 +12,18 @@ from collections.abc import AsyncIterator, Iterator
 from contextlib import asynccontextmanager, contextmanager
 from pathlib import Path
 
+from swarmtui.cli.lesson import run_command
 from swarmtui.client.discovery import read_manifest
+from swarmtui.commands.framework.command import Context, Place
+from swarmtui.commands.framework.output import CollectedOutput
+from swarmtui.commands.machine.machine import ThisMachine
+from swarmtui.commands.teaching.catalogue import find_lesson
+from swarmtui.commands.teaching.own_cluster import lesson_cluster
+from swarmtui.commands.teaching.player import Player
 from swarmtui.console.app import ConsoleApp
+from swarmtui.console.lesson_app import LessonApp
 from swarmtui.console.live.cluster_link import ClusterLink
+from swarmtui.console.terminal.screen_files import screen_text
 from tests.console.support.live_console import Console
 from tests.system.cluster.real_cluster import ROOT, RealCluster, ended
 from tests.system.docs.screen_image import screenshot
@@ -41,12 +50,19 @@ PROJECT = {
 
 
 @contextmanager
-def running(name: str, files: dict[str, str]) -> Iterator[RealCluster]:
-    """Run a project with these files, isolated from the user's own settings."""
+def own_home() -> Iterator[Path]:
+    """Use a new directory in place of the user's own settings and state."""
     with tempfile.TemporaryDirectory() as home:
         os.environ.update(XDG_CONFIG_HOME=home, XDG_STATE_HOME=home, TEXTUAL_ANIMATIONS="none")
         os.environ.pop("NO_COLOR", None)
-        directory = Path(home, name)
+        yield Path(home)
+
+
+@contextmanager
+def running(name: str, files: dict[str, str]) -> Iterator[RealCluster]:
+    """Run a project with these files."""
+    with own_home() as home:
+        directory = home / name
         directory.mkdir()
         for file, text in files.items():
             (directory / file).write_text(text)
@@ -91,7 +107,32 @@ async def draw_crash(real: RealCluster) -> None:
         screenshot(console.app).save(IMAGES / "console-services.png", optimize=True)
 
 
+@contextmanager
+def lesson_app(name: str) -> Iterator[LessonApp]:
+    with own_home() as home:
+        context = Context(out=CollectedOutput(), place=Place(None, home, os.environ), machine=ThisMachine())
+        lesson = find_lesson(name, home)
+        player = Player(run_command)
+        with lesson_cluster(context, lesson, player) as directory:
+            yield LessonApp.for_cluster(directory, lesson, player)
+
+
+async def draw_exercise(app: LessonApp) -> None:
+    """Draw an exercise whose test has failed, because the student has changed nothing yet."""
+    async with app.run_test(size=(112, 32)) as pilot:
+        console = Console(app, pilot)
+        await console.whole()
+        for text in ("✓ All managers are up", "Not yet."):
+            await pilot.press("pagedown")
+            await console.until(text, lambda _, text=text: text in screen_text(app))
+        await console.whole()
+        await pilot.pause(2)
+        screenshot(app).save(IMAGES / "exercise.png", optimize=True)
+
+
 def main() -> None:
+    with lesson_app("three-zones") as app:
+        asyncio.run(draw_exercise(app))
     with running("demo", demo_files()) as real:
         asyncio.run(draw_partition(real))
     with running("shop", PROJECT) as real:
