@@ -74,9 +74,9 @@ wait_until = partial(wait_for, timeout_s=START_TIMEOUT_S, interval_max_s=0.1)
 class SwarmNode:
     """One machine. `name` is both its host name and the name of its Docker context."""
 
-    def __init__(self, swarm: RealSwarm, number: int) -> None:
+    def __init__(self, swarm: RealSwarm, number: int, prefix: str = "n") -> None:
         self._swarm, self._number, self._starts = swarm, number, 0
-        self.name, self.ip = f"n{number}", f"{SUBNET}.{number}"
+        self.name, self.ip = f"{prefix}{number}", f"{SUBNET}.{number}"
         self.socket, self.log = swarm.directory / f"{self.name}.sock", swarm.directory / f"{self.name}.log"
         self.address = f"unix://{self.socket}"
         self.ssh_log = swarm.directory / f"{self.name}.ssh.log"
@@ -157,11 +157,11 @@ class RealSwarm:
     `environment` makes the contexts available to a process. `bridge_pid` is in the nodes' network, at `BRIDGE_ADDRESS`.
     """
 
-    def __init__(self, directory: Path, bridge_pid: int, size: int) -> None:
+    def __init__(self, directory: Path, bridge_pid: int, size: int, prefix: str) -> None:
         self.directory, self.bridge_pid, self.config = directory, bridge_pid, directory / "config"
         self.environment = {"DOCKER_CONFIG": str(self.config)}
         self.ssh: SshFiles | None = None
-        self.nodes = [SwarmNode(self, number) for number in range(1, size + 1)]
+        self.nodes = [SwarmNode(self, number, prefix) for number in range(1, size + 1)]
         self.context, self.docker, self.inspect = self.nodes[0].name, self.nodes[0].docker, self.nodes[0].inspect
 
     def use_ssh(self) -> None:
@@ -198,10 +198,10 @@ class RealSwarm:
                 token = self.docker("swarm", "join-token", "--quiet", "manager" if index < managers else "worker")
                 node.docker("swarm", "join", "--token", token, self.nodes[0].ip)
 
-    def create_service(self, name: str, *options: str, command: str = "exec sleep 100000") -> str:
-        """Create a service of `IMAGE` that runs a shell command, and return its ID without waiting for tasks."""
+    def create_service(self, name: str, *options: str, command: str = "exec sleep 100000", image: str = IMAGE) -> str:
+        """Create a service that runs a shell command, and return its ID without waiting for tasks."""
         quick = ("--detach", "--no-resolve-image", "--stop-grace-period", "0s", "--network", "host")
-        return self.docker("service", "create", "--name", name, *quick, *options, IMAGE, "sh", "-c", command)
+        return self.docker("service", "create", "--name", name, *quick, *options, image, "sh", "-c", command)
 
     def get(self, path: str) -> Any:
         """Return the Engine API's response, without the defaults that the docker command asks for."""
@@ -237,12 +237,12 @@ class RealSwarm:
 
 
 @contextmanager
-def real_swarm(managers: int = 1, workers: int = 0, *, ssh: bool = False) -> Iterator[RealSwarm]:
+def real_swarm(managers: int = 1, workers: int = 0, *, ssh: bool = False, prefix: str = "n") -> Iterator[RealSwarm]:
     """Start a swarm. With no managers, the nodes are engines that have not joined one."""
     directory = Path(tempfile.mkdtemp(prefix="swarm-", dir="/var/tmp"))  # short, because socket paths are limited
     command = ["unshare", "--net", "sh", "-c", _BRIDGE, "sh", str(directory), directory.name]
     bridge = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, process_group=0)
-    swarm = RealSwarm(directory, bridge.pid, managers + workers)
+    swarm = RealSwarm(directory, bridge.pid, managers + workers, prefix)
     try:
         assert bridge.stdout is not None
         assert bridge.stdout.readline(), "cannot create a bridge in a new network namespace"

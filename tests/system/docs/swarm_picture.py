@@ -14,17 +14,17 @@ from swarmtui.console.live.swarm_link import SwarmLink
 from swarmtui.console.swarm_app import SwarmApp
 from swarmtui.docker_swarm.client import DockerSwarm
 from swarmtui.objects.stacks import STACK_LABEL
-from tests.docker_swarm.real_swarm import RealSwarm, real_swarm
+from tests.docker_swarm.real_swarm import IMAGE, RealSwarm, real_swarm
 from tests.system.docs.pictures import IMAGES
 from tests.system.docs.screen_image import screenshot
 
 BEFORE_S = 20
 PATIENCE_S = 90  # Docker needs about 20 s to notice a dead node and replace its tasks
+PROGRAM = "while :; do echo request $((n=n+1)); sleep 2; done"
 SERVICES = {
-    "shop_api": ("--replicas=4",),
-    "shop_db": ("--constraint=node.hostname==n1",),
-    "shop_search": ("--constraint=node.labels.disk==ssd",),
-    "metrics_agent": ("--mode=global",),
+    "shop_web": ("web:v2.4", "--replicas=4"),
+    "shop_db": ("db:v1.1", "--constraint=node.hostname==m3"),
+    "metrics_agent": ("agent:v0.9", "--mode=global"),
 }
 
 
@@ -32,8 +32,8 @@ async def draw(real: RealSwarm, swarm: DockerSwarm) -> None:
     app = SwarmApp(SwarmLink(swarm))
     async with app.run_test(size=(120, 35)) as pilot:
         await asyncio.sleep(BEFORE_S)
-        await asyncio.to_thread(real.nodes[2].kill)
-        await pilot.press("down")
+        await asyncio.to_thread(real.nodes[1].kill)
+        await pilot.press("down", "down")
         async with asyncio.timeout(PATIENCE_S):
             while not any(move.settled_at for move in app.state.live_snapshot().moves):
                 await pilot.pause(0.5)
@@ -42,11 +42,13 @@ async def draw(real: RealSwarm, swarm: DockerSwarm) -> None:
 
 
 def main() -> None:
-    with real_swarm(managers=3, workers=1) as real:
+    with real_swarm(managers=3, prefix="m") as real:  # as in the guide
         os.environ.update(real.environment, XDG_CONFIG_HOME=str(real.directory), XDG_STATE_HOME=str(real.directory))
-        for name, options in SERVICES.items():
+        for name, (image, placement) in SERVICES.items():
+            for node in real.nodes:
+                node.docker("tag", IMAGE, image)
             stack = f"--label={STACK_LABEL}={name.partition('_')[0]}"
-            real.create_service(name, stack, *options, command="while :; do echo request $((n=n+1)); sleep 2; done")
+            real.create_service(name, stack, placement, command=PROGRAM, image=image)
         swarm = DockerSwarm(real.context)
         trio.run(swarm.open)
         asyncio.run(draw(real, swarm))
