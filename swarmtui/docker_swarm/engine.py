@@ -82,6 +82,8 @@ class SwarmEngine:
             max_keepalive_connections=1,
             keepalive_expiry=STREAM_REUSE_S,
         )
+        # For `skips_queue`. While a stream is open, its pool keeps no idle connection, so a probe would connect twice.
+        self._probes = httpcore.AsyncConnectionPool(network_backend=self.dialer, keepalive_expiry=STREAM_REUSE_S)
 
     @property
     def dials(self) -> int:
@@ -91,12 +93,13 @@ class SwarmEngine:
     async def aclose(self) -> None:
         await self._requests.aclose()
         await self._streams.aclose()
+        await self._probes.aclose()
         if self.dialer.ssh:
             self.dialer.ssh.close()
 
     async def close_idle_connections(self) -> None:
         with trio.CancelScope(shield=True):
-            for connection in (*self._requests.connections, *self._streams.connections):
+            for connection in (*self._requests.connections, *self._streams.connections, *self._probes.connections):
                 if connection.is_idle():
                     await connection.aclose()
 
@@ -169,7 +172,9 @@ class SwarmEngine:
         url = f"http://docker{prefix}{quote(path, safe='/:@', errors='replace')}" + suffix
         limit_s = limit_s or self._time_limit_s(path)
         limits = {"write": limit_s, "pool": limit_s, "read": None if is_stream else limit_s}
-        pool = self._streams if is_stream or skips_queue else self._requests
+        pool = self._streams if is_stream else self._requests
+        if skips_queue:
+            pool = self._probes
         with self.translate_connection_errors():
             try:
                 async with pool.stream(
@@ -186,7 +191,7 @@ class SwarmEngine:
                 httpcore.ReadTimeout,
                 httpcore.WriteTimeout,
                 httpcore.ProtocolError,
-                httpcore.NetworkError,
+                httpcore.ReadError,
             ) as error:
                 if self.dialer.ssh and path == PING_ROUTE and isinstance(error, httpcore.ReadTimeout):
                     self.dialer.ssh.drop()

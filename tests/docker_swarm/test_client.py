@@ -200,3 +200,15 @@ async def test_streams_share_their_attempts_at_a_failing_context(fake_swarm, mon
         for _ in range(5):
             nursery.start_soon(fail_to_follow)
     assert failing.dials == 2
+
+
+@pytest.mark.slow
+async def test_a_probe_connects_only_once_while_a_stream_is_open(fake_swarm, monkeypatch):
+    """Otherwise the manager in use would lose each search on a slow link, although it works."""
+    monkeypatch.setattr(engine, "STREAM_REUSE_S", 1000)
+    async with connect("prod") as swarm, swarm.stream("/events"):
+        current = await swarm.verify()
+        earlier_dials = current.dials
+        await current.ping(skips_queue=True)
+        await current.fetch_cluster(skips_queue=True)
+        assert current.dials == earlier_dials + 1
