@@ -7,6 +7,7 @@ services, nodes, removal          the commands that change the swarm
 containers                        finds the container and the context for `exec`
 deploy/                           `stack deploy`
 moves                             the tasks that a change moves, and the volumes that stay behind
+paused_updates                    the warning that a change resumes a paused update
 confirmation, waiting             the prompt before a change, and the wait after it
 patching, docker_cli              write a change through the API, or through the docker command
 """
