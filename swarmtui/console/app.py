@@ -463,5 +463,7 @@ class ConsoleApp(ShareableApp):
         self._last_notification = Answer(0)
         if not run_console_command(self, self._key_context, words):
             return None
-        await self.wait_for_refresh()  # `save` runs only then
+        refreshed = asyncio.Event()
+        self.call_after_refresh(refreshed.set)  # `save` runs only then
+        await refreshed.wait()
         return self._last_notification

@@ -56,6 +56,7 @@ def test_a_bad_deploy_is_diagnosed_and_rolled_back_without_leaving_the_console(t
             terminal.type("\r", "HEALTHY")
             terminal.type("3:kv put a 91\r", "written as version", "━ Tasks")
             terminal.type("0:kv get a\r", "a is 91", "▸ n1")
+            terminal.type(":theme none && kv delete a; kv get a\r", "Results", "unknown theme", "a is 91")
             terminal.type(":logs worker\r", "━ Output: worker")
             terminal.type("q", "shop keeps running")
     finally:
