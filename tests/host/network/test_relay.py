@@ -9,7 +9,6 @@ import random
 import select
 import socket
 import struct
-import sys
 from collections.abc import AsyncIterator
 
 import attrs
@@ -21,12 +20,13 @@ from swarmtui.host.network.relay import CHUNK_BYTES, UNAFFECTED, ByteRelay
 from swarmtui.objects.traffic import Conditions, Delay
 from swarmtui.platforms.send_queue import has_undelivered_data, is_connected
 from swarmtui.util import loopback
+from tests.support.tiers import linux_only
 from tests.support.waiting import until, wait_for
 
 CUT = Conditions(is_cut=True)
 MEGABYTE = 1024 * 1024
 QUIET_S = 0.1  # long enough for a delivery on loopback
-linux_only = pytest.mark.skipif(sys.platform != "linux", reason="only Linux can ignore the packets of a connection")
+needs_send_queue = linux_only("its send queue, and data that stays readable after a reset")
 
 
 def delayed(delay_ms: float, jitter_ms: float = 0.0) -> Conditions:
@@ -116,7 +116,7 @@ async def test_the_clients_reset_reaches_the_server(relayed: Relayed) -> None:
     assert await read_until_reset(relayed.server) == b""
 
 
-@linux_only
+@needs_send_queue
 @pytest.mark.parametrize("conditions", [UNAFFECTED, delayed(5)])
 @pytest.mark.parametrize("is_client", [False, True])
 async def test_a_reply_arrives_although_its_sender_can_no_longer_be_written_to(relayed, conditions, is_client) -> None:
@@ -146,7 +146,7 @@ async def is_delivered_soon(stream: trio.SocketStream) -> bool:
     return False
 
 
-@linux_only
+@needs_send_queue
 async def test_a_reset_waits_for_a_slow_reader(relayed: Relayed) -> None:
     sent = await send_more_than_the_client_buffers(relayed)
     reset(relayed.server)
@@ -155,7 +155,7 @@ async def test_a_reset_waits_for_a_slow_reader(relayed: Relayed) -> None:
     assert await read_until_reset(relayed.client) == sent
 
 
-@linux_only
+@needs_send_queue
 async def test_a_reset_does_not_wait_forever_for_a_side_that_never_reads(relayed: Relayed, monkeypatch) -> None:
     monkeypatch.setattr("swarmtui.host.network.relay.LAST_DATA_S", QUIET_S)
     await send_more_than_the_client_buffers(relayed)
@@ -163,7 +163,7 @@ async def test_a_reset_does_not_wait_forever_for_a_side_that_never_reads(relayed
     await until(lambda: not is_connected(relayed.client.socket), "the reset")
 
 
-@linux_only
+@needs_send_queue
 async def test_the_relay_ends_once_both_sides_have_reset(relayed: Relayed, monkeypatch) -> None:
     monkeypatch.setattr("swarmtui.host.network.relay.LAST_DATA_S", math.inf)
     await send_more_than_the_client_buffers(relayed)
@@ -181,7 +181,7 @@ async def test_a_reset_does_not_wait_for_delayed_data_that_goes_the_other_way(re
         assert await read_until_reset(relayed.client) == b""
 
 
-@linux_only
+@needs_send_queue
 async def test_a_server_that_replies_and_resets_before_the_dial_returns_has_accepted(nursery) -> None:
     async def answer_at_once(listener: socket.socket) -> None:
         while not select.select([listener], [], [], 0)[0]:
@@ -277,7 +277,7 @@ async def test_a_sender_that_never_stops_is_stopped_by_tcp(relayed: Relayed, con
     assert blocked.cancelled_caught
 
 
-@linux_only
+@linux_only("ignoring the packets of a connection")
 @pytest.mark.slow
 async def test_a_keepalive_ends_a_connection_that_is_cut_and_the_server_learns_after_healing(relayed: Relayed) -> None:
     relayed.client.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)

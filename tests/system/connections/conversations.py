@@ -13,8 +13,9 @@ from tests.system.connections.peer import BACKLOG
 
 Steps = list[tuple]
 
-SMALL_SIZES = (1, 30, 1500, 20_000)  # these fit into the buffer of a side that does not read
-SIZES = (*SMALL_SIZES, 300_000, 3_000_000)
+SIZES = (1, 30, 1500, 20_000, 300_000, 3_000_000)
+# Docker's own proxy may lose the end of a reply to an unfinished upload, if TCP cannot send all of it at once.
+EARLY_REPLY_SIZES = (1, 30, 500, 1500)
 PAUSES_S = (0, 0, 0, 0.002, 0.03, 0.2)
 TURNS = (0, 0, 1, 1, 2, 4)
 BUSY_S = 8.0  # longer than a caller waits for a task that does not listen
@@ -67,7 +68,7 @@ def half_close_and_get_a_reset(rng: random.Random) -> tuple[Steps, Steps]:
 
 def interrupt(rng: random.Random) -> tuple[Steps, Steps]:
     """Reply in the middle of an upload. Closing a socket that has unread data resets the connection."""
-    reply = [("wait_for_data",), ("send", rng.choice(SMALL_SIZES)), ("wait_until_sent",)]
+    reply = [("wait_for_data",), ("send", rng.choice(EARLY_REPLY_SIZES)), ("wait_until_sent",)]
     return [("receive", rng.choice(SIZES)), *reply], [("send_until_refused",), ("receive_all",)]
 
 
