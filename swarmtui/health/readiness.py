@@ -15,7 +15,14 @@ from msgspec import Struct
 
 from swarmtui.health.troubles import Trouble, TroubleKind, exited_server_trouble, explain_delay
 from swarmtui.health.verdict import ServiceVerdict
-from swarmtui.objects.health import HEALTHY_AFTER_S, enabled_health_check, fails_health_check, is_paused, is_unhealthy
+from swarmtui.objects.health import (
+    enabled_health_check,
+    fails_health_check,
+    is_paused,
+    is_stable,
+    is_unhealthy,
+    seconds_in_state,
+)
 from swarmtui.objects.jobs import run_progress
 from swarmtui.objects.records import Task
 from swarmtui.objects.slots.account import SlotAccount
@@ -153,11 +160,6 @@ def has_exited_before_healthy(verdict: ServiceVerdict) -> bool:
     return any(not task.status.healthy_s for task in verdict.completed_tasks)
 
 
-def _is_steady(task: Task, now: float) -> bool:
-    """Whether a running task has passed its health check or, without one, has not exited at once."""
-    return enabled_health_check(task.spec.container_spec) is not None or not is_younger(task, HEALTHY_AFTER_S, now)
-
-
 def describe_replaced_script(verdict: ServiceVerdict, since: float) -> str:
     """Return a warning if a change replaced running tasks with ones that have all exited with code 0, or else "".
 
@@ -178,9 +180,8 @@ def is_younger(task: Task, age_s: float, now: float) -> bool:
 def _count_healthy(verdict: ServiceVerdict, now: float) -> int:
     """Count the slots whose current task is healthy, plus those that have ended without a failure."""
     running_tasks = [slot.serving for slot in verdict.slots if slot.serving is not None and slot.is_updated]
-    healthy_tasks = [
-        task for task in running_tasks if _is_steady(task, now) and not is_paused(task) and not is_unhealthy(task)
-    ]
+    stable_tasks = [task for task in running_tasks if is_stable(task.spec.container_spec, seconds_in_state(task, now))]
+    healthy_tasks = [task for task in stable_tasks if not is_paused(task) and not is_unhealthy(task)]
     return len(healthy_tasks) + verdict.convergence.ended - len(verdict.convergence.failures)
 
 

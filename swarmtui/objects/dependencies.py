@@ -18,7 +18,12 @@ from msgspec import Struct
 
 from swarmtui.objects.causes import cause_of, detail_of
 from swarmtui.objects.engine_options import volume_owners
-from swarmtui.objects.health import HEALTHY_AFTER_S, enabled_health_check, is_unhealthy
+from swarmtui.objects.health import (
+    enabled_health_check,
+    is_unhealthy,
+    seconds_in_state,
+    seconds_until_stable,
+)
 from swarmtui.objects.jobs import run_progress
 from swarmtui.objects.matching import matches_spec, predates_start
 from swarmtui.objects.records import Node, Service, Task
@@ -206,10 +211,7 @@ def _has_exited(task: Task) -> bool:
 def _seconds_until_healthy(task: Task, lookup: RecordLookup) -> float:
     if task.status.state is not TaskState.RUNNING or is_unhealthy(task) or not _is_alive(task, lookup):
         return math.inf
-    if enabled_health_check(task.spec.container_spec) is not None:
-        return 0.0  # A task with a health check becomes RUNNING only once it is healthy.
-    age_s = lookup.wall - task.status.timestamp
-    return max(0.0, HEALTHY_AFTER_S - age_s) if age_s >= 0 else 0.0  # A negative age means that the clock was set back.
+    return seconds_until_stable(task.spec.container_spec, seconds_in_state(task, lookup.wall))
 
 
 def _is_complete(service: Service, tasks: Iterable[Task]) -> bool:

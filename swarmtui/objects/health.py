@@ -85,6 +85,25 @@ def merge_health_checks(of_service: HealthConfig | None, of_image: HealthConfig 
     return _if_enabled(attrs.evolve(of_image or HealthConfig(), **set_fields))
 
 
+def seconds_until_stable(container: ContainerSpec, running_s: float) -> float:
+    """Return how much longer a task that has been RUNNING for `running_s` must run to count as healthy.
+
+    Even a program that exits at once runs briefly. But one with a health check is RUNNING only once it has passed.
+    """
+    if enabled_health_check(container) is not None:
+        return 0.0
+    return max(0.0, HEALTHY_AFTER_S - running_s)
+
+
+def is_stable(container: ContainerSpec, running_s: float) -> bool:
+    return seconds_until_stable(container, running_s) == 0
+
+
+def seconds_in_state(task: Task, now: float) -> float:
+    """Return the age of the task's status. A clock that was set back must not keep the task new for that long."""
+    return abs(now - task.status.timestamp)
+
+
 def is_unhealthy(task: Task) -> bool:
     """Whether the task is unhealthy but still running."""
     return not task.status.state.is_terminal and cause_of(task.status) in (TaskCause.CHECK_FAILED, TaskCause.OUTAGE)

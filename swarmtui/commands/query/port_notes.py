@@ -1,8 +1,8 @@
-"""Describes assigned and taken ports, and published ports that are not listening or have stalled connections."""
+"""Describes assigned and taken ports, and published ports that are not listening yet."""
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 
 from msgspec import Struct
 
@@ -10,12 +10,11 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.query.listings import format_number_range
 from swarmtui.commands.query.views import fetch
-from swarmtui.health.ports import needs_taken_port, port_trouble_text, silent_port_trouble
+from swarmtui.health.ports import needs_taken_port, silent_port_trouble
 from swarmtui.objects.addresses import fixed_process_ports, slot_ports
 from swarmtui.objects.records import Task
 from swarmtui.objects.slots.lifecycle import is_running
 from swarmtui.platforms import sock_diag
-from swarmtui.util.errors import ExpectedError
 from swarmtui.wire.host_calls import HostReport, SilentPort
 
 
@@ -40,11 +39,9 @@ class TakenPort(Struct, frozen=True):
 
     @property
     def note(self) -> str:
-        """What the user should know. A server such as Vite moves to another port, so its `$PORT` would mislead."""
+        """What to say if the port is not needed. A server such as Vite moves to another, so its `$PORT` misleads."""
         port = self.port
         text = silent_port_trouble(port).text
-        if self.is_needed:
-            return text
         if self.other_ports:
             numbers = ", ".join(map(str, self.other_ports))
             return f"{port.task} listens on port {numbers}; its $PORT ({port.port}) belongs to {port.holder}"
@@ -76,24 +73,6 @@ def _possibly_open_ports(ports: Sequence[int]) -> Sequence[int]:
     return [port for port in ports if port in listening]
 
 
-def show_taken_ports(context: Context, taken_ports: Iterable[TakenPort]) -> None:
-    for taken in taken_ports:
-        context.out.show(Note(taken.note))
-
-
 def pending_ports(report: HostReport) -> list[int]:
     """Return the published ports that are not listening yet but have no error."""
     return [entry.port for entry in report.published if not (entry.listening or entry.trouble or entry.is_killed)]
-
-
-async def show_port_problems(context: Context, ports: Collection[int]) -> None:
-    """Print a note for each of these ports that has a problem, unless the host process is unreachable."""
-    if not ports:
-        return
-    try:
-        report = await context.cluster.host.report()
-    except ExpectedError:
-        return
-    for entry in report.published:
-        if entry.port in ports and entry.trouble:
-            context.out.show(Note(port_trouble_text(entry)))

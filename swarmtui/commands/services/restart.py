@@ -16,6 +16,7 @@ from swarmtui.commands.query.targets import as_command_errors, find_service
 from swarmtui.commands.query.views import fetch
 from swarmtui.commands.resources.piped_env import refresh_piped_env
 from swarmtui.commands.waiting.dependencies import wait_for_one_shots
+from swarmtui.commands.waiting.ending import AwaitedService
 from swarmtui.commands.waiting.services import wait_for_changed_services, wait_for_services
 from swarmtui.objects.compose_containers import is_compose_container
 from swarmtui.objects.dependencies import dependency_graph, starting_order, topological_groups
@@ -83,9 +84,9 @@ class Restarts:
         self._restarted_names.add(service.name)
         self._context.out.show(Line(service.name))
 
-    async def wait(self) -> None:
+    async def wait(self) -> list[AwaitedService]:
         """Wait for the restarted services and the dependents that restart too. Raises CommandFailed if one fails."""
-        await self._wait_for_written()
+        awaited = await self._wait_for_written()
         graph = dependency_graph(service.spec for service in self._postponed.values())
         for group in topological_groups(self._postponed, graph):
             await self._wait_for_rerun_one_shots(group)
@@ -96,17 +97,20 @@ class Restarts:
                     with as_command_errors():
                         refuse_if_kept_down(tables, service, self._context.wall())
                     await self._write(service)
-            await self._wait_for_written()
+            awaited += await self._wait_for_written()
+        return awaited
 
-    async def _wait_for_written(self) -> None:
+    async def _wait_for_written(self) -> list[AwaitedService]:
         written = self._written
         self._written = []
-        if written:
-            await wait_for_changed_services(self._context, written)
-            # The leader does not run an ended dependent again, so its last result says nothing about this restart.
-            tables = await fetch(self._context, "service")
-            services = [service for service in tables.services if service.id not in self._ended_ids]
-            await wait_for_services(self._context, _restarted_dependents(written, services), until_updated=True)
+        if not written:
+            return []
+        awaited = await wait_for_changed_services(self._context, written)
+        # The leader does not run an ended dependent again, so its last result says nothing about this restart.
+        tables = await fetch(self._context, "service")
+        services = [service for service in tables.services if service.id not in self._ended_ids]
+        awaited += await wait_for_services(self._context, _restarted_dependents(written, services), until_updated=True)
+        return awaited
 
     async def _wait_for_rerun_one_shots(self, names: Sequence[str]) -> None:
         """Wait for the migrations that these services need, because one that has just failed may fail again."""

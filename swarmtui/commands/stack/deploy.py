@@ -9,16 +9,14 @@ from swarmtui.commands.apply.inputs import ApplyRequest, Verb
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.errors import CommandFailed, SomeFailed
 from swarmtui.commands.framework.output import Note
-from swarmtui.commands.query.problems import describe_stack
-from swarmtui.commands.query.views import fetch, tables_from_records
+from swarmtui.commands.query.views import fetch
 from swarmtui.commands.resources.data_rules import find_changed_volume_names, record_data_rules
 from swarmtui.commands.resources.network_check import find_network_problem, with_cluster_networks
 from swarmtui.commands.resources.secrets import withhold_secret_variables
 from swarmtui.commands.resources.volume_check import find_declared_volume_problems
 from swarmtui.commands.stack.files import read_stack_file
+from swarmtui.commands.waiting.ending import AwaitedService, end_wait
 from swarmtui.commands.waiting.services import wait_for_services
-from swarmtui.health.polled_facts import polled_facts
-from swarmtui.health.problems import find_problems
 from swarmtui.health.troubles import find_rollback_since
 from swarmtui.objects.dependencies import dependency_graph, topological_groups
 from swarmtui.project.cluster_file import ClusterFile
@@ -51,32 +49,24 @@ async def deploy(context: Context, arguments: Arguments) -> None:
     if rejections.count:
         raise SomeFailed(1)
     if not arguments.get_flag("detach"):
-        await _wait_for_deploy(context, file, started_at, quiet=arguments.get_flag("quiet"))
-        await _show_problems(context, stack, file)
+        awaited = await _wait_for_deploy(context, file, started_at, quiet=arguments.get_flag("quiet"))
+        await end_wait(context, awaited, stack=stack)
 
 
-async def _wait_for_deploy(context: Context, file: ClusterFile, started_at: float, *, quiet: bool) -> None:
+async def _wait_for_deploy(
+    context: Context, file: ClusterFile, started_at: float, *, quiet: bool
+) -> list[AwaitedService]:
     tables = await fetch(context, "service")
     services = {service.name: service for service in tables.services}
     groups = topological_groups(file.services, dependency_graph(file.services.values()))
     names = [name for group in groups for name in group]
     deployed = [services[name] for name in names if name in services]
     awaited = {service.id: service for service in deployed if not service.schedule}
-    await wait_for_services(context, list(awaited.values()), quiet=quiet, until_updated=True)
+    converged = await wait_for_services(context, list(awaited.values()), quiet=quiet, until_updated=True)
     for service in (await fetch(context, "service")).services:  # check for a rollback during the wait
         if service.id not in awaited:
             continue
         if trouble := find_rollback_since(service, started_at):
             raise CommandFailed(str(trouble))
-
-
-async def _show_problems(context: Context, stack: str, file: ClusterFile) -> None:
-    """End with the problems of the cluster and of the stack's services, if there are any. They fail no deploy."""
-    status, records, host = await context.cluster.status_with_sources()
-    tables = tables_from_records(records) if records else await fetch(context, "service", "task", "node")
-    verdicts = [verdict for verdict in tables.verdicts() if verdict.service.name in file.services]
-    problems = find_problems(polled_facts(status, tables.nodes, verdicts, host, context.wall()))
-    for problem in problems:
-        context.out.show(Note(str(problem)))
-    if problems:
-        context.out.show(Note(describe_stack(stack, problems)))
+    scheduled = [AwaitedService(service.name) for service in deployed if service.schedule]
+    return [*converged, *scheduled]

@@ -6,8 +6,7 @@ from swarmtui.commands.framework.docker_text import counted
 from swarmtui.commands.framework.output import Line, Note, Output, cluster_line
 from swarmtui.commands.query.problems import result_fields
 from swarmtui.commands.waiting.cluster import HealthOutcome
-from swarmtui.health.headline import headline
-from swarmtui.health.ports import silent_port_trouble
+from swarmtui.commands.waiting.ending import describe_optional_port, describe_success
 from swarmtui.health.problems import Problem, ProblemKind
 from swarmtui.health.status import is_node_ready
 from swarmtui.objects.states import TaskState
@@ -16,9 +15,7 @@ from swarmtui.objects.states import TaskState
 def show_result(out: Output, outcome: HealthOutcome, rejected_count: int) -> None:
     """Show each problem as a failure if it fails `up`, and else as a note. `rejected_count` changes were rejected."""
     for port in outcome.optional_ports:
-        trouble = silent_port_trouble(port)
-        advice = "" if port.unreachable_address else f"; if something should be, {trouble.see}"
-        out.show(Note(trouble.text + advice))
+        out.show(Note(describe_optional_port(port)))
     for problem in outcome.problems:
         if not _is_told_by_failure(problem, outcome):
             out.show(Note(str(problem)))
@@ -64,8 +61,4 @@ def _describe_outcome(outcome: HealthOutcome, rejected_count: int) -> str:
         return "is running, but some changes were not applied"
     if outcome.lost_nodes:
         return "is running, but not on all nodes"
-    if outcome.problems:
-        return f"is up, but not healthy ({headline(outcome.problems)})"
-    if names := [port.service for port in outcome.optional_ports]:
-        return f"is up, but no port of {', '.join(names)} is open"
-    return "is up"
+    return describe_success("is up", outcome.problems, outcome.optional_ports)

@@ -9,7 +9,6 @@ from __future__ import annotations
 import secrets
 from collections.abc import Awaitable, Callable, Collection, Mapping
 from contextlib import suppress
-from functools import partial
 
 import trio
 from msgspec.structs import replace
@@ -50,6 +49,7 @@ from swarmtui.commands.services.finished_services import services_to_skip
 from swarmtui.commands.services.restart import Restarts, spec_for_restart
 from swarmtui.commands.verbs.faults import FOR
 from swarmtui.commands.waiting.all_services import for_all_services, in_dependency_order
+from swarmtui.commands.waiting.ending import AwaitedService, end_wait
 from swarmtui.commands.waiting.nodes import wait_until_started
 from swarmtui.commands.waiting.services import wait_for_changed_services
 from swarmtui.commands.waiting.stop_start import (
@@ -86,6 +86,7 @@ async def _apply_action(context: Context, arguments: Arguments, action: PowerAct
     else:
         view = await _fetch_full_view(context)
     restarts = Restarts(context)
+    awaited: list[AwaitedService] = []
     skipped: Collection[str] = ()
     if not words and view is not None and action in _START_ACTIONS:
         skipped = services_to_skip(context, view)
@@ -111,16 +112,23 @@ async def _apply_action(context: Context, arguments: Arguments, action: PowerAct
                 raise WrongUsage(f"stop --for applies only to nodes; {target.name} is a {target.kind}")
             # Restarting a stopped scheduled job also runs it at once. Without names, only resume its schedule.
             target_action = "start" if action == "restart" and not words else action
-            apply = partial(_apply_to_service_or_task, context, view, target, target_action, skipped, for_s)
+
+            async def apply() -> None:
+                awaited.extend(await _apply_to_service_or_task(context, view, target, target_action, skipped, for_s))
+
             await stop_with_timeout(context, timeout_s, apply, target.id)
         context.out.show(Line(target.name))
+
+    async def finish() -> None:
+        awaited.extend(await restarts.wait())
+        await end_wait(context, awaited)
 
     if words:
         has_order = action in ("stop", *_START_ACTIONS)
         ordered = in_dependency_order(words, action, view) if view is not None and has_order else words
-        await for_each(context, ordered, apply_to_target, afterwards=restarts.wait)
+        await for_each(context, ordered, apply_to_target, afterwards=finish)
     else:
-        await for_all_services(context, action, apply_to_target, skipped=skipped, afterwards=restarts.wait)
+        await for_all_services(context, action, apply_to_target, skipped=skipped, afterwards=finish)
 
 
 async def _fetch_full_view(context: Context) -> TargetView:
@@ -155,7 +163,7 @@ async def _apply_to_service_or_task(
     action: PowerAction,
     skipped: Collection[str],
     for_s: float | None,
-) -> None:
+) -> list[AwaitedService]:
     """Carry out the action as `cluster.host.power` does, and then wait for its effect.
 
     `skipped` names the finished services that must not be started along the way. After `for_s`, the action is undone.
@@ -180,13 +188,14 @@ async def _apply_to_service_or_task(
         case Start(service, is_restart=False) if service.stopped and service.schedule:
             pass  # a stopped scheduled job only resumes its schedule
         case Start() | Revive() if written is not None:
-            await wait_for_changed_services(context, [written])
+            return await wait_for_changed_services(context, [written])
         case Revive(service) if is_coming_up(service, view, context.wall()):  # an earlier command started it
-            await wait_for_changed_services(context, [service])
+            return await wait_for_changed_services(context, [service])
         case Revive(service) if not any(map(has_process, current_tasks(view, service))):
             raise CommandFailed(why_no_task_runs(view, target, context.wall()))
         case RestartTask(task):
-            await wait_until_replaced(context, task)
+            return await wait_until_replaced(context, task)
+    return []
 
 
 async def run_kill(context: Context, arguments: Arguments) -> None:

@@ -32,6 +32,7 @@ from swarmtui.commands.query.pretty import pretty_secret_or_config
 from swarmtui.commands.query.views import fetch_for_listing
 from swarmtui.commands.resources.secrets import read_value, value_store
 from swarmtui.commands.verbs.service import CONTINUES_IN_BACKGROUND, DETACH
+from swarmtui.commands.waiting.ending import end_wait
 from swarmtui.commands.waiting.services import wait_for_services
 from swarmtui.objects.records import Config, Secret, Service
 from swarmtui.objects.secret_references import (
@@ -85,7 +86,8 @@ async def run_update(kind: str, context: Context, arguments: Arguments) -> None:
         services = await value_store(context, kind).update(arguments.get_text("name"), value)
     context.out.show(Line(arguments.get_text("name")))
     if services and not arguments.get(DETACH):
-        await wait_for_services(context, services, quiet=arguments.get_flag("quiet"), until_updated=True)
+        awaited = await wait_for_services(context, services, quiet=arguments.get_flag("quiet"), until_updated=True)
+        await end_wait(context, awaited)
 
 
 async def run_ls(kind: str, context: Context, arguments: Arguments) -> None:

@@ -49,6 +49,7 @@ from swarmtui.commands.resources.port_choice import choose_publishers, with_chos
 from swarmtui.commands.services.renew import change_and_renew
 from swarmtui.commands.services.spec_change import change_spec
 from swarmtui.commands.verbs.service_listings import SERVICES
+from swarmtui.commands.waiting.ending import end_wait
 from swarmtui.commands.waiting.services import wait_for_changed_services, wait_for_services
 from swarmtui.objects.constraints import spelling_warnings
 from swarmtui.objects.identifiers import random_service_name
@@ -93,7 +94,8 @@ async def run_create(context: Context, arguments: Arguments) -> None:
     service = await create_service(context.cluster, with_secret_and_config_ids(spec))
     context.out.show(Line(service.id, "ID"))
     if not arguments.get_flag("detach"):
-        await wait_for_services(context, [service], quiet=arguments.get_flag("quiet"))
+        awaited = await wait_for_services(context, [service], quiet=arguments.get_flag("quiet"))
+        await end_wait(context, awaited)
 
 
 def _service_inputs(context: Context) -> ServiceInputs:
@@ -163,7 +165,8 @@ async def run_rollback(context: Context, arguments: Arguments) -> None:
 
 async def _wait_for_update(context: Context, arguments: Arguments, service: Service) -> None:
     if not arguments.get_flag("detach"):
-        await wait_for_changed_services(context, [service], quiet=arguments.get_flag("quiet"))
+        awaited = await wait_for_changed_services(context, [service], quiet=arguments.get_flag("quiet"))
+        await end_wait(context, awaited)
 
 
 async def run_scale(context: Context, arguments: Arguments) -> None:
@@ -183,7 +186,8 @@ async def run_scale(context: Context, arguments: Arguments) -> None:
 
 async def _wait_unless_detached(context: Context, arguments: Arguments, services: list[Service]) -> None:
     if not arguments.get(DETACH):
-        await wait_for_changed_services(context, services)
+        awaited = await wait_for_changed_services(context, services)
+        await end_wait(context, awaited)
 
 
 async def run_rm(context: Context, arguments: Arguments) -> None:

@@ -1,8 +1,7 @@
 """Implements the wait of `up`, which ends when the cluster is healthy or part of it has definitely failed.
 
 The cluster is healthy when every node is ready, every task is running and stable, and every published port is
-listening. A task is stable after HEALTHY_AFTER_S, because even a program that exits at once runs briefly. A one-shot
-service that others depend on, such as a migration, must have completed.
+listening. A one-shot service that others depend on, such as a migration, must have completed.
 
 The wait ends early if a service fails for good, is in a crash loop, or cannot bind its port. Only the services of the
 cluster file count; problems of other services are shown as notes.
@@ -11,13 +10,11 @@ cluster file count; problems of other services are shown as notes.
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
-from contextlib import suppress
 from pathlib import Path
 
 import attrs
 import trio
 from msgspec import Struct
-from msgspec.structs import replace
 
 from swarmtui.client.status import ClusterStatus, NodeStatus
 from swarmtui.commands.framework.command import Context
@@ -25,27 +22,28 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Failure, Note, ProgressLine
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.progress.starting import UpProgress, nodes_line, service_line, trouble_line
-from swarmtui.commands.query.port_notes import pending_ports, show_taken_ports
-from swarmtui.commands.query.views import TableSnapshot, fetch, tables_from_records
+from swarmtui.commands.query.port_notes import pending_ports
+from swarmtui.commands.waiting.cluster_poll import ClusterPoll, complete_poll
 from swarmtui.commands.waiting.dependencies import is_any_service_running, unfinished_one_shots
 from swarmtui.commands.waiting.env_notes import outdated_env_notes
 from swarmtui.commands.waiting.jobs import next_run_text
-from swarmtui.commands.waiting.polling import Poller
+from swarmtui.commands.waiting.polling import NewExits, Poller, ReadyTimer
 from swarmtui.commands.waiting.ports import PortWait
 from swarmtui.commands.waiting.startup import OFF, explain_lost_node, fail_if_cluster_stopped, is_retryable
 from swarmtui.commands.waiting.stop_start import start_lost_services
 from swarmtui.datadir.markers.shell_variables import withheld_names
 from swarmtui.health.obstacles import diagnose_unmet
-from swarmtui.health.polled_facts import polled_facts
 from swarmtui.health.ports import silent_port_trouble, unbound_port_troubles
-from swarmtui.health.problems import Problem, find_problems
+from swarmtui.health.problems import Problem
 from swarmtui.health.readiness import UP, describe_progress, describe_replaced_script, is_fatal, why_not_ready
 from swarmtui.health.slot_progress import SlotMark
-from swarmtui.health.status import is_node_ready, with_counts
+from swarmtui.health.status import is_node_ready
 from swarmtui.health.troubles import Trouble, TroubleKind, find_rollback_since, worst_first
 from swarmtui.health.verdict import ServiceVerdict
 from swarmtui.objects.dependencies import RecordLookup, make_lookup, why_not_running
-from swarmtui.objects.health import HEALTHY_AFTER_S, enabled_health_check
+from swarmtui.objects.health import (
+    is_stable,
+)
 from swarmtui.objects.jobs import job_status_of
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.slots.crash_loops import list_exits, recent_crash_loop
@@ -56,6 +54,7 @@ from swarmtui.wire.host_calls import HostReport, NodePower, SilentPort
 
 PORT_TAKEN_TIMEOUT_S = 1.5  # the port's holder may be exiting, and the host retries every second
 PROGRAM_FINDS_PORT_TAKEN = "already in use"  # the system's text for EADDRINUSE, found in a program's last output
+_RECOVERABLE_KINDS = (TroubleKind.CRASHING, TroubleKind.NOT_STARTING)
 
 
 class HealthOutcome(Struct, frozen=True):
@@ -99,8 +98,20 @@ class _ServiceState(Struct, frozen=True):
         return list_exits(self.verdict.slots)
 
 
-def _service_state(verdict: ServiceVerdict, lookup: RecordLookup, one_shots: Collection[str]) -> _ServiceState:
-    return _ServiceState(verdict, lookup, verdict.service.name in one_shots)
+class _Observation(Struct, frozen=True):
+    """What one poll means for `up`."""
+
+    poll: ClusterPoll
+    report: HostReport
+    states: Sequence[_ServiceState]  # of the awaited services
+    lookup: RecordLookup
+    one_shots: Collection[str]  # the names of those that have yet to complete
+    unready_nodes: frozenset[str]
+    lost_nodes: Mapping[str, str]  # why each will not become ready, by name
+
+    @property
+    def tasks(self) -> list[Task]:
+        return [task for state in self.states for task in state.tasks]
 
 
 @attrs.define
@@ -121,18 +132,17 @@ class HealthWait:
     _began_at: float = attrs.field(
         init=False, default=attrs.Factory(lambda self: self._context.wall(), takes_self=True)
     )
-    _healthy_since: float | None = None  # since when there has been no reason to wait, by trio's clock
+    _ready_timer: ReadyTimer = attrs.field(factory=ReadyTimer, init=False)
     _port_wait: PortWait = attrs.field(init=False)
     # When each trouble with a published port was first seen, keyed by its text.
     _port_trouble_since: dict[str, float] = attrs.field(factory=dict, init=False)
-    _ports: Sequence[tuple[str, int]] = attrs.field(default=(), init=False)  # (service name, published port)
-    _services_with_taken_port: frozenset[str] = attrs.field(default=frozenset(), init=False)  # by name
-    _earlier_exit_ids: set[str] | None = attrs.field(default=None, init=False)  # the tasks that exited before this wait
+    _new_exits: NewExits = attrs.field(init=False)
     _restarted_services: set[str] = attrs.field(factory=set, init=False)  # by name
 
     def __attrs_post_init__(self) -> None:
         self._poller = Poller(allows_slow_starts=self._options.allows_slow_starts)
         self._port_wait = PortWait(self._context)
+        self._new_exits = NewExits(self._began_at)
 
     async def wait(self, *, has_written: bool = True) -> HealthOutcome:
         """Poll until there is an outcome.
@@ -150,11 +160,10 @@ class HealthWait:
                 self.reasons = [str(error)]
                 outcome = None
             if outcome is not None:
-                self._report_port_holders(outcome.troubles)
                 return outcome
             await self._poller.pause()
 
-    def _report_port_holders(self, troubles: Sequence[Trouble]) -> None:
+    def _report_port_holders(self, seen: _Observation, troubles: Sequence[Trouble]) -> None:
         """For each service that is in trouble because its port is taken, say which process holds the port.
 
         The host finds that out when it publishes the port. A program that binds the port itself says so in its output.
@@ -162,120 +171,84 @@ class HealthWait:
         troubled = {trouble.service for trouble in troubles}
         crashed = (trouble for trouble in troubles if trouble.kind is not TroubleKind.UNREACHABLE)
         lacking_port = {trouble.service for trouble in crashed if PROGRAM_FINDS_PORT_TAKEN in trouble.text.lower()}
-        lacking_port |= troubled & self._services_with_taken_port
+        lacking_port |= troubled & {port.service for port in seen.report.published if port.is_taken}
         seen_taken = [taken for taken in self._port_wait.taken if taken.port.service in troubled]
         for taken in seen_taken:
             self._context.out.show(Note(silent_port_trouble(taken.port).text))
         lacking_port -= {taken.port.service for taken in seen_taken}
-        for name, port in self._ports:
-            if name not in lacking_port:
-                continue
+        services = (service for service in seen.poll.tables.services if service.name in lacking_port)
+        ports = (port.published_port for service in services for port in service.spec.endpoint_spec.ports)
+        for port in ports:
             if holder := self._context.machine.describe_port_holder(port):
                 self._context.out.show(Note(f"port {port} is taken by {holder}"))
 
     async def _poll(self) -> HealthOutcome | None:
         """Poll once. Return the outcome, or None to keep waiting."""
-        context = self._context
-        status = records = report = None
-        with suppress(ExpectedError):
-            status, records, report = await context.cluster.status_with_sources()
-        if status is None or status.leader is None or not status.quorum.held:
-            fail_if_cluster_stopped(context)
-            self.reasons = ["no leader"]
-            self._healthy_since = None
-            self._progress.show_cluster_starting("no leader")
+        seen = await self._observe()
+        if seen is None:
+            self._record_lack_of_leader()
             return None
-        # The status waits only briefly for the host's report and the records. On a busy machine they may be missing.
-        report = report or await context.cluster.host.report()
-        if records:
-            tables = tables_from_records(records)
-        else:
-            tables = await fetch(context, "service", "task", "node")
-            status = with_counts(status, tables.nodes, tables.services, tables.tasks)
+        if await self._start_lost_services(seen.states):
+            return None
+        self._record_progress(seen)
+        troubles = self._find_troubles(seen)
+        if fatal := (*self._fatal_troubles(troubles, seen.states), *_stopped_one_shot_troubles(seen)):
+            return self._end_early(seen, fatal)
+        if reasons := await self._reasons_to_wait(seen, troubles):
+            self.reasons = [*reasons, *seen.lost_nodes.values()]
+            self._show_progress(seen, ())
+            return None
+        self.reasons = []
+        return self._end(seen, [trouble for trouble in troubles if trouble.kind not in _RECOVERABLE_KINDS])
+
+    async def _observe(self) -> _Observation | None:
+        """Read the cluster's state, or return None if it has no leader."""
+        cluster = self._context.cluster
+        try:
+            status, records, report = await cluster.status_with_sources()
+        except ExpectedError:
+            return None
+        if status.leader is None or not status.quorum.held:
+            return None
+        report = report or await cluster.host.report()  # the status waits only briefly for it
+        poll = await complete_poll(self._context, status, records)
+        tables = poll.tables
         if tables.frozen:  # a task that has exited would still seem to run
             raise CommandFailed(f"the tasks' states are not known: {tables.frozen}")
-
-        self._ports = [
-            (service.name, port.published_port)
-            for service in tables.services
-            for port in service.spec.endpoint_spec.ports
-        ]
-        self._services_with_taken_port = frozenset(port.service for port in report.published if port.is_taken)
-        now = context.wall()
-        unready = {node.name for node in status.nodes if not is_node_ready(node)}
-        lookup = make_lookup(tables.services, tables.tasks, tables.nodes, now)
+        lookup = make_lookup(tables.services, tables.tasks, tables.nodes, poll.time)
         one_shots = unfinished_one_shots(filter(self._is_awaited, tables.services), lookup)
-        all_states = [_service_state(verdict, lookup, one_shots) for verdict in tables.verdicts()]
-        states = [state for state in all_states if self._is_awaited(state.service)]
-        if await self._start_lost_services(states):
-            return None
-        all_tasks = [task for state in states for task in state.tasks]
-        self._poller.observe(
-            all_tasks, status.leader, frozenset(unready), is_one_shot_running=is_any_service_running(one_shots, lookup)
-        )
+        verdicts = (verdict for verdict in poll.verdicts if self._is_awaited(verdict.service))
+        states = [_ServiceState(verdict, lookup, verdict.service.name in one_shots) for verdict in verdicts]
+        unready = frozenset(node.name for node in poll.status.nodes if not is_node_ready(node))
+        powers = (power for power in report.nodes if power.name in unready)
+        why_lost = {power.name: explain_lost_node(power, report, poll.time) for power in powers}
+        lost_nodes = {name: reason for name, reason in why_lost.items() if reason}
+        return _Observation(poll, report, states, lookup, one_shots, unready, lost_nodes)
+
+    def _record_lack_of_leader(self) -> None:
+        fail_if_cluster_stopped(self._context)
+        self.reasons = ["no leader"]
+        self._ready_timer.observe(is_ready=False)
+        self._progress.show_cluster_starting("no leader")
+
+    def _record_progress(self, seen: _Observation) -> None:
+        is_running = is_any_service_running(seen.one_shots, seen.lookup)
+        self._poller.observe(seen.tasks, seen.poll.status.leader, seen.unready_nodes, is_one_shot_running=is_running)
         self._on_progress(self._poller.progress_at)
 
-        why_lost = {node.name: explain_lost_node(node, report, now) for node in report.nodes if node.name in unready}
-        lost_nodes = {name: reason for name, reason in why_lost.items() if reason}
-        troubles = self._find_troubles(states, tables, report)
-        nodes = nodes_line(len(status.nodes) - len(unready), len(lost_nodes), len(status.nodes))
-        stopped = (state.service for state in all_states if state.must_complete and state.service.stopped)
-        incomplete = filter(None, (diagnose_unmet(service, lookup, tables.nodes) for service in stopped))
-        if fatal := (*self._fatal_troubles(troubles, states), *incomplete):
-            self._show_progress(nodes, states, fatal)
-            problems = self._list_problems(status, tables, all_states, report, fatal)
-            return HealthOutcome(status, problems, lost_nodes, fatal)
+    def _end_early(self, seen: _Observation, fatal: Sequence[Trouble]) -> HealthOutcome:
+        self._show_progress(seen, fatal)
+        self._report_port_holders(seen, fatal)
+        return HealthOutcome(seen.poll.status, seen.poll.list_problems(seen.report, fatal), seen.lost_nodes, fatal)
 
-        waiting = self._reasons_to_wait(status, report, states, [name for name in unready if not why_lost.get(name)])
-        recoverable = [
-            trouble for trouble in troubles if trouble.kind in (TroubleKind.CRASHING, TroubleKind.NOT_STARTING)
-        ]
-        crashed_names = (trouble.service for trouble in recoverable if trouble.kind is TroubleKind.CRASHING)
-        waiting += [f"{name} crashed recently and is being monitored" for name in crashed_names]
-        if waiting:
-            self._healthy_since = None
-        is_stable = not waiting and self._is_stable(states)
-        if is_stable:
-            waiting = await self._reasons_to_wait_for_ports(states, report)
-            is_stable = not waiting
-        if waiting:
-            self.reasons = [*waiting, *lost_nodes.values()]
-        elif is_stable:
-            self.reasons = []
-        else:
-            self.reasons = ["tasks are not stable yet"]
-        lasting = tuple(trouble for trouble in troubles if trouble not in recoverable)
-        self._show_progress(nodes, states, lasting if is_stable else ())
-        if not is_stable:
-            return None
-
-        self._show_outdated_env_notes(tables)
-        self._show_exit_notes(all_tasks)
-        for service in tables.services:
-            if job_status_of(service).next_at:
-                context.out.show(Note(next_run_text(service)))
-        show_taken_ports(context, (taken for taken in self._port_wait.taken if not taken.is_needed))
-        for state in states:
-            for text in _notes_on_success(state.verdict, self._began_at, now):
-                context.out.show(Note(text))
-        report = attrs.evolve(report, silent_ports=(*self._port_wait.silent_ports, *report.silent_ports))
-        problems = self._list_problems(status, tables, all_states, report, lasting)
-        subjects = {problem.subject for problem in problems}
-        optional_ports = [port for port in self._port_wait.optional_ports if port.service not in subjects]
-        return HealthOutcome(status, problems, lost_nodes, lasting, optional_ports)
-
-    def _list_problems(
-        self,
-        status: ClusterStatus,
-        tables: TableSnapshot,
-        states: Sequence[_ServiceState],
-        report: HostReport,
-        failures: Sequence[Trouble],
-    ) -> Sequence[Problem]:
-        """List the problems. Only the wait knows some of its `failures`, such as a rollback."""
-        facts = polled_facts(status, tables.nodes, [state.verdict for state in states], report, self._context.wall())
-        troubles = {(trouble.service, trouble.kind): trouble for trouble in (*facts.troubles, *failures)}
-        return find_problems(replace(facts, troubles=list(troubles.values())))
+    def _end(self, seen: _Observation, lasting: Sequence[Trouble]) -> HealthOutcome:
+        self._show_progress(seen, lasting)
+        for text in self._final_notes(seen):
+            self._context.out.show(Note(text))
+        self._report_port_holders(seen, lasting)
+        problems = seen.poll.list_problems(self._port_wait.with_findings(seen.report), lasting)
+        optional_ports = self._port_wait.optional_ports(problems)
+        return HealthOutcome(seen.poll.status, problems, seen.lost_nodes, lasting, optional_ports)
 
     async def _start_lost_services(self, states: Sequence[_ServiceState]) -> bool:
         """Start each service once whose node reports only now that its tasks have died. Return whether one started."""
@@ -291,28 +264,23 @@ class HealthWait:
     def _is_selected(self, name: str) -> bool:
         return self._services is None or name in self._services
 
-    def _find_troubles(
-        self, states: Sequence[_ServiceState], tables: TableSnapshot, report: HostReport
-    ) -> tuple[Trouble, ...]:
-        now = self._context.wall()
-        troubles = [state.verdict.trouble(now) for state in states]
-        if self._earlier_exit_ids is None:
-            self._earlier_exit_ids = {
-                task_exit.task_id for state in states for task_exit in state.exits if task_exit.at < self._began_at
-            }
-        troubles += [find_rollback_since(state.service, self._began_at) for state in states]
-        troubles += self._lasting_port_troubles(unbound_port_troubles(report, tables.services))
+    def _find_troubles(self, seen: _Observation) -> tuple[Trouble, ...]:
+        troubles = [state.verdict.trouble(seen.poll.time) for state in seen.states]
+        troubles += [find_rollback_since(state.service, self._began_at) for state in seen.states]
+        troubles += self._lasting_port_troubles(unbound_port_troubles(seen.report, seen.poll.tables.services))
         return worst_first([trouble for trouble in troubles if trouble is not None])
 
     def _fatal_troubles(self, troubles: Sequence[Trouble], states: Sequence[_ServiceState]) -> Iterator[Trouble]:
         """Yield the troubles that end the wait at once. A port that cannot be published is always one."""
         by_name = {state.service.name: state for state in states}
+        exit_times = {task_exit.task_id: task_exit.at for state in states for task_exit in state.exits}
+        new_exit_ids = self._new_exits.observe(exit_times)
         for trouble in troubles:
             if trouble.kind is TroubleKind.UNREACHABLE:
                 yield trouble
                 continue
             state = by_name[trouble.service]
-            has_new_exit = any(task_exit.task_id not in (self._earlier_exit_ids or ()) for task_exit in state.exits)
+            has_new_exit = any(task_exit.task_id in new_exit_ids for task_exit in state.exits)
             if is_fatal(trouble, state.verdict, UP, has_new_exit=has_new_exit):
                 yield trouble
 
@@ -330,15 +298,31 @@ class HealthWait:
             if now - self._port_trouble_since.get(trouble.text, now) >= PORT_TAKEN_TIMEOUT_S
         ]
 
-    def _reasons_to_wait(
-        self, status: ClusterStatus, report: HostReport, states: Sequence[_ServiceState], nodes: Collection[str]
-    ) -> list[str]:
-        """Describe everything that is not ready yet. `nodes` names the unready nodes that may still become ready."""
+    async def _reasons_to_wait(self, seen: _Observation, troubles: Sequence[Trouble]) -> list[str]:
+        """Say why the wait goes on. The tasks must first be ready, then be stable, and then have time to listen."""
+        reasons = self._describe_unready(seen)
+        crashed_names = (trouble.service for trouble in troubles if trouble.kind is TroubleKind.CRASHING)
+        reasons += [f"{name} crashed recently and is being monitored" for name in crashed_names]
+        self._ready_timer.observe(is_ready=not reasons)
+        if reasons:
+            return reasons
+        if not all(self._is_stable(task) for task in seen.tasks if task.status.state is TaskState.RUNNING):
+            return ["tasks are not stable yet"]
+        await self._port_wait.poll([state.verdict for state in seen.states], seen.report)
+        if self._port_wait.is_observing:
+            self._on_progress(trio.current_time())
+        return self._port_wait.reasons
+
+    def _describe_unready(self, seen: _Observation) -> list[str]:
+        """Describe everything that is not ready yet, but may still become so."""
+        status = seen.poll.status
+        report = seen.report
+        nodes = seen.unready_nodes.difference(seen.lost_nodes)
         powers = {node.name: node for node in report.nodes}
         unready = (node for node in status.nodes if node.name in nodes)
         waiting = [f"{node.name} is {_why_not_ready(node, powers.get(node.name))}" for node in unready]
         lacks_nodes = bool(waiting)  # a task that fits no node may then still be placed
-        for state in states:
+        for state in seen.states:
             verdict = state.verdict
             is_ready = not why_not_ready(verdict, UP, self._context.wall(), must_complete=state.must_complete)
             if not is_ready or (lacks_nodes and verdict.convergence.stuck):
@@ -348,30 +332,14 @@ class HealthWait:
         waiting += [f"port {port} is not listening yet" for port in pending_ports(report)]
         return [*waiting, *self._port_trouble_since]
 
-    async def _reasons_to_wait_for_ports(self, states: Sequence[_ServiceState], report: HostReport) -> list[str]:
-        """Return a reason to wait for each task that may still begin to listen on its port."""
-        await self._port_wait.poll([state.verdict for state in states], report)
-        if self._port_wait.is_observing:
-            self._on_progress(trio.current_time())
-        reasons = [f"{silent.task} is not listening on port {silent.port} yet" for silent in self._port_wait.awaited]
-        return reasons + [f"{name} does not answer on its port" for name in self._port_wait.reloading_services]
+    def _is_stable(self, task: Task) -> bool:
+        age_s = self._context.wall() - task.status.timestamp
+        return is_stable(task.spec.container_spec, max(age_s, self._ready_timer.ready_s))
 
-    def _is_stable(self, states: Sequence[_ServiceState]) -> bool:
-        """Whether everything has been running for HEALTHY_AFTER_S. Tasks with a health check are stable at once.
-
-        The time is measured on both the wall clock and the monotonic clock, because the wall clock can be set back.
-        """
-        now = trio.current_time()
-        wall = self._context.wall()
-        if self._healthy_since is None:
-            self._healthy_since = now
-        running = (task for state in states for task in state.tasks if task.status.state is TaskState.RUNNING)
-        statuses = [task.status for task in running if enabled_health_check(task.spec.container_spec) is None]
-        ages = [wall - status.timestamp for status in statuses]
-        return now - self._healthy_since >= HEALTHY_AFTER_S or all(age >= HEALTHY_AFTER_S for age in ages)
-
-    def _show_progress(self, nodes: ProgressLine, states: Sequence[_ServiceState], troubles: Sequence[Trouble]) -> None:
-        lines = {state.service.name: self._progress_line(state) for state in states if not state.service.stopped}
+    def _show_progress(self, seen: _Observation, troubles: Sequence[Trouble]) -> None:
+        node_count = len(seen.poll.status.nodes)
+        nodes = nodes_line(node_count - len(seen.unready_nodes), len(seen.lost_nodes), node_count)
+        lines = {state.service.name: self._progress_line(state) for state in seen.states if not state.service.stopped}
         # The worst trouble comes first, so reverse them to let it overwrite the service's others.
         lines |= {trouble.service: trouble_line(trouble) for trouble in reversed(troubles)}
         self._progress.update(nodes, lines.values())
@@ -391,17 +359,24 @@ class HealthWait:
             quiet_pull=quiet,
         )
 
-    def _show_outdated_env_notes(self, tables: TableSnapshot) -> None:
+    def _final_notes(self, seen: _Observation) -> Iterator[str]:
+        tables = seen.poll.tables
         withheld = withheld_names(self._context.cluster.directory)
-        for text in outdated_env_notes(self._env_file, tables.services, tables.tasks_by_service(), withheld):
-            self._context.out.show(Note(text))
-
-    def _show_exit_notes(self, tasks: Sequence[Task]) -> None:
-        """Show the error of each task that has completed with one during this wait."""
-        for task in tasks:
+        yield from outdated_env_notes(self._env_file, tables.services, tables.tasks_by_service(), withheld)
+        for task in seen.tasks:
             status = task.status
             if status.state is TaskState.COMPLETE and status.error and status.timestamp >= self._began_at:
-                self._context.out.show(Note(f"{task.name} exited: {status.error}"))
+                yield f"{task.name} exited: {status.error}"
+        yield from (next_run_text(service) for service in tables.services if job_status_of(service).next_at)
+        yield from self._port_wait.notes
+        for state in seen.states:
+            yield from _notes_on_success(state.verdict, self._began_at, seen.poll.time)
+
+
+def _stopped_one_shot_troubles(seen: _Observation) -> Iterator[Trouble]:
+    tables = seen.poll.tables
+    stopped = (service for service in tables.services if service.name in seen.one_shots and service.stopped)
+    return filter(None, (diagnose_unmet(service, seen.lookup, tables.nodes) for service in stopped))
 
 
 def _notes_on_success(verdict: ServiceVerdict, began: float, now: float) -> Iterator[str]:

@@ -5,8 +5,9 @@ A wait fails after a period without progress, not after a fixed time, because a 
 
 from __future__ import annotations
 
+import math
 from collections import defaultdict
-from collections.abc import Hashable, Iterable, Sequence
+from collections.abc import Hashable, Iterable, Mapping, Sequence
 
 import trio
 
@@ -26,6 +27,45 @@ STALL_TIMEOUT_S = 60.0  # how long to wait without any progress
 IMAGE_CHECK_S = 900.0  # time allowed for an image's built-in health check, whose settings are unknown
 
 
+class NewExits:
+    """Tells the exits during a wait from earlier ones, whose cause the command may just have fixed.
+
+    An exit is earlier if the first poll has it, and it happened before the Unix time `since`. Times are compared only
+    then, because the clock may be set back.
+    """
+
+    def __init__(self, since: float = math.inf) -> None:
+        self._since = since
+        self._earlier_ids: set[str] | None = None
+
+    def observe(self, exit_times: Mapping[str, float]) -> set[str]:
+        """Take a poll's exits, by task ID, and return the IDs of those that are not earlier."""
+        if self._earlier_ids is None:
+            self._earlier_ids = {task_id for task_id, time in exit_times.items() if time < self._since}
+        return exit_times.keys() - self._earlier_ids
+
+
+class ReadyTimer:
+    """Measures for how long every poll has found the tasks ready. Unlike the wall clock, it cannot be set back."""
+
+    def __init__(self) -> None:
+        self._ready_since: float | None = None
+
+    def observe(self, *, is_ready: bool) -> None:
+        if not is_ready:
+            self._ready_since = None
+        elif self._ready_since is None:
+            self._ready_since = trio.current_time()
+
+    @property
+    def is_ready(self) -> bool:
+        return self._ready_since is not None
+
+    @property
+    def ready_s(self) -> float:
+        return 0.0 if self._ready_since is None else trio.current_time() - self._ready_since
+
+
 class Poller:
     """An endless `async for` loop that pauses between iterations and tracks when tasks last made progress.
 
@@ -40,8 +80,8 @@ class Poller:
         self._has_polled = False
         self._last_snapshot: frozenset[Hashable] = frozenset()
         self._slow_until: dict[tuple[str, TaskState], float] = {}  # until when each task may stay in its state
-        self._earlier_exit_ids: set[str] | None = None  # the IDs of the tasks that had exited at the first poll
-        self._exit_ids_by_slot: defaultdict[str, set[str]] = defaultdict(set)  # those that exited later
+        self._new_exits = NewExits()
+        self._exit_ids_by_slot: defaultdict[str, set[str]] = defaultdict(set)  # of the new exits
 
     def __aiter__(self) -> Poller:
         return self
@@ -77,10 +117,9 @@ class Poller:
     def _without_failing_slots(self, tasks: Sequence[Task]) -> list[Task]:
         """Record the new exits, and drop the slots that keep exiting, whose restarts would look like progress."""
         exited = [task for task in tasks if unrequested_exit(task) is not None]
-        if self._earlier_exit_ids is None:
-            self._earlier_exit_ids = {task.id for task in exited}
+        new_ids = self._new_exits.observe({task.id: task.status.timestamp for task in exited})
         for task in exited:
-            if task.id not in self._earlier_exit_ids:
+            if task.id in new_ids:
                 self._exit_ids_by_slot[task.name].add(task.id)
         failing = {name for name, ids in self._exit_ids_by_slot.items() if len(ids) >= EXITS_MIN}
         return [task for task in tasks if task.name not in failing]

@@ -1,7 +1,7 @@
 """Waits for services to converge.
 
 Docker's CLI watches a converged service for five more seconds (docker/cli, cli/command/service/progress). One second is
-enough here to notice a program that exits at once.
+enough here to notice a program that exits at once. A local command passes what its waits return to `end_wait`.
 """
 
 from __future__ import annotations
@@ -12,20 +12,23 @@ from collections.abc import Sequence
 import trio
 from msgspec.structs import replace
 
+from swarmtui.client.task_ports import is_sent_connections
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note, WaitProgress
-from swarmtui.commands.query.port_notes import find_taken_ports, show_port_problems, show_taken_ports
 from swarmtui.commands.query.views import fetch
 from swarmtui.commands.waiting.dependencies import observe_with_dependencies, wait_for_one_shots
+from swarmtui.commands.waiting.ending import AwaitedService
 from swarmtui.commands.waiting.jobs import wait_for_job
-from swarmtui.commands.waiting.polling import STALL_TIMEOUT_S, STUCK_S, Poller
+from swarmtui.commands.waiting.polling import STALL_TIMEOUT_S, STUCK_S, NewExits, Poller, ReadyTimer
 from swarmtui.health.convergence import Convergence
 from swarmtui.health.readiness import CHANGE, describe_replaced_script, is_fatal, why_not_ready
 from swarmtui.health.troubles import explain_delay, paused_update_trouble, stuck_advice
 from swarmtui.health.verdict import ServiceVerdict, judge_service
 from swarmtui.objects.dependencies import make_lookup, names_to_complete, why_not_running
-from swarmtui.objects.health import HEALTHY_AFTER_S, enabled_health_check
+from swarmtui.objects.health import (
+    is_stable,
+)
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.slots.crash_loops import list_exits
@@ -34,24 +37,30 @@ from swarmtui.objects.updates import active_update_config, current_update, is_au
 
 async def wait_for_services(
     context: Context, services: Sequence[Service], *, quiet: bool = False, until_updated: bool = False
-) -> None:
+) -> list[AwaitedService]:
     """Show progress until each service has run as specified for HEALTHY_AFTER_S, or has exited for good.
 
     With `until_updated`, also wait until the managers finish the update. Cancelling the wait does not affect the
     cluster. Raises CommandFailed if tasks fail for good or in a loop, if an update is paused or rolled back, or if
     progress stalls.
     """
+    awaited = []
     for service in services:
         outcome = UpdateOutcome(service.version)
-        await wait_for_service(context, service.id, outcome, quiet=quiet, until_updated=until_updated)
+        awaited.append(await wait_for_service(context, service.id, outcome, quiet=quiet, until_updated=until_updated))
     if len(services) > 1:
         await wait_for_one_shots(context, [service.id for service in services], quiet=quiet)
+    return awaited
 
 
-async def wait_for_changed_services(context: Context, written: Sequence[Service], *, quiet: bool = False) -> None:
+async def wait_for_changed_services(
+    context: Context, written: Sequence[Service], *, quiet: bool = False
+) -> list[AwaitedService]:
     """Wait for services that this command has just written, until their updates are over. See `wait_for_services`."""
-    for service in written:
+    return [
         await wait_for_service(context, service.id, UpdateOutcome(service.version), quiet=quiet, until_updated=True)
+        for service in written
+    ]
 
 
 async def wait_for_service(
@@ -63,18 +72,18 @@ async def wait_for_service(
     until_updated: bool,
     stall_timeout_s: float = STALL_TIMEOUT_S,
     slot: str = "",
-) -> None:
+) -> AwaitedService:
     """Wait for one service. With a `slot`, such as `web.1`, other replicas that have failed for good are no error."""
     wait = _ServiceWait(outcome, until_updated, stall_timeout_s)
     only_service_id = service_id
-    async for _ in wait.poller:
+    while True:
         tables = await fetch(context, "service", "task", "node", service_id=only_service_id)
         service = next((service for service in tables.services if service.id == service_id), None)
         if service is None:
             raise CommandFailed(f"service {service_id[:12]} was removed before it converged")
         if service.is_job:
             await wait_for_job(context, service, quiet=quiet)
-            return
+            return AwaitedService(service.name)
         if only_service_id and service.spec.depends_on:  # the tasks of its dependencies are needed too
             only_service_id = ""
             tables = await fetch(context, "service", "task", "node")
@@ -94,19 +103,31 @@ async def wait_for_service(
         progress = _build_progress(service, convergence, done, wait.has_converged, tables.why_stale, wait_reason)
         if done and convergence.running and not quiet and await _must_complete(context, service):
             progress = replace(progress, text=f"{service.name} is running, and has not completed yet")
+        if done:
+            return _conclude(context, verdict, outcome, None if quiet else progress)
         if not quiet:
             context.out.show(progress)
-        if done:
-            _raise_if_failed(service, convergence, outcome)
-            for text in filter(
-                None, (convergence.no_node_note, describe_replaced_script(verdict, _changed_at(service)))
-            ):
-                context.out.show(Note(text))
-            show_taken_ports(context, find_taken_ports(context, tasks))
-            await show_port_problems(context, {port.published_port for port in service.spec.endpoint_spec.ports})
-            return
         observe_with_dependencies(wait.poller, service, tables, lookup)
         wait.fail_if_stalled(service, convergence, tables.why_stale or wait_reason)
+        await wait.poller.pause()
+
+
+def _conclude(
+    context: Context, verdict: ServiceVerdict, outcome: UpdateOutcome, progress: WaitProgress | None
+) -> AwaitedService:
+    """Show how the wait for a service has ended. Raises CommandFailed if its update or its tasks have failed."""
+    service = verdict.service
+    failure = outcome.rollback_message or verdict.convergence.failure_summary
+    is_local_server = context.connected_swarm is None and any(map(is_sent_connections, verdict.tasks))
+    awaits_ports = is_local_server and verdict.convergence.running > 0 and not failure
+    if progress is not None and not awaits_ports:
+        context.out.show(progress)
+    if failure:
+        raise CommandFailed(f"{service.name}: {failure}", advice=f"see: swarmtui service ps {service.name}")
+    notes = (verdict.convergence.no_node_note, describe_replaced_script(verdict, _changed_at(service)))
+    for text in filter(None, notes):
+        context.out.show(Note(text))
+    return AwaitedService(service.name, progress if awaits_ports else None)
 
 
 async def _must_complete(context: Context, service: Service) -> bool:
@@ -149,12 +170,12 @@ class _ServiceWait:
         self._until_updated = until_updated
         self._stall_timeout_s = stall_timeout_s
         self._last_unstuck_at = trio.current_time()  # the service is stuck while only unplaceable tasks are missing
-        self._steady_since: float | None = None  # since when the service has been ready without a break
-        self._earlier_exit_ids: set[str] | None = None  # of the tasks that had exited at the first poll
+        self._ready_timer = ReadyTimer()
+        self._new_exits = NewExits()
 
     @property
     def has_converged(self) -> bool:
-        return self._steady_since is not None
+        return self._ready_timer.is_ready
 
     @property
     def _awaits_update(self) -> bool:
@@ -162,26 +183,17 @@ class _ServiceWait:
 
     def fail_if_tasks_failed(self, verdict: ServiceVerdict, now: float) -> None:
         """Raise CommandFailed if the tasks cannot recover."""
-        exited_ids = {task_exit.task_id for task_exit in list_exits(verdict.slots)}
-        if self._earlier_exit_ids is None:
-            self._earlier_exit_ids = exited_ids
+        new_ids = self._new_exits.observe({task_exit.task_id: task_exit.at for task_exit in list_exits(verdict.slots)})
         trouble = verdict.trouble(now)
-        if trouble is not None and is_fatal(
-            trouble, verdict, CHANGE, has_new_exit=bool(exited_ids - self._earlier_exit_ids)
-        ):
+        if trouble is not None and is_fatal(trouble, verdict, CHANGE, has_new_exit=bool(new_ids)):
             raise CommandFailed(trouble.text, advice=trouble.see)
 
     def is_done(self, service: Service, convergence: Convergence, is_ready: bool) -> bool:
         """Record whether the service is ready now, and return whether it has been ready for long enough."""
-        now = trio.current_time()
-        if not is_ready:
-            self._steady_since = None
+        self._ready_timer.observe(is_ready=is_ready)
+        if not is_ready or self._awaits_update:
             return False
-        self._steady_since = self._steady_since or now
-        # Tasks that have passed a health check are stable at once.
-        is_checked = enabled_health_check(service.spec.task_template.container_spec) is not None
-        steady_s = 0.0 if is_checked or not convergence.wanted else HEALTHY_AFTER_S
-        return now - self._steady_since >= steady_s and not self._awaits_update
+        return not convergence.wanted or is_stable(service.spec.task_template.container_spec, self._ready_timer.ready_s)
 
     def fail_if_stalled(self, service: Service, convergence: Convergence, wait_reason: str) -> None:
         """Raise CommandFailed if nothing has changed for too long. Tasks that no node can run get only STUCK_S."""
@@ -223,11 +235,6 @@ def _expected_pause_s(service: Service) -> float:
 
 def _restarted_or_updated(service: Service) -> str:
     return "restarted" if is_plain_restart(service) else "updated"
-
-
-def _raise_if_failed(service: Service, convergence: Convergence, outcome: UpdateOutcome) -> None:
-    if why := outcome.rollback_message or convergence.failure_summary:
-        raise CommandFailed(f"{service.name}: {why}", advice=f"see: swarmtui service ps {service.name}")
 
 
 def _build_progress(

@@ -18,6 +18,7 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.query.targets import has_process
 from swarmtui.commands.query.views import fetch
+from swarmtui.commands.waiting.ending import AwaitedService
 from swarmtui.commands.waiting.polling import Poller
 from swarmtui.commands.waiting.services import UpdateOutcome, wait_for_service
 from swarmtui.health.verdict import ServiceVerdict
@@ -83,7 +84,7 @@ async def stops_in_time(context: Context, service_id: str, spec: TaskSpec) -> bo
     return False
 
 
-async def wait_until_replaced(context: Context, task: Task) -> None:
+async def wait_until_replaced(context: Context, task: Task) -> list[AwaitedService]:
     """Wait until a stopping task has a running replacement. Start one if the restart policy does not."""
     from swarmtui.client import power
 
@@ -100,7 +101,11 @@ async def wait_until_replaced(context: Context, task: Task) -> None:
         if service.id == task.service_id:
             revived = await power.revive_exited_replicas(context.cluster, service, only_slot=task.name)
             outcome = UpdateOutcome((revived or service).version)
-            await wait_for_service(context, service.id, outcome, quiet=False, until_updated=True, slot=task.name)
+            awaited = await wait_for_service(
+                context, service.id, outcome, quiet=False, until_updated=True, slot=task.name
+            )
+            return [awaited]
+    return []
 
 
 async def release_held_services(context: Context) -> None:

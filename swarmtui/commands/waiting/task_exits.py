@@ -13,6 +13,7 @@ from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.query.listings import task_display_name
 from swarmtui.commands.query.targets import has_process
 from swarmtui.commands.query.views import TableSnapshot, fetch
+from swarmtui.commands.waiting.polling import NewExits
 from swarmtui.objects.causes import was_lost_in_restart
 from swarmtui.objects.jobs import run_progress
 from swarmtui.objects.records import Task
@@ -31,7 +32,10 @@ class ExitWatcher:
     _options: UpOptions
     cannot_start: bool = attrs.field(default=False, init=False)  # set if the project did not become healthy
     _reported_task_ids: set[str] = attrs.field(factory=set, init=False)
-    _earlier_task_ids: set[str] | None = attrs.field(default=None, init=False)  # of those that ended before `since`
+    _new_exits: NewExits = attrs.field(init=False)
+
+    def __attrs_post_init__(self) -> None:
+        self._new_exits = NewExits(self._since)
 
     async def watch(self, context: Context) -> int:
         """Show each task exit. Return the exit code once an exit ends the command."""
@@ -87,10 +91,8 @@ class ExitWatcher:
     def _find_new_exits(self, tasks: Iterable[Task]) -> list[Task]:
         """Return the tasks that have exited during this command."""
         exited = [task for task in tasks if task.status.state in _EXITED_STATES]
-        if self._earlier_task_ids is None:  # Times are compared only once, because the clock may be set back.
-            self._earlier_task_ids = {task.id for task in exited if task.status.timestamp < self._since}
-        new_exits = (task for task in exited if task.id not in self._earlier_task_ids)
-        return [task for task in new_exits if not was_lost_in_restart(task.status)]
+        new_ids = self._new_exits.observe({task.id: task.status.timestamp for task in exited})
+        return [task for task in exited if task.id in new_ids and not was_lost_in_restart(task.status)]
 
     def _is_awaited_service_running(self, tables: TableSnapshot) -> bool:
         running = (task for task in tables.tasks if task.status.state is TaskState.RUNNING)

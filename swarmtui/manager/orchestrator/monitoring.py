@@ -13,7 +13,13 @@ from typing import Protocol
 import attrs
 
 from swarmtui.objects.dependencies import names_to_complete
-from swarmtui.objects.health import HEALTHY_AFTER_S, enabled_health_check, is_unhealthy
+from swarmtui.objects.health import (
+    HEALTHY_AFTER_S,
+    enabled_health_check,
+    is_stable,
+    is_unhealthy,
+    seconds_in_state,
+)
 from swarmtui.objects.matching import matches_spec
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Node, Service, Task
@@ -120,8 +126,7 @@ class Monitoring:
             return has_kept_running(task)
         if task.status.state is not TaskState.RUNNING:
             return False
-        is_checked = enabled_health_check(task.spec.container_spec) is not None
-        return is_checked or abs(self.wall - task.status.timestamp) >= HEALTHY_AFTER_S
+        return is_stable(task.spec.container_spec, seconds_in_state(task, self.wall))
 
     @cached_property
     def _is_server(self) -> bool:

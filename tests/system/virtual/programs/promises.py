@@ -12,6 +12,7 @@ from tests.system.virtual.commands import Result
 from tests.system.virtual.programs.behaviours import ERROR, MISSING_PROGRAM, Application, Run
 from tests.system.virtual.programs.cases import Case
 from tests.system.virtual.programs.deployment import NODES, Deployment
+from tests.system.virtual.programs.last_lines import check_last_line
 from tests.system.virtual.world import World
 
 REPORT_DELAY_S = 0.5  # no command can know yet of what happened this recently
@@ -80,6 +81,12 @@ class Judge:
         working = self._slots_that_work(version, grace_s=REPORT_DELAY_S)
         wanted = 1 if self._case.is_job and line.startswith("up") else self._wanted  # `up` does not wait for a job
         assert len(working) >= wanted, f"`{line}` succeeded, but version {version} works only in {working}: {said}"
+
+    async def check_next_status(self, line: str, result: Result) -> None:
+        """The command's last line agrees with `status`, unless a process has started or ended in between."""
+        status = json.loads(await self._world.must("status --format json"))
+        if self._is_quiet():
+            check_last_line(line, result, status, self._deployment.name)
 
     def check_cost(self, old_runs: list[Run], result: Result) -> None:
         """A version that never works ends only as many old processes as the update's settings allow."""

@@ -49,6 +49,7 @@ class Scenario:
     async def _run_and_check(self, line: str, version: str) -> Result:
         result = await self._run(line)
         self._judge.check_result(line, result, version)
+        await self._judge.check_next_status(line, result)
         return result
 
     async def _settle(self) -> None:
@@ -115,7 +116,9 @@ class Scenario:
             version = TESTED
             await self._remove_cause()
             line = self._command_that_retries()
-        self._judge.check_recovered(line, await self._run(line), version)
+        result = await self._run(line)
+        self._judge.check_recovered(line, result, version)
+        await self._judge.check_next_status(line, result)
         await self._world.until(lambda: self._judge.has_reached(version), RECOVERY_S, f"version {version} everywhere")
         await self._judge.check_reports()
 

@@ -1,35 +1,48 @@
 """Simulated servers, and an observer that compares our verdict with what their callers get and which nodes run.
 
-The observer imports no code of the product.
+The observer uses no code of the product to find out what works.
 """
 
 from __future__ import annotations
 
 import json
+from collections.abc import AsyncIterator, Callable
+from contextlib import asynccontextmanager
 
 import trio
 
+from tests.system.virtual.programs.console import open_console
+from tests.system.virtual.programs.last_lines import check_last_line
 from tests.system.virtual.tasks import TaskProcess
 from tests.system.virtual.world import World
 
 PORT = 5000  # the first of a Procfile
 OTHER_PORT = 5173
+ASSIGNED_PORT = -1  # stands for each task's own `$PORT`
 BIND_ATTEMPTS = 5  # a second apart, as gunicorn makes them
 SETTLED_S = 40.0
+CONSOLE_DELAY_S = 3.0
 
 
 class Servers:
-    """Runs `sh server.sh HABIT`. A server listens on PORT. Its habit says what it does if that port is taken."""
+    """Runs `sh server.sh HABIT`. The habit says whether a server listens on PORT, and what it does if that is taken."""
 
     def __init__(self, world: World) -> None:
         self._world = world
         self.is_broken = False  # while this is set, a server's process runs without listening, as a reloader does
         self.has_quit = False
+        self.start_s = 0.0  # how long a new process takes to start
+        self.quits_at_start = False  # whether it then exits with 0
         world.programs["server.sh"] = self._run
 
     async def _run(self, task: TaskProcess) -> int:
         habit = task.argv[1]
         port = OTHER_PORT if habit == "ignores-port" else PORT
+        if habit == "uses-assigned-port":
+            port = int(task.environment["PORT"])
+        await trio.sleep(self.start_s)
+        if self.quits_at_start:
+            return 0
         attempts = 0
         while not self.has_quit:
             if self._world.network.holder_of(port):
@@ -59,9 +72,11 @@ class Servers:
 
 
 class Observer:
-    """`port` is where callers expect `web`, if they do. `retired` names the nodes that the user does not need."""
+    """`port` is where callers expect `service`, if they do. `retired` names the nodes that the user does not need."""
 
-    def __init__(self, world: World, port: int | None = PORT) -> None:
+    def __init__(self, world: World, port: int | None = PORT, service: str = "web") -> None:
+        self._service = service
+        self._console_headline: Callable[[], str] | None = None
         self._world = world
         self.port = port
         self.retired: set[str] = set()
@@ -70,14 +85,41 @@ class Observer:
         """Return the names of the service and the nodes that do not work."""
         world = self._world
         names = {name for name, node in world.nodes.items() if not node.process.is_alive} - self.retired
-        servers = [task.process for task in world.running("web")]
-        if self.port and world.network.holder_of(self.port) not in servers:
-            names.add("web")
+        if self.port and not any(map(self._is_listening, world.running(self._service))):
+            names.add(self._service)
         return names
 
-    async def check_status(self) -> dict:
-        """Once the cluster has settled, `status` names exactly what does not work. Return its JSON."""
-        await trio.sleep(SETTLED_S)
+    def _is_listening(self, task: TaskProcess) -> bool:
+        port = int(task.environment["PORT"]) if self.port == ASSIGNED_PORT else self.port
+        return self._world.network.holder_of(port) is task.process
+
+    @asynccontextmanager
+    async def watching_console(self) -> AsyncIterator[None]:
+        """Keep one console open. Otherwise each check opens its own."""
+        async with open_console(self._world) as self._console_headline:
+            yield
+        self._console_headline = None
+
+    async def _read_console(self) -> str:
+        if self._console_headline is not None:
+            return self._console_headline()
+        async with open_console(self._world) as headline:
+            await trio.sleep(CONSOLE_DELAY_S)
+            return headline()
+
+    async def check_command(self, line: str) -> None:
+        """The command succeeds, and both its last line and the next `status` say whether callers are served."""
+        result = await self._world.run(line)
+        assert result.code == 0, result.error
+        failing = self.failing()
+        status = json.loads(await self._world.must("status --format json"))
+        check_last_line(line, result, status, self._service)
+        assert status["healthy"] == (not failing), f"{failing or 'nothing'} fails after `{line}`: {result.error}"
+
+    async def check_status(self, after_s: float = SETTLED_S) -> dict:
+        """Once the cluster has settled, `status` and the console name exactly what does not work. Return the JSON."""
+        await trio.sleep(after_s)
+        console_headline = await self._read_console()
         text = await self._world.must("status")
         failing = self.failing()
         assert (": HEALTHY" in text) == (not failing), f"{failing or 'nothing'} fails, but: {text}"
@@ -85,6 +127,7 @@ class Observer:
         assert status["healthy"] == (not failing)
         assert {problem["subject"] for problem in status["problems"]} == failing
         assert all(problem["cause"] and problem["next_step"] for problem in status["problems"])
+        assert console_headline == status["headline"], f"the console says {console_headline}, but: {text}"
         return status
 
     async def check_up(self, code: int = 0) -> str:

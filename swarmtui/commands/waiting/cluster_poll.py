@@ -1,0 +1,41 @@
+"""One look at a whole local cluster, from which a wait gets the same list of problems as `status`."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from msgspec import Struct
+from msgspec.structs import replace
+
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.query.views import TableSnapshot, fetch, tables_from_records
+from swarmtui.health.polled_facts import polled_facts
+from swarmtui.health.problems import Problem, find_problems
+from swarmtui.health.status import ClusterStatus, with_counts
+from swarmtui.health.troubles import Trouble
+from swarmtui.health.verdict import ServiceVerdict
+from swarmtui.wire.host_calls import HostReport
+from swarmtui.wire.node_calls import Records
+
+
+class ClusterPoll(Struct, frozen=True):
+    status: ClusterStatus
+    tables: TableSnapshot
+    verdicts: Sequence[ServiceVerdict]
+    time: float  # on the wall clock
+
+    def list_problems(self, host: HostReport | None, failures: Sequence[Trouble] = ()) -> Sequence[Problem]:
+        """List the problems. Only the wait knows some of its `failures`, such as a rollback."""
+        facts = polled_facts(self.status, self.tables.nodes, self.verdicts, host, self.time)
+        troubles = {(trouble.service, trouble.kind): trouble for trouble in (*facts.troubles, *failures)}
+        return find_problems(replace(facts, troubles=list(troubles.values()), is_host_silent=host is None))
+
+
+async def complete_poll(context: Context, status: ClusterStatus, records: Records | None) -> ClusterPoll:
+    """Judge the services. A status waits only briefly for its records, so on a busy machine they are fetched here."""
+    if records:
+        tables = tables_from_records(records)
+    else:
+        tables = await fetch(context, "service", "task", "node")
+        status = with_counts(status, tables.nodes, tables.services, tables.tasks)
+    return ClusterPoll(status, tables, tables.verdicts(), context.wall())

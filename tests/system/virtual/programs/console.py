@@ -1,0 +1,25 @@
+"""The console's real connection and model on the virtual cluster, without a screen."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import AsyncIterator, Callable
+from contextlib import asynccontextmanager
+
+import trio
+
+from swarmtui.client.discovery import read_manifest
+from swarmtui.console.live.cluster_link import ClusterLink
+from swarmtui.console.model.fold import Model
+from tests.system.virtual.world import World
+
+
+@asynccontextmanager
+async def open_console(world: World) -> AsyncIterator[Callable[[], str]]:
+    """Follow the cluster, and yield a function that returns the present headline."""
+    model = Model(read_manifest(world.cluster_directory))
+    link = ClusterLink(world.cluster_directory, role="observer")
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(link.observe, lambda observation: model.apply_observation(observation, time.time()))
+        yield lambda: str(model.snapshot(time.time()).headline)
+        nursery.cancel_scope.cancel()
