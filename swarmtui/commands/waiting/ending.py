@@ -127,4 +127,6 @@ def _concerns_services(problem: Problem, poll: ClusterPoll) -> bool:
     """Whether it is a problem of the polled services, or says why their state is not known."""
     if problem.kind is ProblemKind.QUORUM:
         return poll.tables.stale
+    if problem.kind is ProblemKind.NODE:
+        return not problem.subject  # the host, which alone knows the ports
     return problem.kind in (ProblemKind.STOPPING, *_KINDS_OF_SERVICES)

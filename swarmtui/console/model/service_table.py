@@ -122,7 +122,7 @@ class _ServiceEntry:
             return attrs.evolve(self._base_row, state=ServiceState.STOPPED, text="stopped with swarmtui down")
         # The cached row ignores the host and the time. So it does not suit a service about which the host may report a
         # problem, or one in a crash loop, which expires.
-        needs_host = host is not None and bool(self._base_row.ports or host.frozen_task_ids)
+        needs_host = host is not None and bool(self._base_row.ports or host.silent_ports or host.frozen_task_ids)
         if needs_host or find_crash_loop(self._slots_with_failures, now):
             return self._diagnosed_row(host, now)
         return self._row_without_crash_loop

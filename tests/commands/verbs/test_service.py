@@ -81,7 +81,9 @@ async def test_create_says_that_its_published_port_is_taken(run_command, cluster
     cluster.host.published = (PublishedPort(8080, "web", trouble=taken), PublishedPort(8081, "other", trouble=taken))
     out = await run_command("service create -q --name web -p 8080:auto -- sleep 100")
     assert [item.text for item in out.items if isinstance(item, Note)] == [
-        "port 8080 of web is not listening: Address already in use; tried again every second"
+        "port 8080 of web is not listening: Address already in use; tried again every second; "
+        "free it, or publish another one",
+        "done, but not healthy (web UNREACHABLE)",
     ]
 
 

@@ -21,7 +21,8 @@ OTHER_PORT = 5173
 ASSIGNED_PORT = -1  # stands for each task's own `$PORT`
 BIND_ATTEMPTS = 5  # a second apart, as gunicorn makes them
 SETTLED_S = 40.0
-CONSOLE_DELAY_S = 3.0
+CONSOLE_START_S = 1.0
+CONSOLE_DELAY_S = 3.0  # longer than an open console's pause between two polls of the host
 
 
 class Servers:
@@ -104,7 +105,7 @@ class Observer:
         if self._console_headline is not None:
             return self._console_headline()
         async with open_console(self._world) as headline:
-            await trio.sleep(CONSOLE_DELAY_S)
+            await trio.sleep(CONSOLE_START_S)
             return headline()
 
     async def check_command(self, line: str) -> None:

@@ -179,11 +179,22 @@ async def test_a_fault_during_the_time_to_listen_is_named_but_fails_nothing(worl
 
 
 @simulated
+async def test_a_frozen_host_is_named_but_fails_nothing(world):
+    await start_empty_cluster(world)
+    create = world.start(f"{CREATE} -- sleep infinity")
+    await trio.sleep(4)
+    world.hosts[world.cluster_directory].process.pause()
+    result = await create.wait()
+    assert result.code == 0
+    assert result.error.endswith("done, but not healthy (HOST SILENT)\n")
+
+
+@simulated
 async def test_the_time_to_listen_ends_before_the_consoles_time_limit(world, monkeypatch):
     await start_empty_cluster(world)
     await world.must(f"{CREATE} --replicas 0 -- sleep infinity")
     monkeypatch.setattr(captured_run, "COMMAND_TIMEOUT_S", 5.0)
     async with connect_to(world.cluster_directory) as cluster:
-        answer = await captured_run.run_captured(cluster, ["scale", "web=1"])
-    assert answer.code == 0
+        answer = await captured_run.run_captured(cluster, ["service", "scale", "web=1"])
+    assert answer.exit_code == 0
     assert "not known to be healthy" in answer.error

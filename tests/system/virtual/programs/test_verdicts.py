@@ -1,10 +1,11 @@
-"""`status` and `up` call a project healthy exactly if its callers are served and its nodes run."""
+"""`status`, `up` and the console call a project healthy exactly if its callers are served and its nodes run."""
 
 import json
 
 import pytest
 import trio
 
+from tests.system.virtual.programs.console import open_console
 from tests.system.virtual.programs.servers import OTHER_PORT, PORT, Observer, Servers
 from tests.system.virtual.world import simulated
 
@@ -36,6 +37,14 @@ async def test_a_server_that_stops_listening_is_reported_until_it_listens_again(
     servers.is_broken = False
     await observer.check_status()
     await observer.check_up()
+
+
+@simulated
+async def test_a_read_only_console_reports_a_silent_server_whose_port_variable_it_cannot_see(world):
+    write_project(world, "Procfile").is_broken = True
+    await world.must("up -d")
+    async with open_console(world, "observer") as headline:
+        await world.until(lambda: headline() == "web NOT ANSWERING", 20, "the headline")
 
 
 @simulated
@@ -83,7 +92,7 @@ async def test_a_restart_does_not_make_a_broken_server_healthy(world, file, has_
     await world.must("up -d")
     servers.is_broken = True
     await Observer(world).check_status()
-    await world.must("restart web")
+    await Observer(world).check_command("restart web")
     assert (await world.must("status")).startswith("shop: web NOT ANSWERING")
 
 
@@ -95,11 +104,13 @@ async def test_the_replacement_of_a_broken_server_gets_time_to_listen(world, fil
     servers.is_broken = True
     await world.must("up -d")
     await Observer(world).check_status()
-    await world.must("restart web")
+    restart = world.start("restart web")
+    await trio.sleep(2)
     running = world.start(command)
     await trio.sleep(3)
     servers.is_broken = False
     assert verdict in (await running.wait()).out
+    assert "not healthy" not in (await restart.wait()).error
 
 
 @simulated
