@@ -21,11 +21,12 @@ OUTAGE_MAX_S = 120.0  # an election usually takes Docker 10 to 30 s, and sometim
 PULL_STALL_TIMEOUT_S = 600.0  # Docker reports no progress while it pulls an image
 
 
-async def retry_through_outages(context: Context, wait: Callable[[], Awaitable[None]]) -> None:
+async def retry_through_outages(context: Context, wait: Callable[[], Awaitable[object]]) -> None:
     """Run `wait`, restarting it after each outage. Raises ChangeUnconfirmed if an outage lasts too long."""
     while True:
         try:
-            return await wait()
+            await wait()
+            return
         except (NoSwarmLeader, SwarmUnreachable) as error:
             context.out.show(Note(f"{error}; still waiting"))
             if not await _wait_for_recovery(context):
