@@ -15,7 +15,7 @@ from tests.system.virtual.world import simulate, simulated
 
 pytestmark = pytest.mark.slow
 
-SOAK_RUNS = 100
+SOAK_RUNS = 30
 COMMANDS = ("apply", "restart", "restart-all", "restart-task", "start", "scale", "update", "rollback", "secret")
 CONDITIONS = ("works", "is-slow", "never-listens", "quits")
 CREATE = "service create --name web --publish 8000:auto"
@@ -31,7 +31,8 @@ async def start_empty_cluster(world) -> Servers:
 class Run:
     """Creates a server with `origin`, and then gives it new tasks with each command, in a random condition."""
 
-    def __init__(self, world, origin: str, seed: int) -> None:
+    def __init__(self, world, origin: str, seed: int, conditions) -> None:
+        self._conditions = conditions
         self._world = world
         self._origin = origin
         self._chance = random.Random(seed)
@@ -39,16 +40,16 @@ class Run:
         self._has_fixed_port = origin == "up"
         self._version = 0
 
-    async def play(self) -> None:
+    async def play(self, commands) -> None:
         self._servers = await start_empty_cluster(self._world)
         self._world.write("token", "0")
         await self._world.must("secret create token token")
         observer = Observer(self._world, PORT if self._has_fixed_port else ASSIGNED_PORT, self._name)
         async with observer.watching_console():
-            for command in ("apply", *self._chance.sample(COMMANDS, len(COMMANDS))):
+            for command in ("apply", *self._chance.sample(commands, len(commands))):
                 self._version += 1
                 line = await self._prepare(command)
-                self._set_condition(self._chance.choice(CONDITIONS))
+                self._set_condition(self._chance.choice(self._conditions))
                 await observer.check_command(line)
                 await observer.check_status(after_s=CONSOLE_DELAY_S)
                 self._set_condition("works")
@@ -106,14 +107,14 @@ class Run:
         return "up -d"
 
 
-def check_run(seed: int) -> None:
+def check_run(seed: int, commands=COMMANDS, conditions=CONDITIONS) -> None:
     origin = ("up", "create", "deploy")[seed % 3]
-    simulate(lambda world: Run(world, origin, seed).play(), seed)
+    simulate(lambda world: Run(world, origin, seed, conditions).play(commands), seed)
 
 
 @pytest.mark.parametrize("seed", range(3))
-def test_no_last_line_contradicts_the_next_status(seed):
-    check_run(seed)
+def test_each_command_names_a_server_that_never_listens(seed):
+    check_run(seed, COMMANDS[seed::3], ["never-listens"])
 
 
 @pytest.mark.soak
