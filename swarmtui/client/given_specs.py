@@ -48,7 +48,7 @@ def _with_tuples(part: Any) -> Any:
 
 def _as_tuple(field_name: str, value: object) -> tuple[Any, ...]:
     if field_name == "env" and isinstance(value, Mapping):
-        return as_variables(field_name, value)
+        return tuple(name if setting is None else f"{name}={setting}" for name, setting in value.items())
     if not isinstance(value, Iterable) or (value and isinstance(value, str | Mapping)):
         raise wrong_type(field_name, "a list or tuple", value)
     return tuple(map(_with_tuples, value))

@@ -34,6 +34,11 @@ async def test_a_dict_of_variables_keeps_its_values(cluster):
     assert (program.env, program.pre_stop[0].env) == (("SIZE=2",), ("A=b",))
 
 
+async def test_none_in_a_dict_of_variables_is_a_name_without_a_value(cluster):
+    await cluster.services.create("web", spec=web(env={"A": None, "B": "", "C": 0}))
+    assert (await stored_program(cluster)).env == ("A", "B=", "C=0")
+
+
 @pytest.mark.parametrize(
     ("spec", "error", "message"),
     [
