@@ -6,6 +6,7 @@ import pytest
 import trio.testing
 
 from swarmtui.commands.teaching.catalogue import find_lesson
+from swarmtui.host.answers import CallHandlers
 from swarmtui.lessons.syllabus import ORDER
 from tests.lessons.samples import exercise_with
 from tests.lessons.virtual_lesson import OPEN, SOLVED, virtual_lesson
@@ -185,3 +186,20 @@ async def test_a_lesson_says_what_it_needs_and_goes_on_once_it_has_that(world: W
         await world.must("raft transfer n1")
         await world.until(lambda: sitting.outcome, 10, "the step to run")
         assert (player.variables["kv.colour"], player.needs) == ("blue", ())
+
+
+@simulated
+async def test_an_exercise_goes_on_when_a_busy_host_answers_late(world: World, monkeypatch):
+    report = CallHandlers._report
+
+    async def late_report(answers):
+        await trio.sleep(1.5)
+        return await report(answers)
+
+    async with virtual_lesson(world, "spare-managers") as sitting:
+        kill_two, heal_and_demote, _ = sitting.lesson.steps
+        monkeypatch.setattr(CallHandlers, "_report", late_report)
+        sitting.begin(kill_two)
+        assert await sitting.verdict_on(["kill n4 n5"]) == SOLVED
+        await sitting.player.play(heal_and_demote, sitting.cluster)
+        assert sitting.player.variables["raft.voters"] == "4"

@@ -14,7 +14,7 @@ from swarmtui.client.errors import ClientError
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.request_log import RequestLog, latest_for_a_key
 from swarmtui.commands.teaching.node_values import NodeValues
-from swarmtui.commands.teaching.readings import Readings
+from swarmtui.commands.teaching.readings import HOST_TIMEOUT_S, Readings
 from swarmtui.commands.teaching.visitor import Visitor
 from swarmtui.lessons.lesson import LessonStep, Statement, split_client
 from swarmtui.lessons.needs import describe_needs
@@ -113,7 +113,7 @@ class Player:
                 raise CommandFailed("it succeeded, but should have failed")
             self._remembered[ERROR] = error_text
         if step.commands:
-            self._own_faults = (await cluster.host.report()).faults
+            self._own_faults = (await cluster.host.report(HOST_TIMEOUT_S)).faults
 
     async def _run(self, command: str, variables: Variables, cluster: Cluster) -> str:
         """Fill in a command's placeholders and run it. Return its error message, or "" on success."""

@@ -21,6 +21,7 @@ from swarmtui.wire.node_calls import Consistency, ListRecords, NodeReport, Obser
 from swarmtui.wire.rpc import CallFailed
 
 REPORT_TIMEOUT_S = 1.0
+HOST_TIMEOUT_S = 10.0  # a missed answer ends the lesson, and a class may share one busy machine
 EVERYTHING = ListRecords(("node", "service", "task", "kv"), Consistency.STALE)
 
 
@@ -41,7 +42,7 @@ class Readings:
         self._first_zones: dict[str, str] = {}  # by the node's ID
 
     async def read(self, cluster: Cluster) -> Variables:
-        host = await cluster.host.report()
+        host = await cluster.host.report(HOST_TIMEOUT_S)
         self.faults = host.faults
         reports = await self._manager_reports(cluster)
         records = await self._newest_records(cluster, reports)

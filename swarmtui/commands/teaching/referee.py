@@ -16,6 +16,7 @@ from swarmtui.client import Cluster
 from swarmtui.client.errors import ClientError
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.teaching.player import STUDENT_POLL_INTERVAL_S, Player
+from swarmtui.commands.teaching.readings import HOST_TIMEOUT_S
 from swarmtui.lessons.lesson import Exercise, LessonStep, Statement, Trial
 from swarmtui.lessons.variables import NONE, fill_placeholders
 from swarmtui.wire.host_calls import Power
@@ -119,7 +120,7 @@ class Referee:
         names = fill_placeholders(trial.kill, self._player.variables).split()
         if NONE in names:
             raise NotSolved(f'The test "{trial.step.text}" found no node to kill.')
-        nodes = (await cluster.host.report()).nodes
+        nodes = (await cluster.host.report(HOST_TIMEOUT_S)).nodes
         return [node.name for node in nodes if node.name in names and node.power in (Power.RUNNING, Power.PAUSED)]
 
     async def _run_trial(self, trial: Trial, victims: Sequence[str], cluster: Cluster) -> None:
@@ -157,4 +158,4 @@ class Referee:
 
 
 async def _fault_ids(cluster: Cluster) -> set[int]:
-    return {fault.id for fault in (await cluster.host.report()).faults}
+    return {fault.id for fault in (await cluster.host.report(HOST_TIMEOUT_S)).faults}

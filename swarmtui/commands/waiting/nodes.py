@@ -19,7 +19,7 @@ async def wait_until_started(context: Context, name: str) -> None:
     """
     with trio.move_on_after(START_TIMEOUT_S):
         while await context.cluster.report(name, START_POLL_INTERVAL_S) is None:
-            report = await context.cluster.host.report()
+            report = await context.cluster.host.report(START_TIMEOUT_S)
             node = next((node for node in report.nodes if node.name == name), None)
             if node is None:
                 raise CommandFailed(f"{name} is gone")
