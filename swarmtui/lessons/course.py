@@ -117,11 +117,15 @@ class Course:
         if result.broken_rule:
             self._seen_pages.append(_broken_rule_page(self._seen_pages[-1].place, result.broken_rule))
         elif result.failure:
-            self._seen_pages.append(_failure_page(self._seen_pages[-1].place, result.failure))
+            self._seen_pages.append(_failure_page(self._seen_pages[-1].place, result.failure, self._restart_place()))
         else:
             self.answers.append(result.typed)
             self._seen_pages.append(self._fill_in_placeholders(self._upcoming.send(result)))
         self.browse_to_newest()
+
+    def _restart_place(self) -> str:
+        """Name the step that a new cluster is played up to. Only the student can get past an exercise."""
+        return next((page.place for page in self._seen_pages[:-1] if page.exercise), "this step")
 
     def _fill_in_placeholders(self, page: Page) -> Page:
         text = fill_placeholders(page.text, self._variables)
@@ -184,8 +188,8 @@ def _broken_rule_page(page_label: str, rule: str) -> Page:
     return Page(page_label, text, verdict="This rule was broken:", is_good=False, is_last=True)
 
 
-def _failure_page(page_label: str, failure: str) -> Page:
-    text = f"The rest would not match the screen. Page Down returns to this step on a new cluster. Cause: {failure}"
+def _failure_page(page_label: str, failure: str, restart: str) -> Page:
+    text = f"The rest would not match the screen. Page Down returns to {restart} on a new cluster. Cause: {failure}"
     return Page(page_label, text, verdict="The lesson has gone off course.", is_good=False, is_last=True)
 
 

@@ -112,3 +112,19 @@ def test_the_guides_follow_the_order():
     planned = re.findall(r"\| `swarmtui lesson run ([\w-]+)`", (GUIDES / "raft-workshop.md").read_text())
     assert planned
     assert tuple(planned) == ORDER[: len(planned)]
+
+
+@pytest.mark.parametrize(
+    ("name", "turns", "promise"),
+    [
+        ("kill-leader", 3, "returns to this step"),
+        ("spare-managers", 1, "returns to this step"),
+        ("spare-managers", 3, "returns to step 1/3"),
+    ],
+)
+def test_a_failure_names_the_step_that_a_new_cluster_can_reach_without_the_student(name, turns, promise):
+    course = Course(find_lesson(name, Path()), {})
+    for _ in range(turns):
+        course.turn_page(Turn({}))
+    course.turn_page(Turn({}, failure="timed out"))
+    assert promise in course.page.text
