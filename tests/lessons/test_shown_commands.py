@@ -64,6 +64,7 @@ def test_the_commands_of_all_pages_hints_and_next_steps_are_accepted():
         ("docker node ls  # shows the nodes", ["swarmtui --cluster lesson docker node ls", ":node ls"]),
         ("docker kill web", ["swarmtui --cluster lesson docker kill web"]),
         ("docker swarm join-token manager", [":swarm join --role manager"]),
+        ("swarm join-token manager", [":swarm join --role manager"]),
         ("swarmtui lab", ["swarmtui lab"]),
         ("swarmtui --cluster lesson docker info", ["swarmtui --cluster lesson docker info"]),
         (RESTORE, ["swarmtui --cluster lesson down --volumes &&", "swarmtui --cluster lesson up --restore FILE"]),

@@ -41,6 +41,7 @@ def second_terminal_advice(commands: Sequence[TypedCommand], cluster_name: str) 
 
     Quitting would delete the lesson's cluster, so the shell must be in a second terminal.
     """
+    commands = [command._replace(words=_with_docker(command.words)) for command in commands]
     if not any(_needs_shell(command.words) for command in commands):
         return []
     commands = [command._replace(words=_without_comment(command.words)) for command in commands]
@@ -63,6 +64,11 @@ def _shell_lines(commands: Sequence[TypedCommand], cluster_name: str) -> list[st
         selection = ("--cluster", cluster_name) if is_about_cluster and "--cluster" not in command.words else ()
         lines.append(f"  swarmtui {shlex.join((*selection, *command.words))}")
     return lines
+
+
+def _with_docker(words: tuple[str, ...]) -> tuple[str, ...]:
+    """Students learn to leave out the word docker. Put it back before the one shown command that only docker has."""
+    return ("docker", *words) if words[:2] == ("swarm", "join-token") else words
 
 
 def _without_comment(words: Sequence[str]) -> tuple[str, ...]:
