@@ -12,7 +12,7 @@ from collections.abc import Mapping
 
 from msgspec import Struct, field
 
-from swarmtui.health.ports import LISTEN_TIMEOUT_S, declared_ports, must_listen_somewhere
+from swarmtui.health.ports import LISTEN_TIMEOUT_S, declared_ports, is_published, must_listen_somewhere
 from swarmtui.objects.records import Task
 from swarmtui.objects.states import TaskState
 
@@ -102,6 +102,7 @@ class TaskHistory:
         self.is_unknown = False  # whether the last look could not read its sockets
         self.may_listen_unseen = False
         self.follows_silent_task = False  # its predecessor did not answer, so neither does its service until it listens
+        self.inherited_port = 0  # the `port_for_successor` of that predecessor
         self.program_has_listened = False  # a task with the same command and ports has opened a declared port
         self.update(task, now)
 
@@ -132,13 +133,21 @@ class TaskHistory:
     def main_ports(self) -> list[PortHistory]:
         """The ports that it is judged by. It is enough that one of them is open."""
         for port in self.declared:
-            if port.has_opened:
+            if port.has_opened or port.number == self.inherited_port:
                 return [port]
         if lasting := [port for port in self.own_ports if port.is_lasting]:
             return lasting
         if must_listen_somewhere(self.task) and not self.may_listen_unseen:
             return self.own_ports
         return []
+
+    @property
+    def port_for_successor(self) -> int:
+        """Its main port, if that is a fixed target and did not open late, as that of a breakpoint does. Else 0."""
+        for port in self.main_ports:
+            if is_published(self.task, port.number) and self.has_time_at(port.opened_at):
+                return port.number
+        return self.inherited_port
 
     def observe(self, facts: TaskFacts | None, now: float) -> None:
         """Record a look. `facts` is None if the task's sockets could not be read."""

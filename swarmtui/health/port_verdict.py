@@ -94,7 +94,7 @@ def _judge_listeners(history: TaskHistory) -> PortVerdict:
 
 def _is_server(history: TaskHistory) -> bool:
     task = history.task
-    if must_listen(task):
+    if must_listen(task) or history.inherited_port:
         return True
     if history.has_open_port:
         return False
@@ -123,7 +123,7 @@ def _may_be_reloading(history: TaskHistory, port: PortHistory) -> bool:
 
 def _describe_unopened(history: TaskHistory) -> SilentPort:
     for port in history.declared:
-        if port.facts.address:
+        if port.facts.address or (port.number == history.inherited_port and history.has_open_port):
             return _describe(history, port)
     return closed_port(history.task)
 

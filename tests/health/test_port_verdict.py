@@ -70,6 +70,19 @@ def test_the_main_port_may_close_for_five_seconds_whatever_the_others_do(runtime
     assert look(web, 99, {80: OPEN}) == "fine"
 
 
+@pytest.mark.parametrize(("opened_at", "verdict"), [(1, "80 is closed"), (15, "fine")])
+def test_a_silent_tasks_successor_must_open_the_main_port_that_it_had_from_its_start(opened_at, verdict):
+    """A port that opened later may be that of a breakpoint."""
+    task = start("api")
+    look(task, opened_at, {80: OPEN, 9229: OPEN})
+    for _ in range(2):
+        predecessor = task
+        task = start("api")
+        task.inherited_port = predecessor.port_for_successor
+        assert look(task, 10, {9229: OPEN}) == verdict
+    assert look(task, 11, {80: OPEN, 9229: OPEN}) == "fine"
+
+
 def test_a_port_with_a_session_counts_as_open():
     debugged = start("debugged", ports=(5005,))
     look(debugged, 1, {5005: OPEN})

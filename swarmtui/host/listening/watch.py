@@ -85,7 +85,8 @@ class ListenerWatch:
         self._processes = ProcessSockets()
         self._process_looks = Looks()
         self._programs_that_listened: set[_Program] = set()
-        self._silent_programs: set[_Program] = set()  # also those that have no task at present
+        # The port that the next task of each must open, or 0 for any. It includes those that have no task at present.
+        self._silent_programs: dict[_Program, int] = {}
 
     # ------------------------------------------------------------------------------------------------------------ tasks
 
@@ -135,6 +136,7 @@ class ListenerWatch:
             watched = _Watched(history, self._process_looks)
             self._process_looks.request()
         history.follows_silent_task = watched.program in self._silent_programs
+        history.inherited_port = self._silent_programs.get(watched.program, 0)
         return watched
 
     def _is_active(self, watched: _Watched) -> bool:
@@ -194,9 +196,9 @@ class ListenerWatch:
         is_judged = self._is_active(watched) and watched.history.task.id in self._watched
         verdict = judge_ports(watched.history) if is_judged else NO_ALARM
         if verdict.silent and not verdict.silent.holder:
-            self._silent_programs.add(watched.program)
+            self._silent_programs[watched.program] = watched.history.port_for_successor
         elif is_judged and is_running(watched.history.task):
-            self._silent_programs.discard(watched.program)
+            self._silent_programs.pop(watched.program, None)
         summary = summarize_ports(watched.history)
         if verdict != watched.verdict or summary != watched.summary:
             watched.verdict = verdict
