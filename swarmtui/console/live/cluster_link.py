@@ -347,7 +347,7 @@ class ClusterLink:
             self._host_changed = trio.Event()
             before = report
             try:
-                report = await cluster.host.report()
+                report = await cluster.host.report(REPORT_TIMEOUT_S)
                 self._emit(HostSeen(report))
                 is_idle = report == before and not report.faults
                 pause = HOST_IDLE_POLL_S if is_idle else HOST_POLL_S

@@ -51,7 +51,7 @@ class Confirm(Dialog[bool]):
 
     def on_mount(self) -> None:
         self.app.clear_notifications()  # a notification would cover part of the dialog
-        self.query_one("#no", Button).focus()
+        self._focus_no()
         self.set_interval(UPDATE_S, self._update)
 
     async def _update(self) -> None:
@@ -59,8 +59,11 @@ class Confirm(Dialog[bool]):
         if question is not None and question != self.question:
             self.question = question
             await self.recompose()
-            for button in self.query("#no"):  # there is none if the dialog was closed meanwhile
-                button.focus()
+            self._focus_no()
+
+    def _focus_no(self) -> None:
+        for button in self.query("#no"):  # there is none if the dialog was closed meanwhile
+            button.focus()
 
     def on_button_pressed(self, event: Button.Pressed) -> None:
         event.stop()
