@@ -6,7 +6,6 @@ import socket
 import struct
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
-from pathlib import Path
 from typing import NamedTuple
 
 from swarmtui.platforms.sock_diag import SENDING_EOF, Address, Socket
@@ -111,7 +110,8 @@ def count_attempts(pid: int) -> int:
 def _read_line(pid: int, file: str, start: str) -> list[str]:
     """Return the words of the last line with this start, or [] if the file is missing."""
     try:
-        lines = Path(f"/proc/{pid}/net/{file}").read_text(encoding="ascii").splitlines()
+        with open(f"/proc/{pid}/net/{file}", "rb", buffering=0) as counters:
+            lines = counters.read().decode("ascii").splitlines()
     except OSError:
         return []
     return next((line.split() for line in reversed(lines) if line.startswith(start)), [])

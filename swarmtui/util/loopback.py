@@ -7,9 +7,10 @@ import math
 import os
 import socket
 from collections.abc import Iterable
-from contextlib import suppress
 
 import trio
+
+from swarmtui.platforms.send_queue import is_connected
 
 IPV4 = "127.0.0.1"
 IPV6 = "::1"
@@ -51,22 +52,16 @@ async def dial(address: str, port: int, *, within_s: float = math.inf) -> trio.S
 
 async def _wait_for_handshake(connection: socket.socket, within_s: float) -> int:
     """Return its error number, or 0. A timeout around trio's `connect` could close a connection that was just made."""
-    if _is_connected(connection):
+    if is_connected(connection):
         return 0
     with trio.move_on_after(within_s) as waiting:
         await trio.lowlevel.wait_writable(connection)
-    if _is_connected(connection):
+    if is_connected(connection):
         return 0
     code = connection.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR)
     if waiting.cancelled_caught and not code:
         raise trio.TooSlowError
     return code
-
-
-def _is_connected(connection: socket.socket) -> bool:
-    with suppress(OSError):
-        return bool(connection.getpeername())
-    return False
 
 
 def reaches(bound: str) -> bool:
