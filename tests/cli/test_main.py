@@ -93,7 +93,7 @@ def test_service_commands_print_the_expected_text_in_each_format(swarmtui, machi
     assert second == f"{id[:12]}   web       replicated   2/2        app:1     127.0.0.1:8080->auto/tcp"
     assert swarmtui("service ls --format json").out == (
         f'{{"ID":"{id[:12]}","Name":"web","Mode":"replicated","Replicas":"2/2","Image":"app:1",'
-        '"Ports":"127.0.0.1:8080->auto/tcp"}\n'
+        '"Ports":"127.0.0.1:8080->auto/tcp","ListeningPorts":[]}\n'
     )
     assert swarmtui("service ls -q").out == f"{id[:12]}\n"
     assert swarmtui(r"service ls --format '{{.Name}}\t{{.Replicas}}'").out == "web\t2/2\n"

@@ -155,6 +155,7 @@ def calls(cluster: Cluster, names: Names) -> Iterator[tuple[str, _Call]]:
     by_name: dict[str, dict[str, Any]] = {
         "Cluster.ask": {"call": GetStatus()},
         "Cluster.events": {"follow": False},
+        "Services.update": {"change": samples["change"]},
         "Services.remove": {"service": "nobody"},
         "Nodes.remove": {"node": "nobody"},
         "Nodes.join": {"name": names.worker},  # The name is taken, so no node joins.
