@@ -153,7 +153,7 @@ def _dead_nodes(facts: HealthFacts) -> Iterator[Problem]:
     powers = {power.node_id: power for power in facts.host.nodes} if facts.host is not None else {}
     faulted_names = {name for fault in facts.faults if traits_of(fault.kind).is_harmful for name in fault.nodes}
     for node in sorted(facts.nodes, key=lambda node: natural_sort_key(node.name)):
-        if node.name in faulted_names or not _is_needed(node, facts.quorum):
+        if node.name in faulted_names or not _is_needed(node, facts):
             continue
         power = powers.get(node.id)
         if power is not None and power.power is not Power.RUNNING:  # the host knows this before the managers do
@@ -166,10 +166,13 @@ def _dead_nodes(facts: HealthFacts) -> Iterator[Problem]:
             yield Problem(ProblemKind.NODE, node.name, "DOWN", cause, next_step)
 
 
-def _is_needed(node: Node, quorum: QuorumState) -> bool:
+def _is_needed(node: Node, facts: HealthFacts) -> bool:
     """Whether the node should run. A drained worker need not, nor a manager that a recovery has left out."""
     if node.role is NodeRole.MANAGER:
-        return quorum.health is not QuorumHealth.HEALTHY
+        managers = sum(other.role is NodeRole.MANAGER for other in facts.nodes)
+        if facts.host is None and managers == facts.quorum.voters:
+            return True  # a manager of a Docker swarm can vote while it is down and runs no task
+        return facts.quorum.health is not QuorumHealth.HEALTHY
     return node.spec.availability is not Availability.DRAIN
 
 
