@@ -33,7 +33,7 @@ from swarmtui.docker_swarm.relay import Relay
 from swarmtui.docker_swarm.snapshot import Listing, Snapshot, SnapshotBuilder, network_ids
 from swarmtui.docker_swarm.transport import docker_environment
 from swarmtui.engine.responses import parse_json_object
-from swarmtui.objects.records import Cluster, Node
+from swarmtui.objects.records import Cluster, Node, Service
 
 NO_ENGINE = "unix:///dev/null"  # for a docker command that must not connect to anything
 FILTERED_SERVICES_MAX = 50  # most services in one filter, since the engine looks up each separately
@@ -182,6 +182,12 @@ class DockerSwarm:
         await self.read_nodes(builder)
         return builder.build(self.cluster, self.now()).nodes
 
+    async def services(self) -> tuple[Service, ...]:
+        """Return the services, with the names of their networks."""
+        builder = SnapshotBuilder()
+        await self.read_services(builder, with_counts=False)
+        return builder.build(self.cluster, self.now()).services
+
     async def network_names(self, targets: Collection[str]) -> Mapping[str, str]:
         """Map each network ID or name to its name. An unknown network maps to itself."""
         names = self._network_names
@@ -197,10 +203,13 @@ class DockerSwarm:
         return names
 
     async def snapshot(self, tasks: bool | Collection[str] = True) -> Snapshot:
-        """Read all nodes and services. `tasks` is True (all tasks), False (none) or a list of service IDs."""
+        """Read all nodes and services. `tasks` is True (all tasks), False (none) or a list of service IDs.
+
+        Specs have the IDs of their networks, because `network_names` costs a request that few commands need.
+        """
         builder = SnapshotBuilder()
         await self.read_nodes(builder)
-        await self.read_services(builder, with_counts=False)
+        builder.set_services(await self._get_listing("/services"))
         if tasks:
             service_ids = None if tasks is True else tasks
             await self.refresh_tasks(builder, service_ids)

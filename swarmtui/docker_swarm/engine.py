@@ -112,6 +112,9 @@ class SwarmEngine:
         """Fetch the engine's API version. This works without a leader. If it gets no answer, the ssh login ends."""
         async with self._exchange("GET", PING_ROUTE, skips_queue=skips_queue, limit_s=limit_s) as response:
             await self._read_body(response)
+        self._accept_api_version(response)
+
+    def _accept_api_version(self, response: httpcore.Response) -> None:
         headers = {name.lower(): value for name, value in response.headers}
         version = headers.get(b"api-version", b"").decode("latin-1")
         if version_numbers(version) < API_VERSION_MIN:
@@ -123,6 +126,8 @@ class SwarmEngine:
         asked_at = time.time()
         async with self._exchange("GET", "/info", skips_queue=skips_queue) as response:
             info = JsonFields(redacted(await self._read_json(response)))
+        self._accept_api_version(response)
+        asked_at = max(asked_at, self.dialer.first_dialed_at)  # a slow login would hide a difference of the clocks
         self.info = read_engine_info(info, asked_at, time.time(), self.info.clock_ahead_s)
         require_manager(self.context, self.info, info["Swarm"])
         if not self.info.cluster_id:
@@ -167,7 +172,8 @@ class SwarmEngine:
         """Send a request, and yield its response if that is a success. `is_stream` lifts the time limit on reading."""
         if not _ROUTE.fullmatch(path):
             raise SwarmError(f"swarmtui does not request {path!r} from Docker")
-        prefix = "" if path == PING_ROUTE else f"/v{self.api_version}"
+        # Without a prefix, the engine uses its own version, which it names in the response.
+        prefix = f"/v{self.api_version}" if self.api_version and path != PING_ROUTE else ""
         suffix = f"?{urlencode(query)}" if query else ""
         url = f"http://docker{prefix}{quote(path, safe='/:@', errors='replace')}" + suffix
         limit_s = limit_s or self._time_limit_s(path)
@@ -256,8 +262,8 @@ class SwarmEngine:
     def translate_connection_errors(self) -> Iterator[None]:
         try:
             yield
-        except httpcore.PoolTimeout:
-            raise SwarmError(f"too many connections to {self.context} are in use") from None
+        except httpcore.PoolTimeout:  # earlier requests are still waiting for their answers, as during an election
+            raise SwarmUnreachable(f"{self.context} is slow to respond") from None
         except httpcore.TimeoutException:
             raise SwarmUnreachable(f"{self.context} does not respond") from None
         except httpcore.ProtocolError:

@@ -150,7 +150,6 @@ class Failover:
 
         async def connect(engine: SwarmEngine) -> None:
             try:
-                await engine.ping()
                 clusters[engine] = await engine.fetch_cluster()
             except NoSuchContext:
                 raise  # otherwise a mistyped name would be noticed only when that context is needed

@@ -75,6 +75,7 @@ class Dialer(httpcore.AsyncNetworkBackend):
     def __init__(self, context: str) -> None:
         self.context = context
         self.dials = 0  # how many processes have been started
+        self.first_dialed_at = 0.0  # the Unix time when the first was started, which is after an ssh login
         self.ssh: SharedLogins | None = None  # set by the first connection to an ssh context
         self.failure: httpcore.ReadError | None = None  # of the last connection, if that ended without any answer
         self._retry_at = -math.inf
@@ -105,6 +106,7 @@ class Dialer(httpcore.AsyncNetworkBackend):
                 control_path = await self.ssh.find_login(refusing_paths)
                 arguments = self.ssh.session_arguments(control_path)
             self.dials += 1
+            self.first_dialed_at = self.first_dialed_at or time.time()
             may_prompt = self.dials == 1 and not self.ssh
             return StdioProcess(arguments, environment, stdin, may_prompt=may_prompt), control_path
         except OSError as error:

@@ -2,9 +2,11 @@
 
 import json
 import os
+import time
 
 import pytest
 import trio
+import trio.testing
 
 from swarmtui.docker_swarm import engine, transport
 from swarmtui.docker_swarm.client import DockerSwarm, connect
@@ -28,7 +30,7 @@ async def test_requests_share_one_connection_at_the_engines_version(fake_swarm):
     async with connect("prod") as swarm:
         await swarm.snapshot()
         assert len(docker_children()) == 1
-        assert {one.version for one in fake_swarm.requests if one.path != "/_ping"} == {"1.99"}
+        assert [one.version for one in fake_swarm.requests if one.path != "/_ping"] == ["", "1.99", "1.99", "1.99"]
         assert "older than the engine of prod (API 1.99)" in await swarm.client_warning()
         fake_swarm.api_version = "1.41"
         await swarm.ping()
@@ -36,12 +38,29 @@ async def test_requests_share_one_connection_at_the_engines_version(fake_swarm):
         fake_swarm.api_version = "1.40"
         with pytest.raises(SwarmError, match=r"20\.10 or later"):
             await swarm.ping()
+    with pytest.raises(SwarmError, match=r"20\.10 or later"):
+        await DockerSwarm("prod").open()
     assert not docker_children()
 
 
 async def test_only_the_first_connection_keeps_the_terminal(fake_swarm):
     async with connect("prod") as swarm, swarm.stream("/events"):
         assert sorted(os.getsid(child.pid) == os.getsid(0) for child in docker_children()) == [False, True]
+
+
+async def test_a_slow_login_does_not_hide_a_difference_of_the_clocks(fake_swarm, monkeypatch):
+    real_time = time.time
+    start_process = transport.Dialer.start_process
+
+    async def start_a_minute_later(*arguments):
+        monkeypatch.setattr(time, "time", real_time)
+        return await start_process(*arguments)
+
+    monkeypatch.setattr(transport.Dialer, "start_process", start_a_minute_later)
+    monkeypatch.setattr(time, "time", lambda: real_time() - 60)
+    fake_swarm.clock_ahead_s = -600
+    async with connect("prod") as swarm:
+        assert swarm.info.clock_ahead_s == pytest.approx(-600, abs=30)
 
 
 async def test_cancelling_leaves_no_process(fake_swarm):
@@ -154,6 +173,18 @@ async def test_invalid_or_late_responses_raise_swarm_errors(fake_swarm, monkeypa
         fake_swarm.hang()
         with pytest.raises(SwarmUnreachable, match="prod does not respond"):
             await swarm.snapshot()
+
+
+async def test_a_request_that_queues_too_long_during_an_election_reports_an_outage(fake_swarm, monkeypatch):
+    monkeypatch.setattr(engine, "REQUEST_CONNECTIONS_MAX", 1)
+    async with connect("prod") as swarm, trio.open_nursery() as nursery:
+        fake_swarm.lose_leader(hang=True)
+        nursery.start_soon(swarm.nodes)
+        await trio.testing.wait_all_tasks_blocked()
+        monkeypatch.setattr(engine, "RESPONSE_LIMIT_S", 0.05)
+        with pytest.raises(SwarmUnreachable, match="prod is slow to respond"):
+            await swarm.ping()
+        nursery.cancel_scope.cancel()
 
 
 async def test_secret_values_do_not_leave_the_client(fake_swarm):

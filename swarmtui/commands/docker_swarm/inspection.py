@@ -13,7 +13,6 @@ from swarmtui.commands.query.listing_options import look_up_all, report_missing
 from swarmtui.commands.query.listings import manager_status
 from swarmtui.commands.query.pretty import pretty_node, pretty_service
 from swarmtui.commands.query.targets import find_node, find_service, resolve_node
-from swarmtui.commands.query.views import fetch
 from swarmtui.docker_swarm.fields import JsonFields
 from swarmtui.docker_swarm.specs import read_service_spec
 from swarmtui.objects.records import Node, Service
@@ -21,8 +20,8 @@ from swarmtui.objects.specs import ServiceSpec
 
 
 async def inspect_services(context: Context, arguments: Arguments) -> None:
-    tables = await fetch(context, "service")
-    services, missing = look_up_all(arguments.get_texts("services"), lambda word: find_service(word, tables.services))
+    known = await context.swarm.services()
+    services, missing = look_up_all(arguments.get_texts("services"), lambda word: find_service(word, known))
     objects = [await context.swarm.get(f"/services/{service.id}", {"insertDefaults": "true"}) for service in services]
     pretty = (
         pretty_service(attrs.evolve(service, spec=_pretty_spec(raw["Spec"], service)), on_docker=True)

@@ -50,6 +50,21 @@ def test_status_has_the_quorum_and_no_term(shell, fake_swarm):
     assert "term" not in text.lower()
 
 
+def test_a_manager_that_votes_but_is_down_is_a_problem(shell, fake_swarm):
+    """After an outage, a manager rejoins the quorum some time before it can run tasks again."""
+    manager = fake_swarm.find("nodes", "n2")
+    fake_swarm.kill_node("n2")
+    manager["ManagerStatus"]["Reachability"] = "reachable"
+    assert "n2 DOWN" in shell("status").out
+
+
+def test_a_listing_makes_no_needless_round_trip(shell, fake_swarm):
+    fake_swarm.find("services", "shop_web")["Spec"]["TaskTemplate"]["Networks"] = [{"Target": "n" * 25}]
+    shell("service ls")
+    paths = [request.path for request in fake_swarm.requests if request.method == "GET"]  # docker itself sends a HEAD
+    assert paths == ["/info", "/nodes", "/services", "/tasks"]
+
+
 def test_tasks_of_a_dead_node_do_not_count_and_its_logs_are_named(shell, fake_swarm):
     for task in fake_swarm.tasks_of("shop_web"):
         fake_swarm.log(task, f"slot {task['Slot']}")
