@@ -82,7 +82,7 @@ class SwarmLink:
     def _emit_update(self, update: PollResult) -> None:
         before = self._last_poll
         self._last_poll = update
-        for observation in _observations(before, update, self.swarm.context, self.swarm.now()):
+        for observation in _observations(before, update, self.swarm):
             self._sink(observation)
 
     def _on_exit(self, error: BaseException | None) -> None:
@@ -94,7 +94,7 @@ class SwarmLink:
             )
 
 
-def _observations(before: PollResult, update: PollResult, context: str, now: float) -> Iterator[Observation]:
+def _observations(before: PollResult, update: PollResult, swarm: DockerSwarm) -> Iterator[Observation]:
     """Convert a poll into observations. An event of the kind `gap` reports a change in the connection's state."""
     seen = SwarmSeen(failure=update.reason, is_leaderless=update.state is PollState.NO_LEADER, context=update.context)
     if update.snapshot is not None:
@@ -104,12 +104,13 @@ def _observations(before: PollResult, update: PollResult, context: str, now: flo
         yield RecordsSeen("", RecordsChanged(update.number, False, update.changed, update.removed))
     yield from map(EventSeen, update.events[:EVENTS_MAX])
     if before.context and update.context not in ("", before.context):
-        yield _connection_event(context, now, f"now using {update.context} instead of {before.context}")
+        yield _connection_event(swarm, f"now using {update.context} instead of {before.context}")
     is_first = before.snapshot is None and update.snapshot is not None
     if is_first or update.state is not before.state:
         text = update.reason or ("connected to the swarm" if is_first else "the swarm responds again")
-        yield _connection_event(context, now, text)
+        yield _connection_event(swarm, text)
 
 
-def _connection_event(context: str, now: float, text: str) -> EventSeen:
-    return EventSeen(Event(now, context, 0, EventKind.GAP.value, text, data=EventData(derived=True).as_dict()))
+def _connection_event(swarm: DockerSwarm, text: str) -> EventSeen:
+    now = swarm.now()  # not read earlier, because the history skips events from before its first observation
+    return EventSeen(Event(now, swarm.context, 0, EventKind.GAP.value, text, data=EventData(derived=True).as_dict()))
