@@ -52,7 +52,9 @@ def have_ended(processes):
 
 
 def ssh_children():
-    return [child for child in psutil.Process().children() if child.name() == "ssh"]
+    """Leave out zombies: after the agent's tests, this process adopts the logins that earlier tests have ended."""
+    children = [child for child in psutil.Process().children() if child.name() == "ssh"]
+    return [child for child in children if not have_ended([child])]
 
 
 def users_ssh(*options):
