@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import math
+
 import trio
 
-from swarmtui.health.ports import LISTEN_TIMEOUT_S, local_ports
+from swarmtui.health.ports import LISTEN_TIMEOUT_S, local_ports, must_listen
 from swarmtui.objects.records import Task
 from swarmtui.util import loopback
 
@@ -14,10 +16,13 @@ FIRST_HANG_UP_S = 1.5
 
 
 async def wait_until_accepted(task: Task) -> None:
-    """Return when the task has accepted one connection, or its time to open a port is over."""
+    """Return when the task has accepted one connection.
+
+    Only a server is tested beyond its time to open a port, because another program's late port may be a debugger's.
+    """
     hang_up_s = FIRST_HANG_UP_S if task.spec.is_container else loopback.HANG_UP_S
     ports = local_ports(task)
-    with trio.move_on_after(LISTEN_TIMEOUT_S):
+    with trio.move_on_after(math.inf if must_listen(task) else LISTEN_TIMEOUT_S):
         while ports and not await loopback.is_any_accepting(ports, hang_up_s):
             hang_up_s = 2 * loopback.HANG_UP_S  # generous, because an error loses a request
             await trio.sleep(RETRY_S)

@@ -16,7 +16,7 @@ from msgspec import Struct, field
 
 from swarmtui.health.port_history import TaskFacts, TaskHistory
 from swarmtui.health.port_verdict import NO_ALARM, PortVerdict, judge_ports, summarize_ports
-from swarmtui.health.ports import declared_ports
+from swarmtui.health.ports import declared_ports, must_listen
 from swarmtui.host.feed import ManagerView
 from swarmtui.host.listening import last_resort
 from swarmtui.host.listening.container_sockets import ContainerSockets
@@ -69,6 +69,10 @@ class _Watched(Struct):
     def needs_exec(self) -> bool:
         return self.container is not None and self.container.needs_exec
 
+    def end_test(self) -> None:
+        if self.test:
+            self.test.cancel()
+
 
 class ListenerWatch:
     """`directory` is the cluster's. `view` returns the known tasks, and `power` a node's state."""
@@ -118,8 +122,7 @@ class ListenerWatch:
         for task_id in self._watched.keys() - tasks.keys():
             ended = self._watched.pop(task_id)
             ended.scope.cancel()
-            if ended.test:
-                ended.test.cancel()
+            ended.end_test()
         for task in tasks.values():
             if task.id in self._watched:
                 self._watched[task.id].history.update(task, trio.current_time())
@@ -173,10 +176,12 @@ class ListenerWatch:
         return NEW_CONTAINER_INTERVAL_S if is_awaited else LOOK_INTERVAL_S
 
     def _use_last_resort(self, watched: _Watched) -> TaskFacts | None:
-        """Return that a new task's ports are closed until it has accepted a test connection, and from then on None."""
+        """Return that the task's ports are closed until it has accepted a test connection, and from then on None."""
         history = watched.history
-        is_new = history.has_time_at(trio.current_time())
-        if not is_new or history.main_ports or _has_passed_check(history.task):
+        is_expected = history.has_time_at(trio.current_time()) or must_listen(history.task)
+        has_opened = any(port.has_opened for port in history.main_ports)
+        if not is_expected or has_opened or _has_passed_check(history.task):
+            watched.end_test()
             return None
         if watched.test is None and self._nursery is not None and history.task.id in self._watched:
             watched.test = trio.CancelScope()

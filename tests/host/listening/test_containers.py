@@ -6,9 +6,9 @@ import pytest
 import trio
 
 from swarmtui.engine.leftovers import ENGINE_NAME
-from swarmtui.health import port_verdict
+from swarmtui.health import port_history, port_verdict
 from swarmtui.host import port_forwarding
-from swarmtui.host.listening import container_sockets
+from swarmtui.host.listening import container_sockets, last_resort
 from swarmtui.objects.records import Task, TaskStatus
 from swarmtui.objects.specs import PortConfig
 from swarmtui.objects.states import TaskState
@@ -33,7 +33,7 @@ def each_source(request, monkeypatch):
 class Container:
     """A task of `web` that listens on nothing until it is told to."""
 
-    def __init__(self, engine, web, slot, *, state=TaskState.RUNNING, health="", local_port=0):
+    def __init__(self, engine, web, slot, *, state=TaskState.RUNNING, health="", local_port=0, name="api"):
         self._engine = engine
         self._slot = slot
         port = free_port()
@@ -43,7 +43,7 @@ class Container:
         web.view.tasks[f"t{slot}"] = Task(
             id=f"t{slot}",
             service_id="web",
-            service_name="api",
+            service_name=name,
             slot=slot,
             node_id="N1",
             spec=COMPOSE,
@@ -156,9 +156,13 @@ async def test_a_port_that_replies_without_a_listener_counts_as_open(engine, tmp
         assert await web.get() == b"behind NAT"
 
 
-async def test_an_unreadable_container_gets_one_test_connection(engine, tmp_path, monkeypatch):
+@pytest.fixture
+def unreadable(monkeypatch):
     hide_processes(monkeypatch)
     monkeypatch.setattr(container_sockets, "READ_TABLES", ("missing",))
+
+
+async def test_an_unreadable_container_gets_one_test_connection(engine, tmp_path, unreadable):
     async with service_on(engine, tmp_path) as web:
         container = Container(engine, web, 1)
         await report_until(web, web.listeners.task_ports)
@@ -166,3 +170,31 @@ async def test_an_unreadable_container_gets_one_test_connection(engine, tmp_path
         container.listen()
         assert [await web.get(b"") for _ in range(3)] == [b"1\n"] * 3
         assert container.count_calls() == 4
+
+
+@pytest.fixture
+def no_time_to_listen(monkeypatch):
+    monkeypatch.setattr(port_history, "LISTEN_TIMEOUT_S", 0)
+    monkeypatch.setattr(last_resort, "LISTEN_TIMEOUT_S", 0)
+
+
+async def test_an_unreadable_server_is_reported_until_it_listens(engine, tmp_path, unreadable, no_time_to_listen):
+    async with service_on(engine, tmp_path) as web:
+        container = Container(engine, web, 1, name="web")
+        await report_until(web, web.listeners.task_ports)
+        assert [silent.port for silent in web.listeners.silent_ports()] == [80]
+        container.listen()
+        await report_until(web, lambda: not web.listeners.silent_ports())
+        assert await web.get(b"") == b"1\n"
+        assert container.count_calls() == 2
+
+
+async def test_a_late_port_of_an_unreadable_worker_is_left_alone(engine, tmp_path, unreadable, no_time_to_listen):
+    async with service_on(engine, tmp_path) as web:
+        container = Container(engine, web, 1)
+        container.listen()
+        await report_until(web, web.listeners.task_ports)
+        assert not web.listeners.task_ports()[0].is_known
+        assert not web.listeners.silent_ports()
+        assert await web.get(b"") == b"1\n"
+        assert container.count_calls() == 1
