@@ -7,7 +7,7 @@
    GO, with our open files       --> the command begins only now
                                  <-- the exit code, the negated signal number, or NOT_BEGUN
 
-After any failure before GO, this process runs the command itself. After GO, it does so only with `can_repeat`.
+After any failure before GO, this process runs the command itself. A command that has begun is never run a second time.
 Our open files are not sent before GO: a suspended warm process would keep our output pipe open and block its reader.
 SIGINT and SIGTSTP are forwarded to the fork. Any other signal kills this process, which also ends the fork.
 
@@ -44,12 +44,8 @@ GO = b"!"
 NOT_BEGUN = b"?"  # the fork did not get our descriptors, because of a limit or a security module
 
 
-def run_in_warm_process(argv: list[str], *, can_repeat: bool = False) -> int | None:
-    """Run a command in a warm process and return its exit code, or None if this process must run it.
-
-    With `can_repeat`, that includes a command that was killed along with the warm process. A service manager may kill
-    both as soon as `down` has ended their host.
-    """
+def run_in_warm_process(argv: list[str]) -> int | None:
+    """Run a command in a warm process and return its exit code, or None if this process must run it."""
     if not is_warm_process_enabled() or not (sys.stdin and sys.stdout and sys.stderr) or _is_being_debugged():
         return None
     try:
@@ -57,7 +53,7 @@ def run_in_warm_process(argv: list[str], *, can_repeat: bool = False) -> int | N
         deadline = time.monotonic() + RESPONSE_TIMEOUT_S
         for path in paths:
             if (fork := _request_fork(path, argv, deadline)) is not None:
-                return _run_in_fork(*fork, can_repeat)
+                return _run_in_fork(*fork)
     except (EOFError, OSError):
         pass  # The command was declined, or we are out of descriptors. Another warm process would not help.
     except KeyboardInterrupt:
@@ -129,10 +125,10 @@ def _send_request(connection: socket, argv: list[str]) -> None:
     connection.sendall(len(data).to_bytes(4, "big") + data)
 
 
-def _run_in_fork(connection: socket, pid: int, can_repeat: bool) -> int | None:
+def _run_in_fork(connection: socket, pid: int) -> int | None:
     """Start the command in the fork and return its exit code. If a signal kills the fork, die of the same signal.
 
-    If the command never began or is to be repeated, return None or raise OSError.
+    If the command never began, return None or raise OSError.
     """
     directory_descriptor = open_path(".")
     descriptors = b"".join(number.to_bytes(4, sys.byteorder) for number in (0, 1, 2, directory_descriptor))
@@ -151,10 +147,10 @@ def _run_in_fork(connection: socket, pid: int, can_repeat: bool) -> int | None:
     except OSError:
         answer = b""
     connection.close()
-    if not answer and not can_repeat:
+    if not answer:
         sys.stderr.write("swarmtui: the process running this command exited unexpectedly; the outcome is unknown\n")
         return UNKNOWN
-    if not answer or answer == NOT_BEGUN:
+    if answer == NOT_BEGUN:
         for number, handler in previous_handlers.items():
             signal.signal(number, handler)
         return None

@@ -1,8 +1,8 @@
 """The `swarmtui` entry point, which keeps startup and exit fast.
 
-If a cluster is running, its warm process runs the commands marked `brief`, and a plain `down` (`handover`). Otherwise
-garbage collection is switched off during the imports and at exit, which saves a fifth of the time that `swarmtui ps`
-takes. `up` starts its host before the imports (`commands.machine.early_host`).
+If a cluster is running, its warm process runs the commands marked `brief` (`handover`). Otherwise garbage collection is
+switched off during the imports and at exit, which saves a fifth of the time that `swarmtui ps` takes. `up`
+starts its host before the imports (`commands.machine.early_host`).
 """
 
 from __future__ import annotations
@@ -26,11 +26,10 @@ def main() -> int:
         print(f"swarmtui: {USE_WSL}", file=sys.stderr)
         return 1
     argv = sys.argv[1:]
-    may_be_brief = bool(argv) and argv[0] not in (*LONG_RUNNING, *DOCKER_OPTIONS)
-    if IS_LINUX and (may_be_brief or is_plain_down(argv)):
+    if IS_LINUX and argv and argv[0] not in (*LONG_RUNNING, *DOCKER_OPTIONS):
         from swarmtui.cli.handover import run_in_warm_process
 
-        status = run_in_warm_process(argv, can_repeat=is_plain_down(argv))
+        status = run_in_warm_process(argv)
         if status is not None:
             os._exit(status)  # skips the interpreter's cleanup
     gc.disable()  # enabled again after the imports
@@ -70,14 +69,6 @@ def may_start_host(argv: list[str]) -> bool:
     if words[:1] != ["up"] or "docker" in options:
         return False
     return bool(options) or not os.path.exists(HOST_INFO)
-
-
-def is_plain_down(argv: list[str]) -> bool:
-    """Whether this is `down` without arguments, which asks no question, deletes no data and is safe to repeat.
-
-    A warm process can run it, because that outlives its host until its commands have ended.
-    """
-    return argv == ["down"]
 
 
 def is_completion_request(argv: list[str]) -> bool:

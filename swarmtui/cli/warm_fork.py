@@ -1,8 +1,8 @@
 """Runs one command in a fork of the warm process.
 
 The fork adopts the caller's open files, directory, environment, umask, limits, priority, locale and time zone. It runs
-only `brief` commands and a plain `down`. If it could not behave exactly like an ordinary process, it declines before
-the command begins, and the caller runs the command itself.
+only `brief` commands. If it could not behave exactly like an ordinary process, it declines before the command begins,
+and the caller runs the command itself.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ from typing import NoReturn
 
 from swarmtui.cli.handover import GO, NOT_BEGUN
 from swarmtui.cli.main import run_parsed
-from swarmtui.cli.start import is_completion_request, is_plain_down
+from swarmtui.cli.start import is_completion_request
 from swarmtui.commands.registry import REGISTRY
 from swarmtui.host.forking.forks import close_files
 from swarmtui.interpreter.completion import print_completions
@@ -141,8 +141,6 @@ def _prepare_command(argv: list[str], when_done: Callable[[], None], *, reads_te
         raise Declined from None
     if parsed.help is not None:
         return lambda: run_parsed(parse(argv))  # Parse again, so that the help fits the caller's terminal.
-    if is_plain_down(argv):
-        return lambda: run_parsed(parsed)
     if not parsed.name or not REGISTRY[parsed.name].brief or parsed.values.get("follow"):
         raise Declined
     if parsed.docker:  # ssh may need the caller's controlling terminal

@@ -112,12 +112,11 @@ class Shutdown:
             removals.cancel_scope.cancel()
         await run_concurrently(supervisor.kill for supervisor in supervisors)
         self._power.clear_faults()
+        await kill_marked(self._registry.manifest.id)
         nodes = [self._layout.node(node.name).directory for node in self._registry.manifest.nodes]
         shutil.rmtree(self._layout.directory / SYNCED_NAME, ignore_errors=True)
         forget_piped_env(self._layout.directory)
-        async with trio.open_nursery() as nursery:
-            nursery.start_soon(kill_marked, self._registry.manifest.id)
-            nursery.start_soon(remove_all_containers, nodes, self._registry.manifest.id, self._emit)
+        await remove_all_containers(nodes, self._registry.manifest.id, self._emit)
         self._emit("every node has stopped")
         self.done.set()
 

@@ -7,7 +7,6 @@ import json
 import os
 import shutil
 import signal
-import subprocess
 import sys
 import tempfile
 from collections.abc import Iterator
@@ -25,16 +24,6 @@ pytestmark = [
     pytest.mark.cluster,
     pytest.mark.skipif(sys.platform != "linux", reason="commands are ordinary processes elsewhere"),
 ]
-
-# `swarmtui down`, but waiting for the warm process even on a busy machine.
-PATIENT_DOWN = """
-import sys
-from swarmtui.cli import handover, start
-handover.RESPONSE_TIMEOUT_S = handover.START_TIMEOUT_S = 60
-sys.argv = ["swarmtui", "down"]
-sys.exit(start.main())
-"""
-SLOW_TO_STOP = "trap 'touch stopping' TERM; touch started; until [ -e may-end ]; do sleep 0.1; done"
 
 
 @pytest.fixture
@@ -105,35 +94,3 @@ def test_a_larger_cluster_starts_a_warm_process_early_and_replaces_a_lost_one(
 def child_page_faults(pid: int) -> int:
     """Return the page faults of a process's reaped children (field 11 in proc(5))."""
     return int(Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[8])
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    ("event", "code", "message"),
-    [("none", 0, "is down"), ("Ctrl-C", 130, "has not stopped yet"), ("warm process killed", 0, "")],
-)
-def test_a_plain_down_runs_in_the_warm_process(
-    runtime: Path, cluster: RealCluster, event: str, code: int, message: str
-) -> None:
-    _, fork_server = up(cluster, runtime)
-    host = psutil.Process(cluster.host_pid())
-    cluster.run("service", "create", "-d", "--stop-grace-period", "60s", "--", "sh", "-c", SLOW_TO_STOP)
-    wait_for((cluster.directory / "started").exists, "the task")
-    command = [sys.executable, "-c", PATIENT_DOWN]
-    streams = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, "stderr": subprocess.STDOUT}
-    with subprocess.Popen(command, cwd=cluster.directory, env=cluster.environment, text=True, **streams) as down:
-        wait_for((cluster.directory / "stopping").exists, "the stop signal")
-        warm = find_warm_process(fork_server)
-        (fork,) = warm.children()
-        assert os.readlink(f"/proc/{fork.pid}/fd/1") == os.readlink(f"/proc/{down.pid}/fd/1")
-        if event == "Ctrl-C":
-            down.send_signal(signal.SIGINT)
-            down.wait()
-        elif event == "warm process killed":
-            warm.kill()
-            fork.kill()
-        (cluster.directory / "may-end").touch()
-        output = down.communicate()[0]
-    assert down.returncode == code, output
-    assert message in output
-    wait_for(lambda: not any(alive(process.pid) for process in (host, warm, fork)), "all processes to exit")
