@@ -1,4 +1,4 @@
-"""Finds out with test connections when a new task begins to listen, if nothing can read its sockets."""
+"""Finds out with test connections when a task begins to listen, if nothing can read its sockets."""
 
 from __future__ import annotations
 
