@@ -9,10 +9,12 @@ from http import HTTPStatus
 import trio
 
 from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.waiting.services import UpdateOutcome, wait_for_service
 from swarmtui.docker_swarm.errors import ChangeUnconfirmed, NoSwarmLeader, SwarmError, SwarmRefused, SwarmUnreachable
 from swarmtui.health.convergence import Convergence
+from swarmtui.health.troubles import paused_update_advice
 from swarmtui.objects.records import Service, Task
 from swarmtui.placement.node_usage import has_failed
 
@@ -102,8 +104,14 @@ class DockerUpdateOutcome(UpdateOutcome):
         self._cause = ""
 
     def observe(self, service: Service, tasks: Sequence[Task], convergence: Convergence) -> None:
-        super().observe(service, tasks, convergence)
         status = service.update_status
+        if status is not None and status.state.is_paused and convergence.has_done_its_work:
+            # This fails as the docker command does, because a server that Docker stops may exit with code 0 too.
+            raise CommandFailed(
+                f"{service.name}: Docker paused the update because a task exited with code 0, "
+                f"which is normal for a migration; otherwise, {paused_update_advice(service, convergence)}"
+            )
+        super().observe(service, tasks, convergence)
         if not self._fails_on_rollback or status is None or not status.state.is_rollback:
             self.rollback_message = ""
             return

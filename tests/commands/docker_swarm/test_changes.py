@@ -171,6 +171,25 @@ def test_a_failed_update_names_the_error_of_its_task(shell, fake_swarm, state):
     assert "173" in shell("--write service update --quiet --force solo", expect=1).err.partition(";")[0]
 
 
+@pytest.mark.parametrize("end", ["complete", "failed"])
+def test_a_paused_update_says_if_the_migration_has_completed(shell, fake_swarm, end):
+    service, update = fake_swarm.find("services", "solo"), fake_swarm.update_service
+    service["Spec"]["TaskTemplate"]["RestartPolicy"] = {"Condition": "none"}
+
+    def update_and_end(*arguments):
+        update(*arguments)
+        task = fake_swarm.tasks_of("solo")[-1]
+        fake_swarm.set_task(task, end, "task: non-zero exit (1)" if end == "failed" else "")
+        task["DesiredState"] = "shutdown"
+        message = f"update paused due to failure or early termination of task {task['ID']}"
+        service["UpdateStatus"] |= {"State": "paused", "Message": message}
+
+    fake_swarm.update_service = update_and_end
+    error = shell("--write service update --quiet --force solo", expect=1).err
+    assert ("exited with code 0" in error) is (end == "complete")
+    assert "try again with" in error
+
+
 def test_an_ambiguous_host_name_is_rejected_with_both_nodes(shell, fake_swarm):
     old = fake_swarm.find("nodes", "n4")["ID"][:6]
     fake_swarm.kill_node("n4")
