@@ -25,7 +25,7 @@ from swarmtui.client.power_plan import (
 )
 from swarmtui.client.routing.host import HostClient
 from swarmtui.client.targets import Names, ServiceTarget, TaskTarget, live_tasks, node_names
-from swarmtui.client.tasks import TaskCalls, send_signal, wait_until_ended
+from swarmtui.client.tasks import TaskCalls, end_stopped_task, send_signal, wait_until_ended
 from swarmtui.health.convergence import compute_convergence
 from swarmtui.objects.matching import with_slots_revived
 from swarmtui.objects.records import Node, Service, Task
@@ -54,7 +54,7 @@ async def carry_out(cluster: PowerCalls, names: Names, step: Step, spec: Service
         case Stop(service):
             return await stop_service(cluster, service)
         case Start() | Revive():
-            return await start_service(cluster, step, spec)
+            return await start_service(cluster, cluster, names, step, spec)
         case Restart(service):
             return await restart_service(cluster, service, spec)
         case RestartTask(task):
@@ -86,12 +86,16 @@ async def _signal_tasks(cluster: PowerCalls, names: Names, step: Signal) -> None
             await cluster.host._undo_later((task.id,), step.action, step.for_s)
 
 
-async def start_service(cluster: ServiceCalls, step: Start | Revive, spec: ServiceSpec | None = None) -> Service | None:
+async def start_service(
+    cluster: ServiceCalls, nodes: TaskCalls, names: Names, step: Start | Revive, spec: ServiceSpec | None = None
+) -> Service | None:
     """Start a service after its stopped dependencies. Return its new record, or None if nothing was to be revived.
 
     The service switches to `spec`, if given, unless its spec has been changed since the step was planned.
     """
     if isinstance(step, Revive):
+        for task in step.stopped_tasks:
+            await end_stopped_task(nodes, cluster, task, node_names(names))
         return await revive_exited_replicas(cluster, step.service)
 
     def start_if_stopped(current: Service) -> Service:

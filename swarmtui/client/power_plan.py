@@ -54,9 +54,13 @@ class Restart:
 
 @attrs.frozen
 class Revive:
-    """Start the replicas of a running service that have exited for good, if there are any."""
+    """Start the replicas of a running service that have exited for good, if there are any.
+
+    `stopped_tasks` still count as running, although another program has stopped their containers. They are ended first.
+    """
 
     service: Service
+    stopped_tasks: tuple[Task, ...] = ()
 
 
 @attrs.frozen
@@ -168,9 +172,10 @@ def _plan_for_task(names: Names, target: TaskTarget, action: PowerAction, now: f
 
 def plan_start(names: Names, service: Service, skipped: Collection[str] = ()) -> Start | Revive:
     """Return Start for a service that is stopped or has no task left, and otherwise Revive."""
-    if service.stopped or not current_tasks(names, service):
+    tasks = current_tasks(names, service)
+    if service.stopped or not tasks:
         return Start(service, _stopped_dependencies(names, service, skipped))
-    return Revive(service)
+    return Revive(service, tuple(task for task in tasks if task.status.stopped_from_outside))
 
 
 def _stopped_dependencies(names: Names, service: Service, skipped: Collection[str]) -> tuple[Service, ...]:

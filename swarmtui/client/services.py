@@ -189,7 +189,8 @@ class Services:
         from swarmtui.client.power_plan import plan_start
 
         record = await self.inspect(service)
-        await start_service(self._state, plan_start(await self._state.names(), record))
+        names = await self._state.names()
+        await start_service(self._state, self._state.connections, names, plan_start(names, record))
 
     async def remove(self, service: str) -> None:
         """Remove the service immediately. Its tasks are removed once they have stopped."""

@@ -166,6 +166,13 @@ async def wait_until_ended(state: TaskReads, tasks: Sequence[Task], *, with_grac
             await trio.sleep(POLL_INTERVAL_S)
 
 
+async def end_stopped_task(nodes: TaskCalls, state: TaskReads, task: Task, node_names: Mapping[str, str]) -> None:
+    """End a task whose container another program has stopped. Its node would first wait for that to start it again."""
+    with suppress(ClientError):  # it has just ended, or its node is unreachable, which a later wait reports
+        await send_signal(nodes, task, node_names, "stop")
+    await wait_until_ended(state, [task], with_grace=False)
+
+
 def _assigned_node(task: Task) -> str:
     if not task.node_id:
         raise Refused("absent", f"{task.name} is not assigned to a node yet; see swarmtui ps")

@@ -4,15 +4,13 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Awaitable, Callable, Collection, Iterable, Sequence
-from contextlib import suppress
 
 from msgspec import Struct
 from msgspec.structs import replace
 
 from swarmtui.agent.task.volumes import make_volumes
 from swarmtui.client.changes import change_service
-from swarmtui.client.errors import ClientError
-from swarmtui.client.tasks import send_signal, wait_until_ended
+from swarmtui.client.tasks import end_stopped_task
 from swarmtui.commands.apply.dropped_mounts import with_dropped_mounts
 from swarmtui.commands.apply.facts import read_facts, read_snapshot
 from swarmtui.commands.apply.inputs import ApplyRequest, NewValue, OldTask
@@ -41,7 +39,6 @@ from swarmtui.commands.waiting.stop_start import release_held_services, stops_in
 from swarmtui.datadir.markers.left_out import mark_left_out
 from swarmtui.datadir.markers.recreate import record_container_token
 from swarmtui.objects.operations import Create, Transaction, Update
-from swarmtui.objects.records import Task
 from swarmtui.project.compose.secrets import ValueSource
 from swarmtui.util.errors import ExpectedError
 
@@ -135,7 +132,8 @@ class _Writer:
                 if step.waits:
                     await wait_until_stopped(context, step.service, hint_command="swarmtui ps")
             case EndTask():
-                await self._end_task(step.task, tables)
+                node_names = {node.id: node.name for node in tables.nodes}
+                await end_stopped_task(context.cluster, context.cluster, step.task, node_names)
             case RemoveOrphans(waits=True):
                 await remove_in_order(context, step.services, tables.services)
             case RemoveOrphans():
@@ -149,12 +147,6 @@ class _Writer:
                 context.out.show(Note(str(step)))
             case WriteServices():
                 await self._write_services(step)
-
-    async def _end_task(self, task: Task, tables: TableSnapshot) -> None:
-        cluster = self._context.cluster
-        with suppress(ClientError):  # it has just ended, or its node is unreachable, which the later wait reports
-            await send_signal(cluster, task, {node.id: node.name for node in tables.nodes}, "stop")
-        await wait_until_ended(cluster, [task], with_grace=False)
 
     def _record_services(self, decisions: Iterable[ServiceDecision]) -> None:
         """Create the volumes of the accepted processes, and record which file each secret and config came from."""

@@ -83,11 +83,11 @@ def format_status(
     if status.services:
         words = ", ".join(map(_describe_service, status.services))
         lines.append(f"services: {words}")
-    lines += [f"  {problem}" for problem in problems if problem.kind in SERVICE_KINDS]
+    paused = paused_tasks(faults)
+    lines += [f"  {problem}" for problem in problems if _is_listed_under_services(problem, paused)]
     lines += [f"  {line}" for line in waiting]
     lines.append("tasks: not known, because no manager answers" if has_no_state else f"tasks: {tasks}")
     lines += [f"fault: {fault}" for fault in status.faults]
-    paused = paused_tasks(faults)
     if advice:
         lines.append(advice)
     elif len(status.faults) > len(paused):  # `heal` ends every fault except a paused task
@@ -95,6 +95,13 @@ def format_status(
     if paused:
         lines.append(resume_advice(paused))
     return "\n".join(lines)
+
+
+def _is_listed_under_services(problem: Problem, paused: Sequence[str]) -> bool:
+    """`paused` names the tasks that are listed as faults instead. One that another program has paused is no fault."""
+    if problem.kind is ProblemKind.PAUSED_TASK:
+        return not any(name.startswith(f"{problem.subject}.") for name in paused)
+    return problem.kind in SERVICE_KINDS
 
 
 def _node_table(status: ClusterStatus, hidden_headings: Collection[str]) -> list[str]:

@@ -35,6 +35,7 @@ from swarmtui.commands.waiting.polling import POLL_S, STALL_TIMEOUT_S, Poller
 from swarmtui.commands.waiting.stop_start import report_stopped
 from swarmtui.datadir.markers.for_run import run_marker
 from swarmtui.health.obstacles import diagnose_unmet
+from swarmtui.health.troubles import stopped_container_trouble
 from swarmtui.health.verdict import judge_service
 from swarmtui.objects.dependencies import describe_waiting, make_lookup, unmet_dependencies
 from swarmtui.objects.records import Service
@@ -211,7 +212,8 @@ class _Dependencies:
             if service.name in missing and service.stopped:
                 return str(diagnose_unmet(service, lookup, tables.nodes))
             verdict = judge_service(service, tasks[service.id], tables.nodes)
-            if trouble := verdict.trouble(self._context.wall()):
+            trouble = verdict.trouble(self._context.wall()) or stopped_container_trouble(service, verdict.convergence)
+            if trouble:
                 return str(trouble)
             if service.name in missing and verdict.convergence.is_over and not verdict.convergence.running:
                 return f"{service.name} has exited and cannot become healthy"

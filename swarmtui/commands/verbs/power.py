@@ -189,6 +189,8 @@ async def _apply_to_service_or_task(
             pass  # a stopped scheduled job only resumes its schedule
         case Start() | Revive() if written is not None:
             return await wait_for_changed_services(context, [written])
+        case Revive(service, stopped_tasks) if stopped_tasks:  # its restart policy replaces them
+            return await wait_for_changed_services(context, [service])
         case Revive(service) if is_coming_up(service, view, context.wall()):  # an earlier command started it
             return await wait_for_changed_services(context, [service])
         case Revive(service) if not any(map(has_process, current_tasks(view, service))):

@@ -83,14 +83,34 @@ def test_up_starts_the_containers_that_docker_has_just_stopped(project: RealClus
     assert "HEALTHY" in project.run("status").stdout.split()
 
 
+@pytest.mark.parametrize("restart", ["no", "always"])
+def test_start_starts_a_container_that_docker_has_just_stopped(
+    project: RealCluster, engine: OwnEngine, restart: str
+) -> None:
+    def stop_container() -> None:
+        engine.docker("stop", "shop-web-1")
+        wait_for(lambda: "HEALTHY" not in project.run("status").stdout.split(), "the node to notice")
+
+    counting(project, restart=restart)
+    stop_container()
+    project.run("start", "web")
+    assert engine.docker("exec", "shop-web-1", "cat", "/starts").stdout == b"ss"
+
+    stop_container()
+    project.ask(lambda cluster: cluster.services.start("web"))
+    wait_starts(project, 3)
+
+
 def test_a_container_that_docker_has_stopped_is_a_problem_and_a_one_shot_is_not(
     project: RealCluster, engine: OwnEngine
 ) -> None:
     web = box(COUNT_STARTS, stop_grace_period="5s", stop_signal="SIGTERM")
-    compose(project, {"web": web, "migrate": box("true")}, name="shop")
+    compose(project, {"web": web, "db": web, "migrate": box("true", depends_on=["db"])}, name="shop")
     project.run("up", "-d")
-    engine.docker("stop", "shop-web-1")
-    wait_for(lambda: not project.running("web"), "the task to end")
+    engine.docker("stop", "shop-web-1", "shop-db-1")
+    wait_for(lambda: not project.running("web") and not project.running("db"), "the tasks to end")
+    project.run("run", "migrate")
+    assert project.running("db")
     status = project.run("status").stdout
     assert "web EXITED" in status
     assert "web.1 was stopped by another program" in status
@@ -104,6 +124,7 @@ def test_a_container_that_docker_has_paused_is_a_problem(project: RealCluster, e
     counting(project)
     engine.docker("pause", "shop-web-1")
     wait_for(lambda: "web PAUSED" in project.run("status").stdout, "the pause")
+    assert "resume it with: swarmtui resume web" in project.run("status").stdout
     project.run("resume", "web")
     wait_for(lambda: "HEALTHY" in project.run("status").stdout, "its end")
 
