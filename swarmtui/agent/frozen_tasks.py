@@ -19,7 +19,7 @@ from swarmtui.platforms.processes import read_process
 from swarmtui.platforms.psutil_errors import UNREADABLE
 
 ENGINE_TIMEOUT_S = 3.0
-THROTTLED_S = 0.5  # a CPU limit may stop a process too, but for less than this
+THROTTLED_S = 0.5  # a CPU limit may stop a process too, but usually for less than this
 SAMPLE_INTERVAL_S = 0.005
 
 

@@ -50,8 +50,10 @@ class FrozenWatch:
     async def _look(self, is_requested: bool) -> float:
         tasks = list(filter(self._should_run, self._view().tasks.values()))
         containers = [task for task in tasks if task.spec.is_container]
-        stopped = [task for task in tasks if not task.spec.is_container and is_stopped(task.status.pid)]
-        # A CPU limit stops a process too, so it takes some time to confirm a new stop.
+        # Without a cgroup, a low CPU limit stops its process for seconds, which cannot be told from a pause.
+        processes = [task for task in tasks if not task.spec.is_container and not task.spec.resources.limits.nano_cpus]
+        stopped = [task for task in processes if is_stopped(task.status.pid)]
+        # A profiler stops a process briefly, so it takes some time to confirm a new stop.
         newly_stopped = [task for task in stopped if task.id not in self._frozen_ids]
         still_stopped = [task for task in stopped if task.id in self._frozen_ids]
         is_outdated = trio.current_time() >= self._looked_at + RECENT_S
