@@ -17,6 +17,7 @@ from swarmtui.objects.specs import HOSTNAME_LABEL, Mount, TaskSpec
 from swarmtui.objects.states import MountType
 from swarmtui.objects.templates import check_template, escape_unknown_templates, fill_template
 
+_NO_COMMAND = "a process needs a command"
 _VOLUME_CHARACTERS = re.compile(r"[A-Za-z0-9_.-]*")
 
 
@@ -28,6 +29,8 @@ def new_mistakes(task: TaskSpec, before: TaskSpec | None) -> list[str]:
     if task == before:
         return []
     old_mistakes = set(_mistakes(before)) if before is not None else set()
+    if before is None and not task.container_spec.args:
+        old_mistakes.add(_NO_COMMAND)  # `services.create` needs only a name, and an update can add the command
     return [mistake for mistake in _mistakes(task) if mistake not in old_mistakes]
 
 
@@ -40,7 +43,7 @@ def _mistakes(task: TaskSpec) -> Iterator[str]:
         yield from _container_mount_mistakes(program.mounts)
     else:
         if not program.args or not program.args[0]:
-            yield "a process needs a command"
+            yield _NO_COMMAND
         yield from _errors_of(check_signal, program.stop_signal)
         yield from _process_mount_mistakes(program.mounts)
     for constraint in task.placement.constraints:

@@ -77,6 +77,16 @@ async def test_an_update_needs_a_change_or_a_mapping_of_values(cluster, environm
         await cluster.services.update("web", environment=environment)
 
 
+@pytest.mark.parametrize("replicas", [0, 1])
+async def test_a_new_service_may_get_its_command_later_but_cannot_lose_it(cluster, replicas):
+    await cluster.services.create("web", replicas=replicas)
+    await cluster.services.update("web", environment={"A": "1"})
+    await cluster.services.update("web", lambda _: web())
+    with pytest.raises(Refused, match="needs a command"):
+        await cluster.services.update("web", lambda _: web(args=()))
+    assert (await stored_program(cluster)).args == ("sleep", "1")
+
+
 async def test_a_spec_overrides_the_other_arguments(cluster):
     await cluster.services.create("other", command="true", replicas=3, environment={"A": "1"}, spec=web())
     assert (await cluster.services.inspect("web")).spec == web()

@@ -159,6 +159,8 @@ def check_spec(spec: ServiceSpec, stored: ServiceSpec | None = None) -> None:
     """
     task = spec.task_template
     old_task = stored.task_template if stored else TaskSpec()
+    if stored is None and not task.is_container and not task.container_spec.args:
+        raise ApiError("a process needs a command after the image name")
     try:
         _check_program(task.container_spec)
         for mount in task.container_spec.mounts:

@@ -151,8 +151,9 @@ def test_every_front_end_gives_the_same_answer(ends: FrontEnds, name: str) -> No
 @pytest.mark.parametrize("name", MISTAKES)
 def test_a_stored_mistake_never_runs_and_can_be_scaled_down_and_repaired(ends: FrontEnds, name: str) -> None:
     task = CHANGES[name].task
-    with pytest.raises(Refused, match=CHANGES[name].refusal):
-        ends.services.create("new", spec=ServiceSpec("new", task_template=task))
+    if name != "no-command":  # a new service may get its command later
+        with pytest.raises(Refused, match=CHANGES[name].refusal):
+            ends.services.create("new", spec=ServiceSpec("new", task_template=task))
     ends.store(task, ReplicatedMode(1))
     failed = wait_for(lambda: [task for task in ends.services.tasks("web") if task.status.error], "an error")
     assert failed[0].status.exit_code is None
