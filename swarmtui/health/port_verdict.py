@@ -66,7 +66,9 @@ def summarize_ports(history: TaskHistory) -> TaskPorts:
     listeners = tuple(Listener(port.facts.address, port.number) for port in ports if port.facts.address)
     is_in_use = any(port.is_open or port.facts.holder for port in history.declared)
     closed = None if is_in_use else _describe_unopened(history)
-    return TaskPorts(history.task.id, listeners, closed, is_awaited=history.is_new and not is_in_use)
+    is_awaited = history.is_new and not is_in_use
+    is_optional = not is_in_use and not _is_server(history)
+    return TaskPorts(history.task.id, listeners, closed, is_awaited=is_awaited, is_optional=is_optional)
 
 
 def _judge_holders(history: TaskHistory) -> PortVerdict:

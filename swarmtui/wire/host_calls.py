@@ -192,6 +192,7 @@ class TaskPorts:
     closed: SilentPort | None = None  # the first of those ports, if none of them is open
     is_awaited: bool = False  # whether it is so new that it may still open one
     is_known: bool = True  # whether its sockets can be read
+    is_optional: bool = False  # whether nothing shows that it should open one, as with a worker's debug port
 
 
 @attrs.frozen

@@ -74,7 +74,7 @@ class _Ending:
         self._stack = stack
         self._names = {service.name for service in services}
         self._last_progress = {service.name: service.last_progress for service in services if service.last_progress}
-        self._port_wait = PortWait(context)
+        self._port_wait = PortWait(context, only_servers=True)
 
     async def wait_and_report(self) -> None:
         async for _ in Poller():

@@ -27,8 +27,9 @@ from swarmtui.wire.host_calls import HostReport, SilentPort
 class PortWait:
     """What the polls have seen of the tasks' ports."""
 
-    def __init__(self, context: Context) -> None:
+    def __init__(self, context: Context, *, only_servers: bool = False) -> None:
         self._context = context
+        self._only_servers = only_servers
         self._created_at = context.wall()
         self._began_at: float | None = None  # the time of the first poll, on trio's clock
         self._watched_ids: defaultdict[str, set[str]] = defaultdict(set)  # the tasks with a taken port, by slot
@@ -43,6 +44,8 @@ class PortWait:
         self.awaited = [taken.port for taken in self.taken if self._watch(taken)]
         with_taken_port = {taken.task.service_id for taken in self.taken}
         tasks = [task for verdict in verdicts if verdict.service.id not in with_taken_port for task in verdict.tasks]
+        if self._only_servers:
+            tasks = _possible_servers(tasks, host)
         closed_ports = await find_closed_ports(host, filter(is_sent_connections, tasks), self._context.wall())
         self._unopened = list(closed_ports.values())
         self._server_names = {task.service_name for task in tasks if is_running(task) and must_listen(task)}
@@ -94,3 +97,11 @@ class PortWait:
             return False
         self._watched_ids[task.name].add(task.id)
         return len(self._watched_ids[task.name]) <= EXITS_MIN
+
+
+def _possible_servers(tasks: Sequence[Task], host: HostReport) -> list[Task]:
+    """Leave out the tasks that need not open a port. Only the host knows whether a program has listened before."""
+    if host.task_ports is None:  # an older host
+        return [task for task in tasks if must_listen(task)]
+    optional_ids = {ports.task_id for ports in host.task_ports if ports.is_optional}
+    return [task for task in tasks if task.id not in optional_ids]

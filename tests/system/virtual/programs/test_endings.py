@@ -149,10 +149,26 @@ async def test_only_a_new_server_of_the_command_itself_is_waited_for(world):
         assert (await world.run("scale silent=1")).error.endswith("done, but not healthy (silent NOT ANSWERING)\n")
 
 
+@simulated
+async def test_an_unused_debug_port_delays_no_command(world):
+    await start_empty_cluster(world)
+    create = "service create --name worker --publish 9229:9229 --update-monitor 1s -- sleep infinity"
+    for line in (create, "restart -y worker", "service update --env-add A=1 worker"):
+        with trio.fail_after(5):
+            assert (await world.run(line)).error.endswith("(Service worker converged)\n")
+
+
+@simulated
+async def test_a_program_that_has_listened_before_is_waited_for(world):
+    servers = await start_empty_cluster(world)
+    await world.must(f"service create --name api --publish {PORT}:{PORT} -- sh server.sh retries")
+    servers.start_s = 3600
+    assert (await world.run("restart -y api")).error.endswith("done, but not healthy (api NOT ANSWERING)\n")
+
+
 @pytest.mark.parametrize(
     ("flags", "ending"),
     [
-        ("--publish 9229:9229", "done, but no port of api is open"),
         ("--publish 8000:auto --quiet", "done, but not healthy (api NOT ANSWERING)"),
         ("--publish 8000:auto --mode global --constraint node.labels.a==b", "done, but not healthy (api STUCK)"),
     ],
