@@ -213,7 +213,17 @@ class ConsoleApp(ShareableApp):
     async def on_event(self, event: events.Event) -> None:
         if isinstance(event, events.InputEvent | events.Paste):
             self._painter.on_input()
+        if isinstance(event, events.Paste) and not event.is_forwarded:
+            self._open_line_for_paste(event)
         await super().on_event(event)
+
+    def _open_line_for_paste(self, paste: events.Paste) -> None:
+        """Hints show a command with its `:`. A pasted `:` opens the input line, as a typed one does."""
+        text = paste.text.lstrip()
+        is_ready = bool(self.screen_stack) and self.screen.is_mounted
+        if text.startswith(":") and is_ready and self.check_action("command", ()):
+            self.action_command()
+            paste.text = text.removeprefix(":")
 
     def choose_default_output(self) -> None:
         """Show the output of the row selected among the services. Elsewhere, keep what is shown, or show all."""

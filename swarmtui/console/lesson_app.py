@@ -27,7 +27,8 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.teaching.player import Player, RuleBroken
 from swarmtui.commands.teaching.referee import Referee
 from swarmtui.console.actions.context import KeyContext
-from swarmtui.console.actions.lesson_commands import LessonDispatcher, second_terminal_advice
+from swarmtui.console.actions.dispatch import ERROR_SECONDS
+from swarmtui.console.actions.lesson_commands import LessonDispatcher, has_solution_notation, second_terminal_advice
 from swarmtui.console.app import ConsoleApp
 from swarmtui.console.arrangement import MESSAGES
 from swarmtui.console.backend import NOT_CONNECTED, Backend
@@ -241,7 +242,13 @@ class LessonApp(ConsoleApp):
         return await super().run_action(action, *args, **options)
 
     def run_typed_line(self, commands: Sequence[TypedCommand]) -> None:
-        if advice := second_terminal_advice(commands, self.state.model.manifest.name):
+        if any(has_solution_notation(command.words) for command in commands):
+            self.notify(
+                'Nothing was run. Enter one command at a time, without the arrows. At "wait until", watch the screen.',
+                severity="warning",
+                timeout=ERROR_SECONDS,
+            )
+        elif advice := second_terminal_advice(commands, self.state.model.manifest.name):
             self.push_screen(TextPage("How to run this", advice, ascii_only=self.state.ascii_only))
         else:
             self._browse_to_newest()

@@ -75,8 +75,12 @@ class Exercise:
     solution: tuple[LessonStep, ...]  # each is one command or one wait
 
     @property
+    def move_texts(self) -> list[str]:
+        return [f":{move.run[0]}" if move.run else f"wait until {move.text}" for move in self.solution]
+
+    @property
     def solution_text(self) -> str:
-        return " → ".join(f":{move.run[0]}" if move.run else f"wait until {move.text}" for move in self.solution)
+        return " → ".join(self.move_texts)
 
 
 @attrs.frozen

@@ -78,7 +78,8 @@ class CommandDispatcher:
 
         `typed` means that the command comes from the `:` line rather than from a key.
         """
-        if invocation not in self._state.pending_commands:  # a second key press while the command runs is ignored
+        # A second key press while the command runs is ignored, but nobody types a command twice by accident.
+        if typed or invocation not in self._state.pending_commands:
             self._state.pending_commands.add(invocation)
             self._app.run_worker(self.run_and_wait(invocation, typed=typed), group="commands", exit_on_error=False)
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import shlex
 from collections.abc import Sequence
-from itertools import takewhile
+from itertools import pairwise, takewhile
 
 import attrs
 
@@ -19,6 +19,8 @@ from swarmtui.lessons.lesson import split_client
 
 # The console has its own way to run these commands of the shell.
 ALSO_IN_CONSOLE = ("up", "record", *ON_TERMINAL)
+# The arrow between the steps of a solution: as it is shown, as it is typed, and on a terminal without Unicode.
+ARROWS = ("→", "->", ">")
 
 
 class LessonDispatcher(CommandDispatcher):
@@ -34,6 +36,13 @@ class LessonDispatcher(CommandDispatcher):
         if invocation.client:
             return await self._state.backend.run((f"{invocation.client}:", *invocation.words))
         return await super()._run(invocation, typed)
+
+
+def has_solution_notation(words: Sequence[str]) -> bool:
+    """Whether the words include a solution's arrow or wait. A command would take the later steps for its arguments."""
+    if tuple(words[:2]) == ("wait", "until"):
+        return True
+    return any(word in ARROWS and following.startswith((":", "wait")) for word, following in pairwise(words))
 
 
 def second_terminal_advice(commands: Sequence[TypedCommand], cluster_name: str) -> list[str]:
