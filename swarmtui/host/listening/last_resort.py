@@ -11,6 +11,8 @@ from swarmtui.objects.records import Task
 from swarmtui.util import loopback
 
 RETRY_S = 0.25
+# Behind an engine, a server that closes each connection at once looks like a closed port, so its tests never end.
+LATE_RETRY_S = 2.0
 # An engine's first attempt to reach a new container may get no answer at all, and it tries again after a second.
 FIRST_HANG_UP_S = 1.5
 
@@ -22,7 +24,8 @@ async def wait_until_accepted(task: Task) -> None:
     """
     hang_up_s = FIRST_HANG_UP_S if task.spec.is_container else loopback.HANG_UP_S
     ports = local_ports(task)
-    with trio.move_on_after(math.inf if must_listen(task) else LISTEN_TIMEOUT_S):
+    late_at = trio.current_time() + LISTEN_TIMEOUT_S
+    with trio.move_on_at(math.inf if must_listen(task) else late_at):
         while ports and not await loopback.is_any_accepting(ports, hang_up_s):
             hang_up_s = 2 * loopback.HANG_UP_S  # generous, because an error loses a request
-            await trio.sleep(RETRY_S)
+            await trio.sleep(RETRY_S if trio.current_time() < late_at else LATE_RETRY_S)
