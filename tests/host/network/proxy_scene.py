@@ -11,6 +11,7 @@ from pathlib import Path
 from subprocess import PIPE
 
 import attrs
+import psutil
 import pytest
 import trio
 
@@ -116,6 +117,10 @@ class Scene:
         assert [data for _, data in self.received] == list(texts)
 
 
+def own_pids() -> list[int]:
+    return [*(child.pid for child in psutil.Process().children(recursive=True)), os.getpid()]
+
+
 @pytest.fixture(
     params=[
         pytest.param("sock_diag", marks=linux_only("sock_diag")),
@@ -125,6 +130,10 @@ class Scene:
 async def scene(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[Scene]:
     if request.param == "psutil":
         monkeypatch.setattr(sock_diag, "is_available", lambda: False)
+        if sys.platform == "linux":
+            # Here psutil reads all of the machine's sockets again for each process, which is slow beside a load test.
+            monkeypatch.setattr("swarmtui.host.network.bypasses.pids", own_pids)
+            monkeypatch.setattr("swarmtui.platforms.connections.pids", own_pids)
     else:
         assert sock_diag.is_available()
     # With a limit of 1,024 files, one port would get only 128 connections, although 200 fit.
