@@ -91,7 +91,8 @@ class Checker:
                 if name in project.promise.replaced and set(programs) & set(self._before):
                     return f"{name} of {directory} was not replaced"
             for name, allowed in project.promise.runs.items():
-                if sum(entry.event in ("done", "failed") for entry in _of(entries, project, name)) < allowed.start:
+                ended = [entry.version for entry in _of(entries, project, name) if entry.event in ("done", "failed")]
+                if ended.count(str(project.services[name].spec)) < allowed.start:
                     return f"{name} of {directory} has not run"
         return None
 
@@ -123,7 +124,9 @@ class Checker:
                 runs[entry.project, name] += 1
                 if runs[entry.project, name] >= project.promise.runs.get(name, range(1)).stop:
                     raise Finding(f"{name} of {entry.project} ran once too often, in version {entry.version}")
-                if entry.version != str(project.services[name].spec):
+                # A step may restart the job first, and then apply an edit.
+                is_restart = runs[entry.project, name] == 1 and (name, entry.version) in project.promise.may_start
+                if entry.version != str(project.services[name].spec) and not is_restart:
                     raise Finding(f"{name} of {entry.project} ran in the outdated version {entry.version}")
 
     def _may_start(self, project: Project, entry: Entry) -> bool:

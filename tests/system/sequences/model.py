@@ -460,6 +460,7 @@ class Project:
         service.power = Power.ON
         service.finished = True
         self.promise.runs[name] = range(int(certainly), 2)
+        self.promise.may_start.add((name, str(service.spec)))
 
     def _require_needs(self, name: str) -> None:
         """Require that no dependency keeps a new task of the service waiting for good."""

@@ -83,6 +83,11 @@ def test_up_starts_a_stopped_project_that_has_a_new_service() -> None:
     check(UP, STOP, move(User.add_worker, "worker", "v1", needs_data=True), UP)
 
 
+@pytest.mark.parametrize("delay_s", [0.6, 2.0], ids=["during the migration", "afterwards"])
+def test_restart_repeats_the_old_migration_and_up_after_a_power_cut_runs_the_edited_one(delay_s: float) -> None:
+    check(UP, move(User.edit, "migrate", "v1"), move(User.power_cut_during, "restart", delay_s))
+
+
 def test_an_earlier_crash_does_not_count_as_a_start() -> None:
     check(UP, move(User.kill_task, "web"), DOWN, UP)
 
