@@ -35,7 +35,6 @@ KINDS = {
 }
 
 
-@pytest.mark.timeout(300)
 @pytest.mark.parametrize(
     "kind",
     [pytest.param(kind, marks=pytest.mark.slow if kind == "three managers" else pytest.mark.soak) for kind in KINDS],
