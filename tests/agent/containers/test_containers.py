@@ -229,7 +229,7 @@ async def test_a_container_is_restarted_after_its_engine_restarts(
 ) -> None:
     """A stopped engine stops its containers. A killed one leaves them running and stops them when it restarts."""
     progress = ProgressLog()
-    program = "echo up >> /tmp/log; cat /tmp/log; trap 'exit 0' TERM; while :; do sleep 0.05; done"
+    program = "trap 'exit 0' TERM; echo up >> /tmp/log; cat /tmp/log; while :; do sleep 0.05; done"
     async with executor(tmp_path, engine) as runner, trio.open_nursery() as nursery:
         hook = Hook(("sh", "-c", "until [ $(grep -c up /tmp/log) = 2 ]; do sleep 0.05; done"))  # outlasts the first run
         workload = await runner.prepare(container(program, post_start=(hook,)), {}, progress)

@@ -119,8 +119,9 @@ async def test_a_throttled_task_stays_frozen_and_handles_its_stop_signal(link: L
 
 @by_polling
 async def test_a_stop_signal_resumes_a_throttled_task(link: LauncherLink, tmp_path: Path) -> None:
-    child = await start(link, tmp_path, "trap 'exit 7' CONT; while :; do :; done", cpu=1_000_000)
-    await until(lambda: psutil.Process(child.pid).status() == psutil.STATUS_STOPPED, "it is throttled")
+    child = await start(link, tmp_path, "trap 'exit 7' CONT; : > began; while :; do :; done", cpu=1_000_000)
+    process = psutil.Process(child.pid)
+    await until(lambda: (tmp_path / "began").exists() and process.status() == psutil.STATUS_STOPPED, "it is throttled")
     await link.signal("task", signal.SIGWINCH)
     assert (await child.wait()).status == 7
 

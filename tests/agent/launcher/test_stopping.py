@@ -20,7 +20,7 @@ WORKER = "trap 'echo worker told; exit' TERM; echo up; while :; do sleep 0.01; d
 
 async def test_only_the_main_process_gets_the_stop_signal(tmp_path: Path) -> None:
     """A server must be able to let its workers finish their requests before it stops them itself."""
-    master = f"({WORKER}) & trap 'sleep 0.2; echo master done; exit 0' TERM; while :; do sleep 0.01; done"
+    master = f"trap 'sleep 0.2; echo master done; exit 0' TERM; ({WORKER}) & while :; do sleep 0.01; done"
     async with executor(tmp_path) as runner:
         workload = await runner.prepare(shell(master), {})
         await workload.start()
