@@ -7,7 +7,15 @@ from collections.abc import AsyncIterator, Callable, Iterator
 import pytest
 
 from swarmtui.agent.launcher.client import LauncherLink
+from swarmtui.platforms import parenthood
 from tests.agent.helpers import NodeProcess, Sleepers, running_launcher
+
+
+@pytest.fixture(autouse=True)
+def _no_subreaper_afterwards() -> Iterator[None]:
+    """Undo `start_launcher`. The orphans of later tests would stay zombies, which slow every scan of the processes."""
+    yield
+    parenthood._set_process_option(parenthood.PR_SET_CHILD_SUBREAPER, 0)
 
 
 @pytest.fixture
