@@ -56,6 +56,7 @@ def patched(
         _patch_chance(patch, seed)
         _patch_scheduler(patch, seed)
         _patch_scans(patch)
+        _patch_published_ports(patch)
         _patch_syncs(patch)
         _patch_file_locks(patch)
         _close_afterwards(patch, RealFile, cleanup)
@@ -114,6 +115,13 @@ def _patch_chance(patch: pytest.MonkeyPatch, seed: int) -> None:
     patch.setattr(secrets, "randbelow", random.randrange)
     patch.setattr(secrets, "randbits", random.getrandbits)
     patch.setattr(secrets, "token_bytes", random.randbytes)
+
+
+def _patch_published_ports(patch: pytest.MonkeyPatch) -> None:
+    """Let the host listen on any free port, because another test or program may hold the published one."""
+    open_listeners = trio.open_tcp_listeners
+    patch.setattr(trio, "open_tcp_listeners", lambda port, *, host: open_listeners(0, host=host))
+    _replace(patch, ports, "check_before_bind", lambda *_: None)
 
 
 def _patch_scans(patch: pytest.MonkeyPatch) -> None:

@@ -1,6 +1,7 @@
 """The virtual cluster repeats itself, behaves like real processes, reports failures, and leaves nothing behind."""
 
 import os
+import socket
 import subprocess
 import sys
 import time
@@ -45,6 +46,17 @@ def test_a_seed_gives_the_same_events_in_another_process():
 
 def test_another_seed_gives_other_events():
     assert simulate(elect, seed=1) != simulate(elect, seed=2)
+
+
+def test_a_published_port_is_independent_of_this_machines():
+    async def scenario(world):
+        await elect(world)
+        await world.must(f"service create -d --name api --publish {port}:auto -- sleep infinity")
+        await world.until(lambda: f"port {port} is published" in "".join(world.trace()), 5, "the port")
+
+    with socket.create_server(("127.0.0.1", 0)) as other_program:
+        _, port = other_program.getsockname()
+        simulate(scenario)
 
 
 def test_a_port_of_one_cluster_is_not_offered_to_another():
