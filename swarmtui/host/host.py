@@ -264,6 +264,7 @@ class Host:
             reloading_services=tuple(sorted(self._listeners.undecided_services() | self._frozen.undecided_services)),
             frozen_task_ids=frozen_task_ids,
             task_ports=self._listeners.task_ports(),
+            has_outdated_ports=self._listeners.is_outdated,
         )
 
     def _journal_facts(self) -> tuple[object, ...]:

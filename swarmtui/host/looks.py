@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Awaitable, Callable
 
 import trio
@@ -13,6 +14,21 @@ class Looks:
     def __init__(self) -> None:
         self._requested = trio.Event()
         self._next_done = trio.Event()
+        self._reported_at = -math.inf
+        self._needed: trio.Event | None = None  # the end of the look that the current series of reports began with
+
+    @property
+    def is_outdated(self) -> bool:
+        """Whether a report has only the facts from before its reader began to ask."""
+        return self._needed is not None and not self._needed.is_set()
+
+    def request_for_report(self) -> trio.Event:
+        """Like `request`. A series of reports is outdated only until its first look ends, so that polling ends too."""
+        done = self.request()
+        if trio.current_time() >= self._reported_at + RECENT_S:
+            self._needed = done
+        self._reported_at = trio.current_time()
+        return done
 
     def request(self) -> trio.Event:
         """Ask for a look that begins after this call. Return an event that is set when it has ended."""

@@ -214,6 +214,7 @@ class HostReport:
     reloading_services: tuple[str, ...] = ()  # those of which it will soon be known whether they answer
     task_ports: tuple[TaskPorts, ...] | None = None  # None from a host that predates this field
     frozen_task_ids: tuple[str, ...] = ()  # those that another program has paused
+    has_outdated_ports: bool = False  # whether the look at the tasks' ports took too long for this report
 
 
 class WatchConnections(Struct, frozen=True):

@@ -40,8 +40,10 @@ async def poll_after_reloads(context: Context) -> tuple[ClusterStatus, Records |
 
 
 def _is_undecided(host: HostReport) -> bool:
+    if host.is_shutting_down:
+        return False
     known_to_fail = {port.service for port in host.published if port.trouble}
-    return not host.is_shutting_down and bool(set(host.reloading_services) - known_to_fail)
+    return host.has_outdated_ports or bool(set(host.reloading_services) - known_to_fail)
 
 
 def problems_json(problems: Sequence[Problem]) -> dict[str, Any]:

@@ -216,7 +216,12 @@ class ListenerWatch:
         """Look at all tasks again."""
         self._update_tasks()
         worth_a_look = [watched for watched in self._active() if not (watched.needs_exec and watched.is_settled)]
-        await _look_at(worth_a_look)
+        await _wait_for_all([watched.looks.request_for_report() for watched in worth_a_look])
+
+    @property
+    def is_outdated(self) -> bool:
+        """Whether `refresh` has asked for a look that the report still lacks."""
+        return any(watched.looks.is_outdated for watched in self._active())
 
     def _active(self) -> Iterable[_Watched]:
         return filter(self._is_active, self._watched.values())
@@ -307,12 +312,11 @@ class ListenerWatch:
         in_doubt = [watched for watched in map(self._find, targets) if watched]
         for watched in in_doubt:
             watched.is_doubted = True
-        await _look_at(in_doubt)
+        await _wait_for_all([watched.looks.request() for watched in in_doubt])
 
 
-async def _look_at(tasks: list[_Watched]) -> None:
-    looks = dict.fromkeys(watched.looks.request() for watched in tasks)
-    for look in looks:
+async def _wait_for_all(looks: list[trio.Event]) -> None:
+    for look in dict.fromkeys(looks):
         await look.wait()
 
 
@@ -325,6 +329,8 @@ async def _test(task: Task, scope: trio.CancelScope, looks: Looks) -> None:
 
 def _is_outdated(watched: _Watched) -> bool:
     """Whether the verdict depends on a look that has not ended yet."""
+    if watched.looks.is_outdated:
+        return True
     if watched.is_settled:
         return False
     if watched.summary is None and watched.history.follows_silent_task:
