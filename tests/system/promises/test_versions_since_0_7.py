@@ -16,6 +16,7 @@ from tests.system.promises.released import (
     VERSION_0_10,
     VERSION_0_11,
     VERSION_0_12,
+    VERSION_0_13,
     StoredCluster,
     assert_has_the_stored_state,
 )
@@ -40,6 +41,7 @@ RELEASES = {
     "0.10.0": Release(VERSION_0_10, db_starts=3, mail_runs=2, election="n3 leader of term 6"),
     "0.11.0": Release(VERSION_0_11, db_starts=3, mail_runs=2, election="n3 leader of term 5"),
     "0.12.0": Release(VERSION_0_12, db_starts=3, mail_runs=2, election="n3 leader of term 4"),
+    "0.13.0": Release(VERSION_0_13, db_starts=3, mail_runs=2, election="n1 leader of term 4"),
 }
 
 
