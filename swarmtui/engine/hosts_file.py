@@ -2,7 +2,7 @@
 
 Nodes and the host exchange two files in the cluster's directory:
 
-   node --`bridge`: "172.18.0.1/16 172.19.0.1/16"--> host, which listens there (`host/bridge`)
+   node --`bridge`: "172.18.0.1/16 172.19.0.1/16"--> host, which listens there (`host/ports/bridge`)
    node <--`process-names`: "172.18.0.1,172.19.0.1 api web"-----'
 
 Each container gets its own hosts file, mounted over the engine's and kept up to date. A container therefore needs no

@@ -21,14 +21,7 @@ The host takes no part in consensus or failure detection. It restarts a node on 
    task_timers             the time limits of killed and paused tasks
    supervisor, node_run    one node's process (`processes`: signals to its whole process tree)
    node_registry, roles    adding and removing nodes, and changing their roles
-   ports, port_state       listening on the published ports, and the state of each
-   port_forwarding         forwarding their connections to tasks (`port_targets`: which tasks)
-   connection_counter      what became of the connections to published ports
-   port_holder             whether a port that is taken will soon be free
-   listening/              what each task listens on, according to the kernel
-   frozen_watch            which tasks another program has paused (`looks`: when both look at the tasks)
-   unhealthy_callers       connections between tasks that need each other to become healthy
-   bridge                  connections from containers to processes
+   frozen_watch            which tasks another program has paused (`looks`: when to look at the tasks)
    pinned_images           the tags that keep the services' images on the engine
    events, journal, log    the host's events, in memory and on disk
    retries, leftovers      recovery from failed background work, and from a crash of the previous host
@@ -36,6 +29,7 @@ The host takes no part in consensus or failure detection. It restarts a node on 
    running_managers        the host's own reads and writes of the store
    startup                 holding the services until `up` has applied the project
    shutdown, ending_order  `down`
+   ports/                  published ports, and what each task listens on
    network/                network faults between tasks
    forking/                starting node processes and the warm process
    provision/              creating, restoring and recovering cluster directories

@@ -13,7 +13,7 @@ from swarmtui.host.faults import InvalidFault
 from swarmtui.host.journal import stream_journal
 from swarmtui.host.node_control import NodeControl
 from swarmtui.host.node_registry import NodeRegistry
-from swarmtui.host.ports import PublishedPorts
+from swarmtui.host.ports.published import PublishedPorts
 from swarmtui.host.provision.node_directories import NodeChangeRefused
 from swarmtui.host.supervisor import PowerRefused
 from swarmtui.host.task_timers import TaskTimers

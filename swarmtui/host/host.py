@@ -31,7 +31,6 @@ from swarmtui.datadir.secrets_keys import share_key
 from swarmtui.datadir.temporary_clusters import project_directory
 from swarmtui.engine.pin_tags import pin_repository
 from swarmtui.host.answers import CallHandlers
-from swarmtui.host.bridge import BridgePorts
 from swarmtui.host.events import EventRing
 from swarmtui.host.faults import FaultTable
 from swarmtui.host.feed import Feed
@@ -40,15 +39,16 @@ from swarmtui.host.forking.spawning import ForkServer, Spawn
 from swarmtui.host.frozen_watch import FrozenWatch
 from swarmtui.host.journal import HostJournal
 from swarmtui.host.leftovers import kill_leftovers, read_processes, write_processes
-from swarmtui.host.listening.watch import ListenerWatch
 from swarmtui.host.network.guard import PortGuard
 from swarmtui.host.network.task_network import TaskNetwork
 from swarmtui.host.node_client import NodeClient
 from swarmtui.host.node_control import NodeControl
 from swarmtui.host.node_registry import NodeRegistry
 from swarmtui.host.pinned_images import PinnedImages
-from swarmtui.host.port_targets import is_usable
-from swarmtui.host.ports import PublishedPorts
+from swarmtui.host.ports.bridge import BridgePorts
+from swarmtui.host.ports.listening.watch import ListenerWatch
+from swarmtui.host.ports.published import PublishedPorts
+from swarmtui.host.ports.targets import is_usable
 from swarmtui.host.provision.create import repair_node
 from swarmtui.host.retries import retry_with_backoff
 from swarmtui.host.running_managers import RunningManagers

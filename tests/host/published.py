@@ -13,10 +13,10 @@ import trio
 
 from swarmtui.host.events import EventRing
 from swarmtui.host.feed import ManagerView
-from swarmtui.host.listening.watch import ListenerWatch
 from swarmtui.host.network.guard import PortGuard
 from swarmtui.host.network.task_network import TaskNetwork
-from swarmtui.host.ports import PublishedPorts
+from swarmtui.host.ports.listening.watch import ListenerWatch
+from swarmtui.host.ports.published import PublishedPorts
 from swarmtui.objects.compose_containers import COMPOSE_LABEL
 from swarmtui.objects.records import Service, Task, TaskStatus
 from swarmtui.objects.specs import ContainerSpec, EndpointSpec, PortConfig, ReplicatedMode, ServiceSpec, TaskSpec

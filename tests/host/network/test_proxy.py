@@ -14,7 +14,7 @@ import attrs
 import pytest
 import trio
 
-from swarmtui.host import port_forwarding
+from swarmtui.host.ports import forwarding
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import ContainerSpec, PortConfig, Runtime, ServiceSpec, TaskSpec
 from swarmtui.objects.traffic import OUTSIDE, Delay, TrafficRule
@@ -310,7 +310,7 @@ async def test_a_new_connection_goes_to_a_replica_that_its_caller_reaches(scene:
 
 
 async def test_a_held_connection_outlasts_the_time_limit_and_its_targets_restart(scene: Scene, monkeypatch) -> None:
-    monkeypatch.setattr(port_forwarding, "TARGET_TIMEOUT_S", QUIET_S)
+    monkeypatch.setattr(forwarding, "TARGET_TIMEOUT_S", QUIET_S)
     app = await scene.start("app")
     await scene.cut("app", "web")
     await scene.call(app, "patient")

@@ -6,7 +6,7 @@ import attrs
 import pytest
 import trio
 
-from swarmtui.host import port_forwarding
+from swarmtui.host.ports import forwarding
 from swarmtui.objects.states import TaskState
 from tests.host.network.proxy_scene import QUIET_S, Program, Scene, scene  # noqa: F401  (a fixture)
 from tests.support.waiting import until
@@ -38,7 +38,7 @@ async def give_up(scene: Scene, caller: Program) -> None:
 async def test_a_connection_goes_to_a_starting_task_after_waiting_for_a_healthy_one(
     scene: Scene, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(port_forwarding, "TARGET_TIMEOUT_S", SHORT_S)
+    monkeypatch.setattr(forwarding, "TARGET_TIMEOUT_S", SHORT_S)
     set_state(scene, "t1", TaskState.STARTING)
     caller = await scene.start("app")
     began = trio.current_time()
@@ -56,7 +56,7 @@ async def test_a_connection_goes_to_a_starting_task_after_waiting_for_a_healthy_
 async def test_only_a_starting_caller_that_has_given_up_stops_waiting(
     scene: Scene, monkeypatch: pytest.MonkeyPatch, state: TaskState, gives_up: bool, waits: bool
 ) -> None:
-    monkeypatch.setattr(port_forwarding, "TARGET_TIMEOUT_S", 1.0 if gives_up else SHORT_S)
+    monkeypatch.setattr(forwarding, "TARGET_TIMEOUT_S", 1.0 if gives_up else SHORT_S)
     caller = await scene.start("app")
     set_state(scene, "app", state)
     set_state(scene, "t1", TaskState.STARTING)
@@ -66,7 +66,7 @@ async def test_only_a_starting_caller_that_has_given_up_stops_waiting(
         await scene.call(caller, "first")
         await scene.until_received(b"first")
         scene.received.clear()
-    monkeypatch.setattr(port_forwarding, "TARGET_TIMEOUT_S", FOREVER_S)
+    monkeypatch.setattr(forwarding, "TARGET_TIMEOUT_S", FOREVER_S)
     await scene.call(caller, "next")
     if waits:
         await until_identified(scene)
@@ -79,7 +79,7 @@ async def test_only_a_starting_caller_that_has_given_up_stops_waiting(
 async def test_after_a_kill_the_port_opens_only_for_members_that_are_stuck(
     scene: Scene, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(port_forwarding, "TARGET_TIMEOUT_S", QUIET_S)
+    monkeypatch.setattr(forwarding, "TARGET_TIMEOUT_S", QUIET_S)
     web = scene.web
     member = await scene.start("member")
     web.kill(1)
@@ -100,7 +100,7 @@ async def test_after_a_kill_the_port_opens_only_for_members_that_are_stuck(
 async def test_only_tasks_reach_the_starting_replacement_of_a_healthy_task(
     scene: Scene, monkeypatch: pytest.MonkeyPatch, replaces_healthy: bool
 ) -> None:
-    monkeypatch.setattr(port_forwarding, "TARGET_TIMEOUT_S", QUIET_S)
+    monkeypatch.setattr(forwarding, "TARGET_TIMEOUT_S", QUIET_S)
     tasks = scene.web.view.tasks
     tasks["t1"] = attrs.evolve(tasks["t1"], replaces_healthy=replaces_healthy)
     set_state(scene, "t1", TaskState.STARTING)

@@ -3,7 +3,7 @@
 import pytest
 import trio
 
-from swarmtui.host.listening import watch
+from swarmtui.host.ports.listening import watch
 from tests.system.virtual.programs.servers import ASSIGNED_PORT, Observer, Servers
 from tests.system.virtual.world import simulated
 

@@ -12,7 +12,7 @@ from __future__ import annotations
 import math
 from collections.abc import Iterable, Sequence
 
-from swarmtui.host.port_targets import PortTarget, is_running_but_not_healthy
+from swarmtui.host.ports.targets import PortTarget, is_running_but_not_healthy
 from swarmtui.objects.records import Task
 
 

@@ -7,8 +7,8 @@ import trio
 
 from swarmtui.engine.leftovers import ENGINE_NAME
 from swarmtui.health import port_history, port_verdict
-from swarmtui.host import port_forwarding
-from swarmtui.host.listening import container_sockets, last_resort
+from swarmtui.host.ports import forwarding
+from swarmtui.host.ports.listening import container_sockets, last_resort
 from swarmtui.objects.records import Task, TaskStatus
 from swarmtui.objects.specs import PortConfig
 from swarmtui.objects.states import TaskState
@@ -91,7 +91,7 @@ async def test_a_caller_waits_for_the_listener_and_is_its_only_connection(
         await report_until(web, web.listeners.task_ports)
         container.listen()
 
-    monkeypatch.setattr(port_forwarding, "TARGET_TIMEOUT_S", 3600)
+    monkeypatch.setattr(forwarding, "TARGET_TIMEOUT_S", 3600)
     async with service_on(engine, tmp_path) as web:
         container = Container(engine, web, 1, state=state)
         web.nursery.start_soon(listen_after_a_look)
@@ -147,12 +147,12 @@ async def test_callers_of_a_frozen_server_are_reported_until_it_accepts_them(eng
 
 
 async def test_a_port_that_replies_without_a_listener_counts_as_open(engine, tmp_path, monkeypatch):
-    monkeypatch.setattr(port_forwarding, "TARGET_TIMEOUT_S", 0.1)
+    monkeypatch.setattr(forwarding, "TARGET_TIMEOUT_S", 0.1)
     async with service_on(engine, tmp_path) as web:
         await web.task(1, named(b"behind NAT"))
         Container(engine, web, 1, local_port=web.view.tasks.pop("t1").status.port)
         assert await web.get() == b"behind NAT"
-        monkeypatch.setattr(port_forwarding, "TARGET_TIMEOUT_S", 3600)
+        monkeypatch.setattr(forwarding, "TARGET_TIMEOUT_S", 3600)
         assert await web.get() == b"behind NAT"
 
 

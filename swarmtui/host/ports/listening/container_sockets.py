@@ -17,7 +17,7 @@ import trio
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 from swarmtui.engine.leftovers import node_engines
 from swarmtui.health.port_history import TaskFacts
-from swarmtui.host.listening.port_facts import sum_up_port
+from swarmtui.host.ports.listening.port_facts import sum_up_port
 from swarmtui.platforms import proc_net
 from swarmtui.platforms.containers import container_of_process
 from swarmtui.platforms.sock_diag import Socket

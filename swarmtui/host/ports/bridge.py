@@ -23,7 +23,7 @@ from swarmtui.engine.hosts_file import BRIDGE_NAME, NAMES_NAME, read_bridges, st
 from swarmtui.host.feed import ManagerView
 from swarmtui.host.network.proxy import FaultProxy, ProxiedConnection
 from swarmtui.host.network.relay import BROKEN
-from swarmtui.host.ports import ACCEPT_RETRY_S, PublishedPorts
+from swarmtui.host.ports.published import ACCEPT_RETRY_S, PublishedPorts
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.stacks import service_aliases, stack_of
 from swarmtui.objects.states import TaskState

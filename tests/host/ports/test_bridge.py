@@ -13,13 +13,13 @@ import trio
 from swarmtui.commands.interactive.containers import read_usage
 from swarmtui.engine.hosts_file import BRIDGE_NAME, NAMES_NAME, HostsFile
 from swarmtui.engine.virtual_machine import local_bridge_address
-from swarmtui.host.bridge import BridgePorts, process_ports
 from swarmtui.host.events import EventRing
 from swarmtui.host.feed import ManagerView
-from swarmtui.host.listening.watch import ListenerWatch
 from swarmtui.host.network.guard import PortGuard
 from swarmtui.host.network.task_network import TaskNetwork
-from swarmtui.host.ports import PublishedPorts
+from swarmtui.host.ports.bridge import BridgePorts, process_ports
+from swarmtui.host.ports.listening.watch import ListenerWatch
+from swarmtui.host.ports.published import PublishedPorts
 from swarmtui.objects.records import Service, Task, TaskStatus
 from swarmtui.objects.specs import EndpointSpec, PortConfig, ServiceSpec, TaskSpec
 from swarmtui.objects.states import Runtime, TaskState

@@ -7,7 +7,7 @@ from contextlib import contextmanager
 import pytest
 
 from swarmtui.health.port_history import PortFacts, TaskHistory
-from swarmtui.host.listening.process_sockets import ProcessSockets
+from swarmtui.host.ports.listening.process_sockets import ProcessSockets
 from swarmtui.objects.records import Task, TaskStatus
 from swarmtui.objects.specs import ContainerSpec, PortConfig, TaskSpec
 from swarmtui.objects.states import TaskState

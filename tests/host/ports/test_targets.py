@@ -5,7 +5,7 @@ from __future__ import annotations
 import attrs
 import pytest
 
-from swarmtui.host.port_targets import select_targets, select_unhealthy_targets
+from swarmtui.host.ports.targets import select_targets, select_unhealthy_targets
 from swarmtui.objects.health import UNHEALTHY
 from swarmtui.objects.records import Task, TaskStatus
 from swarmtui.objects.specs import ContainerSpec, PortConfig, TaskSpec

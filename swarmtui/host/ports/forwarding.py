@@ -26,14 +26,14 @@ from functools import partial
 
 import trio
 
-from swarmtui.host.connection_counter import ConnectionCounter, Visit
 from swarmtui.host.feed import ManagerView
-from swarmtui.host.listening.watch import ListenerWatch
 from swarmtui.host.network.proxy import FaultProxy, ProxiedConnection
 from swarmtui.host.network.task_index import get_place
-from swarmtui.host.port_state import PortState
-from swarmtui.host.port_targets import PortTarget, is_usable, select_targets, select_unhealthy_targets
-from swarmtui.host.unhealthy_callers import UnhealthyCallers
+from swarmtui.host.ports.connection_counter import ConnectionCounter, Visit
+from swarmtui.host.ports.listening.watch import ListenerWatch
+from swarmtui.host.ports.state import PortState
+from swarmtui.host.ports.targets import PortTarget, is_usable, select_targets, select_unhealthy_targets
+from swarmtui.host.ports.unhealthy_callers import UnhealthyCallers
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.traffic import OUTSIDE_PLACE
 from swarmtui.util import loopback

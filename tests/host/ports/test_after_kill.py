@@ -7,7 +7,7 @@ from collections.abc import AsyncIterator
 import pytest
 import trio
 
-from swarmtui.host import port_forwarding
+from swarmtui.host.ports import forwarding
 from swarmtui.objects.records import Task, TaskStatus
 from swarmtui.objects.states import TaskState
 from tests.host.published import PublishedService, named, published_service
@@ -17,7 +17,7 @@ from tests.support.waiting import until
 
 @pytest.fixture
 async def web(monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[PublishedService]:
-    monkeypatch.setattr(port_forwarding, "TARGET_TIMEOUT_S", 3600)  # a connection that is held makes the test time out
+    monkeypatch.setattr(forwarding, "TARGET_TIMEOUT_S", 3600)  # a connection that is held makes the test time out
     async with published_service() as web:
         await web.task(1, named(b"1"))
         await web.listening()

@@ -12,8 +12,8 @@ import pytest
 import trio
 import trio.testing
 
-from swarmtui.host import connection_counter, port_forwarding
-from swarmtui.host.connection_counter import CLOSED_REPORTED_S, WAIT_MIN_S, ConnectionCounter
+from swarmtui.host.ports import connection_counter, forwarding
+from swarmtui.host.ports.connection_counter import CLOSED_REPORTED_S, WAIT_MIN_S, ConnectionCounter
 from swarmtui.objects.run_state import RunState
 from swarmtui.wire.host_calls import ConnectionCounts, PortCount
 from tests.host.published import PublishedService, named, published_service, silent
@@ -75,7 +75,7 @@ async def test_a_connection_waits_and_is_then_counted_once() -> None:
 
 
 async def test_a_connection_that_finds_no_task_has_failed(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(port_forwarding, "TARGET_TIMEOUT_S", 0.01)
+    monkeypatch.setattr(forwarding, "TARGET_TIMEOUT_S", 0.01)
     async with serving() as web:
         assert await web.outcome() == "closed"
         assert await take_count(web) == PortCount(web.port, "web", failed=1)

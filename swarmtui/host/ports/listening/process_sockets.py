@@ -17,8 +17,8 @@ from swarmtui.agent.processes.listeners import OwnSockets, find_own_sockets, may
 from swarmtui.agent.processes.port_holders import find_port_conflict
 from swarmtui.health.port_history import PortFacts, TaskFacts, TaskHistory
 from swarmtui.health.ports import is_published, must_listen_somewhere
-from swarmtui.host.listening.port_facts import sum_up_port
-from swarmtui.host.port_targets import is_forwarded
+from swarmtui.host.ports.listening.port_facts import sum_up_port
+from swarmtui.host.ports.targets import is_forwarded
 from swarmtui.objects.addresses import fixed_process_ports, slot_port
 from swarmtui.objects.records import Task
 from swarmtui.platforms import sock_diag

@@ -4,7 +4,7 @@ import pytest
 import trio
 
 from swarmtui.health.ports import LISTEN_TIMEOUT_S
-from swarmtui.host.listening import last_resort
+from swarmtui.host.ports.listening import last_resort
 from swarmtui.objects.records import Task, TaskStatus
 from swarmtui.objects.specs import PortConfig
 from swarmtui.objects.states import TaskState

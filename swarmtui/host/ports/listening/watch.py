@@ -18,11 +18,11 @@ from swarmtui.health.port_history import TaskFacts, TaskHistory
 from swarmtui.health.port_verdict import NO_ALARM, PortVerdict, judge_ports, summarize_ports
 from swarmtui.health.ports import declared_ports, must_listen
 from swarmtui.host.feed import ManagerView
-from swarmtui.host.listening import last_resort
-from swarmtui.host.listening.container_sockets import ContainerSockets
-from swarmtui.host.listening.process_sockets import ProcessSockets
 from swarmtui.host.looks import RECENT_S, Looks
-from swarmtui.host.port_targets import PortTarget, is_running_but_not_healthy, is_usable
+from swarmtui.host.ports.listening import last_resort
+from swarmtui.host.ports.listening.container_sockets import ContainerSockets
+from swarmtui.host.ports.listening.process_sockets import ProcessSockets
+from swarmtui.host.ports.targets import PortTarget, is_running_but_not_healthy, is_usable
 from swarmtui.objects.health import is_paused
 from swarmtui.objects.records import Task
 from swarmtui.objects.slots.lifecycle import is_running

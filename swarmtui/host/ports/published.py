@@ -1,4 +1,4 @@
-"""Listens on the published ports at 127.0.0.1, and hands each connection to `port_forwarding`.
+"""Listens on the published ports at 127.0.0.1, and hands each connection to `forwarding`.
 
 After an injected kill, a port is closed until one of its tasks is ready. The tasks of the project's temporary clusters
 are refused (`network.guard`).
@@ -18,14 +18,14 @@ import trio
 from swarmtui.health.ports import describe_unreachable_address
 from swarmtui.host.events import EventRing
 from swarmtui.host.feed import ManagerView
-from swarmtui.host.listening.watch import ListenerWatch
 from swarmtui.host.network.guard import PortGuard
 from swarmtui.host.network.proxy import FaultProxy, ProxiedConnection
 from swarmtui.host.network.relay import BROKEN
-from swarmtui.host.port_forwarding import PortForwarder
-from swarmtui.host.port_holder import is_held_by_leaving_task
-from swarmtui.host.port_state import PortState
-from swarmtui.host.port_targets import PortTarget, is_forwarded, killed_tasks, started_tasks
+from swarmtui.host.ports.forwarding import PortForwarder
+from swarmtui.host.ports.holder import is_held_by_leaving_task
+from swarmtui.host.ports.listening.watch import ListenerWatch
+from swarmtui.host.ports.state import PortState
+from swarmtui.host.ports.targets import PortTarget, is_forwarded, killed_tasks, started_tasks
 from swarmtui.objects.events import EventKind
 from swarmtui.objects.events.data import PortNotice
 from swarmtui.objects.records import Service, Task

@@ -9,9 +9,9 @@ import attrs
 import pytest
 import trio
 
-from swarmtui.host import port_forwarding
-from swarmtui.host import ports as ports_module
 from swarmtui.host.feed import Feed
+from swarmtui.host.ports import forwarding
+from swarmtui.host.ports import published as ports_module
 from swarmtui.host.supervisor import NodeCallFailed
 from swarmtui.objects.manifest import NodeEntry
 from swarmtui.objects.records import AnyRecord, Cluster, Service, Task, TaskStatus
@@ -137,8 +137,8 @@ async def test_a_request_is_answered_after_its_port_is_no_longer_published() -> 
 
 @linux_only("a full queue that ignores new callers")
 async def test_a_caller_waits_for_a_full_queue_unless_another_replica_accepts(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(port_forwarding, "TARGET_TIMEOUT_S", 0)
-    monkeypatch.setattr(port_forwarding, "CONNECT_TIMEOUT_S", 0.01)
+    monkeypatch.setattr(forwarding, "TARGET_TIMEOUT_S", 0)
+    monkeypatch.setattr(forwarding, "CONNECT_TIMEOUT_S", 0.01)
     async with published_service() as web:
         (busy,) = await trio.open_tcp_listeners(free_port(), host="127.0.0.1", backlog=0)
         address = busy.socket.getsockname()
@@ -175,7 +175,7 @@ async def test_a_connection_waits_for_the_task_that_replaces_the_only_one() -> N
 
 async def test_a_task_that_does_not_listen_is_reported_once(monkeypatch: pytest.MonkeyPatch) -> None:
     """This is how a user learns that a program ignores `$PORT`."""
-    monkeypatch.setattr(port_forwarding, "TARGET_TIMEOUT_S", 0.1)
+    monkeypatch.setattr(forwarding, "TARGET_TIMEOUT_S", 0.1)
     async with published_service() as web:
         port = free_port()
         web.add_task(1, port, ports=(PortConfig(web.port),))

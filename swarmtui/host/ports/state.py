@@ -1,4 +1,4 @@
-"""The state of a published port, which its listener (`ports`) and its connections (`port_forwarding`) share."""
+"""The state of a published port, which its listener (`published`) and its connections (`forwarding`) share."""
 
 from __future__ import annotations
 
