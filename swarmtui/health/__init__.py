@@ -19,5 +19,6 @@ Callers bring the facts, which they get by polling, from event streams or from a
     connectivity   whether writes go on, and how many failures they survive, while links are cut
     problems       all of that as one list, which is empty if the cluster is healthy
     polled_facts   the facts for that list, from a poll
+    notes          facts about ports that stand beside that list
     headline       the list in a word or two
 """

@@ -1,4 +1,4 @@
-"""Finds the troubles of services' ports, in what the host or a waiting command has seen of them."""
+"""Finds the troubles of services' ports, in what the host has seen of them."""
 
 from __future__ import annotations
 
@@ -36,14 +36,23 @@ def unbound_port_troubles(report: HostReport, services: Iterable[Service]) -> li
 
 def port_troubles(report: HostReport, service: Service) -> list[Trouble]:
     """Return all troubles of the service's ports. Of those that do not answer, only the first is reported."""
-    name = service.name
-    unanswered = [
-        Trouble(name, TroubleKind.NOT_ANSWERING, port_trouble_text(port), f"see: swarmtui logs {name}")
-        for port in report.published
-        if port.service == name and port.listening and port.trouble
-    ]
-    unanswered += [silent_port_trouble(port) for port in report.silent_ports if port.service == name]
+    unanswered = [trouble for _, trouble in _unanswered_ports(report, service.name)]
     return [*unbound_port_troubles(report, [service]), *_unforwarded_port_troubles(report, service), *unanswered[:1]]
+
+
+def troubled_port(report: HostReport, service_name: str) -> int:
+    """Return the port of the service's tasks that `port_troubles` names, or 0."""
+    return next((port for port, _ in _unanswered_ports(report, service_name)), 0)
+
+
+def _unanswered_ports(report: HostReport, name: str) -> Iterator[tuple[int, Trouble]]:
+    for port in report.published:
+        if port.service == name and port.listening and port.trouble:
+            trouble = Trouble(name, TroubleKind.NOT_ANSWERING, port_trouble_text(port), f"see: swarmtui logs {name}")
+            yield port.refusing_port, trouble
+    for silent in report.silent_ports:
+        if silent.service == name:
+            yield silent.port, silent_port_trouble(silent)
 
 
 def _unforwarded_port_troubles(report: HostReport, service: Service) -> Iterator[Trouble]:

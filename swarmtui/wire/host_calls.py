@@ -151,6 +151,7 @@ class PublishedPort:
     trouble: str = ""
     bind_errno: int = 0  # the system's error number, if the host cannot listen
     is_killed: bool = False  # whether it is closed because a task was killed and no other is ready
+    refusing_port: int = 0  # the task's own port, if `trouble` says that it turns callers away
 
     @property
     def is_taken(self) -> bool:
@@ -173,6 +174,17 @@ class SilentPort:
     holder: str = ""  # describes another program that listens there
     unreachable_address: str = ""  # the task listens only at this address, which its callers cannot reach
     has_waiting_callers: bool = False  # the task listens, but does not accept its callers
+
+
+@attrs.frozen
+class PortNote:
+    """A port of a running task that has closed, or that its callers cannot reach. That may be intended."""
+
+    service: str  # its name
+    port: int
+    since: float  # in seconds since the epoch
+    unreachable_address: str = ""  # where it listens, or "" if it has closed
+    connections: int = 0  # how many are still open, although it has closed
 
 
 @attrs.frozen
@@ -215,6 +227,7 @@ class HostReport:
     task_ports: tuple[TaskPorts, ...] | None = None  # None from a host that predates this field
     frozen_task_ids: tuple[str, ...] = ()  # those that another program has paused
     has_outdated_ports: bool = False  # whether the look at the tasks' ports took too long for this report
+    port_notes: tuple[PortNote, ...] = ()  # of each task; `health.notes` selects those to show
 
 
 class WatchConnections(Struct, frozen=True):

@@ -31,7 +31,7 @@ _OUTSIDE_SERVICE = Service(id=OUTSIDE, spec=ServiceSpec(OUTSIDE))  # outside cal
 
 
 class Coverage(Struct, frozen=True):
-    """Tells which traffic a fault can affect, given the services by name and the stacks that use `host.bridge`."""
+    """Tells which traffic a fault can affect, given the services by name and the stacks that use `ports.bridge`."""
 
     services: Mapping[str, Service]
     bridged: Collection[str]
@@ -134,7 +134,7 @@ class Coverage(Struct, frozen=True):
         return bool(ports) and not _is_container(target) and self._is_bridged(caller)
 
     def _is_bridged(self, service: Service) -> bool:
-        """Whether the service's containers can reach process services through `host.bridge`."""
+        """Whether the service's containers can reach process services through `ports.bridge`."""
         spec = service.spec.task_template.container_spec
         return bool(spec.attachments or network_owner(spec.network_mode)) and stack_of(spec.labels) in self.bridged
 
@@ -162,7 +162,7 @@ class Coverage(Struct, frozen=True):
                 )
 
     def _unbridged_warning(self, pairs: Iterable[tuple[Service, Service]]) -> str:
-        """Return a warning about the containers that cannot reach processes through `host.bridge`, or ""."""
+        """Return a warning about the containers that cannot reach processes through `ports.bridge`, or ""."""
         callers = []
         for caller, target in pairs:
             is_listening_process = not _is_container(target) and bool(target.spec.endpoint_spec.ports)
