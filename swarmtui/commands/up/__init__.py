@@ -10,6 +10,7 @@ upgrade                restarts a cluster that runs an older version
 take_back, taken_names,
 free_ports             the longer of those steps
 foreground, hints      `up --foreground`, and advice about the user's shell
+followed_host          tells `up --foreground` that its cluster has stopped
 differences            reports the settings and nodes in the file that `up` does not apply
 shell_changes          warns of shell variables that the processes of a running cluster do not get
 """

@@ -11,14 +11,16 @@ import trio
 
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.errors import CommandFailed, SomeFailed
-from swarmtui.commands.framework.output import Document, Failure, Item, Note, Output
+from swarmtui.commands.framework.output import Document, Failure, Item, Note, Output, cluster_line
 from swarmtui.commands.interactive.local_terminal import SIGNALED
 from swarmtui.commands.logs.task_output import LOG_OPTIONS, show_logs
 from swarmtui.commands.machine.shutdown import shut_down
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.query.targets import TargetKind
 from swarmtui.commands.up.create import Deployment
+from swarmtui.commands.up.followed_host import FollowedHost, HostState
 from swarmtui.commands.waiting.task_exits import ExitWatcher
+from swarmtui.datadir.layout import Layout
 from swarmtui.util.errors import ExpectedError
 from swarmtui.util.exception_groups import primary_error
 
@@ -70,6 +72,7 @@ async def stay_in_foreground(context: Context, deployment: Deployment, start: St
 
     `start` starts the host, and `bring_up` then applies the project. Raises SomeFailed with the service's exit code
     unless it is 0. With --exit-code-from, a run that ends before the service has exited never counts as a success.
+    If another command stops the cluster, this one only waits for that.
     """
     directory = deployment.project.directory
     options = deployment.options
@@ -80,6 +83,7 @@ async def stay_in_foreground(context: Context, deployment: Deployment, start: St
     quiet = attrs.evolve(fail_safe, out=_QuietOnShutdown(fail_safe.out, stopping))
     started_at = context.wall()
     keeps_running = False
+    host: FollowedHost | None = None  # set once it has started
     exits = ExitWatcher(started_at, options)
 
     async def run_until_down() -> None:
@@ -90,11 +94,14 @@ async def stay_in_foreground(context: Context, deployment: Deployment, start: St
                 raise
 
     async def start_and_show_output() -> None:
+        nonlocal host
         await _run_until_stopping(stopping, start, quiet)
         if stopping.is_set():
             return
+        host = FollowedHost(context.machine, directory)
         async with context.machine.connect(directory) as cluster, trio.open_nursery() as nursery:
             connected = attrs.evolve(quiet, connected_cluster=cluster)
+            nursery.start_soon(watch_host, host)
             nursery.start_soon(watch_exits, connected)
             nursery.start_soon(follow_output, connected)
             bring_up_step = partial(_run_showing_errors, lambda step_context: bring_up(step_context, applied.set))
@@ -103,6 +110,10 @@ async def stay_in_foreground(context: Context, deployment: Deployment, start: St
             applied.set()
             if options.watch:
                 await _run_until_stopping(stopping, watch_files, connected)
+
+    async def watch_host(followed: FollowedHost) -> None:
+        await followed.wait_for_shutdown()
+        stopping.set()
 
     async def watch_files(connected: Context) -> None:
         from swarmtui.commands.watch.actions import watch_project  # slow to import
@@ -141,7 +152,9 @@ async def stay_in_foreground(context: Context, deployment: Deployment, start: St
                         signals.start_soon(watch_signals, hangups)
                     await stopping.wait()
                     signals.cancel_scope.cancel()
-            if keeps_running:
+            if host is not None and host.state() is not HostState.RUNNING:
+                await _report_shutdown(fail_safe.out, deployment, host)
+            elif keeps_running:
                 await trio.sleep(LAST_OUTPUT_S)
             else:
                 await stop_project(context, fail_safe.out, deployment)
@@ -157,6 +170,16 @@ async def stop_project(context: Context, out: Output, deployment: Deployment) ->
     await context.machine.ensure_host(directory)  # a host that is still starting would miss the shutdown
     out.show(Note(f"stopping {name} …"))
     await shut_down(context, directory, name, out=out, with_progress=True, keep_run=True)
+
+
+async def _report_shutdown(out: Output, deployment: Deployment, host: FollowedHost) -> None:
+    """Wait for the end of a host that this command has not stopped. Raises CommandFailed if it has died."""
+    name = deployment.manifest.name
+    await host.wait_for_exit()
+    if host.state() is HostState.DIED:
+        log = Layout(deployment.project.directory).host_log
+        raise CommandFailed(f"{name} stopped unexpectedly; see {log}, or start it with: swarmtui up")
+    out.show(cluster_line(f"{name} is down", name, "down"))
 
 
 async def _run_until_stopping(stopping: trio.Event, step: Step, context: Context) -> object:
