@@ -8,8 +8,10 @@ from swarmtui.commands.apply.file_specs import find_orphans
 from swarmtui.commands.apply.inputs import ApplyFacts, ApplyRequest
 from swarmtui.commands.apply.steps import Action, ServiceDecision
 from swarmtui.commands.framework.output import Item, Line, Note
+from swarmtui.commands.images.kept_volumes import describe_kept_volumes
 from swarmtui.commands.waiting.stop_start import describe_stopped
 from swarmtui.health.verdict import ServiceVerdict
+from swarmtui.objects.image_pins import built_image
 from swarmtui.objects.run_state import RunState
 from swarmtui.objects.spec_merging import differing_keys
 from swarmtui.objects.specs import ReplicatedMode, replicas_of
@@ -30,6 +32,20 @@ def describe_write(decision: ServiceDecision) -> Iterator[Item]:
         yield Line(f"{action.value} {decision.name}")
     if decision.overridden:
         yield Note(f"{decision.name}: the file overrides manual changes to: {', '.join(decision.overridden)}")
+    if kept_volumes := _describe_volumes_after_build(decision):
+        yield Note(kept_volumes)
+
+
+def _describe_volumes_after_build(decision: ServiceDecision) -> str:
+    """Name the anonymous volumes that a service keeps although it gets a newly built image, or return ""."""
+    stored = decision.stored
+    image = built_image(decision.spec)
+    if stored is None or not image or image == built_image(stored.spec):
+        return ""
+    renewal = decision.run_again.renewal
+    if renewal.with_volumes and decision.name in renewal.names:
+        return ""
+    return describe_kept_volumes(stored.spec, decision.spec)
 
 
 def _describe_idle_service(decision: ServiceDecision) -> str:

@@ -16,6 +16,7 @@ from swarmtui.commands.framework.concurrently import gather
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Failure, Line, Note
 from swarmtui.commands.images.build import build_and_record
+from swarmtui.commands.images.kept_volumes import describe_kept_volumes
 from swarmtui.commands.loading.project import load_project
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.services.restart import restart_service
@@ -190,6 +191,8 @@ async def _rebuild_and_restart(
         else:
             outcome = f"restarted {name}"
         context.out.show(Line(f"{outcome}: {_describe_files(files, base)} changed"))
+        if is_built and (kept_volumes := describe_kept_volumes(service.spec, service.spec)):
+            context.out.show(Note(kept_volumes))
 
 
 async def _sync_files(context: Context, name: str, files: Sequence[Path], rule: WatchRule, base: Path) -> None:

@@ -1,0 +1,28 @@
+"""Reports the anonymous volumes that hide files of a newly built image, as one at `/app/node_modules` does."""
+
+from __future__ import annotations
+
+from swarmtui.engine.labels import normalize_target
+from swarmtui.objects.specs import ServiceSpec
+from swarmtui.objects.states import MountType
+
+
+def describe_kept_volumes(before: ServiceSpec, after: ServiceSpec) -> str:
+    """Return the note for a service that gets a newly built image, or "" if it keeps no anonymous volume.
+
+    A `VOLUME` that only the image declares is left out, because it usually holds a database.
+    """
+    paths = sorted(_anonymous_paths(before) & _anonymous_paths(after))
+    if not paths:
+        return ""
+    name = after.name
+    volumes = "volume" if len(paths) == 1 else "volumes"
+    return (
+        f"{name} has a new image, but keeps the old files in its anonymous {volumes} at {', '.join(paths)}; "
+        f"to discard all anonymous volumes of {name}, run: swarmtui up -V {name}"
+    )
+
+
+def _anonymous_paths(spec: ServiceSpec) -> set[str]:
+    mounts = spec.task_template.container_spec.mounts
+    return {normalize_target(mount.target) for mount in mounts if mount.type is MountType.VOLUME and not mount.source}
