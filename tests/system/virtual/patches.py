@@ -17,6 +17,7 @@ import time
 from collections import defaultdict, deque
 from collections.abc import Callable, Iterator, Mapping
 from functools import cache, partial
+from pathlib import Path
 
 import psutil
 import pytest
@@ -34,7 +35,7 @@ from swarmtui.host.served_directory import ServedDirectory
 from swarmtui.platforms import files, ports, processes, sock_diag
 from swarmtui.storage.files import RealFile
 from swarmtui.stretched_clock import NODE_CLOCK, NodeClock
-from swarmtui.wire import listener
+from swarmtui.wire import certificates, listener
 from swarmtui.wire.dial import DIALLER
 from swarmtui.wire.faults import LinkFaults
 from tests.system.virtual.processes import CURRENT
@@ -57,6 +58,7 @@ def patched(
         _patch_scheduler(patch, seed)
         _patch_scans(patch)
         _patch_published_ports(patch)
+        _patch_tls(patch)
         _patch_syncs(patch)
         _patch_file_locks(patch)
         _close_afterwards(patch, RealFile, cleanup)
@@ -161,6 +163,23 @@ def _find_port_conflict(port: int, task_pid: int) -> port_holders.PortConflict |
 
 def _may_listen_anywhere(task_pid: int) -> bool:
     return any(process.pid == task_pid for process in DIALLER.get().holders().values())
+
+
+def _patch_tls(patch: pytest.MonkeyPatch) -> None:
+    """Skip building TLS contexts, which is slow. Virtual connections use only the identity in a certificate."""
+    unused = object()
+    _replace(patch, certificates, "client_context", lambda *_: unused)
+    _replace(patch, certificates, "server_context", lambda *_: unused)
+    read_identity = certificates.read_identity  # it runs a handshake
+    identities = {}
+
+    def read_identity_once(file: Path) -> certificates.Identity:
+        contents = file.read_bytes()
+        if contents not in identities:
+            identities[contents] = read_identity(file)
+        return identities[contents]
+
+    _replace(patch, certificates, "read_identity", read_identity_once)
 
 
 def _patch_syncs(patch: pytest.MonkeyPatch) -> None:
