@@ -128,10 +128,10 @@ def _set_open_files_limit() -> None:
 
 
 def _stop_ignoring_signals() -> None:
-    """A script's background job ignores these signals, and the processes under test would inherit that."""
+    """A script's background job and a command of tmux ignore some signals, and the tested processes would too."""
     if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
         signal.signal(signal.SIGINT, signal.default_int_handler)
-    for number in (signal.SIGQUIT, signal.SIGHUP, signal.SIGTSTP):
+    for number in (signal.SIGQUIT, signal.SIGHUP, signal.SIGTSTP, signal.SIGTTIN, signal.SIGTTOU):
         if signal.getsignal(number) is signal.SIG_IGN:
             signal.signal(number, lambda *_: None)
 
