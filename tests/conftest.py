@@ -27,6 +27,7 @@ pytest_plugins = [
     "tests.support.failure_reports",
     "tests.support.required",
     "tests.support.skipped",
+    "tests.support.cpu_time",
     "tests.docker_swarm.fake_engine",
     "tests.docker_swarm.real_swarm",
 ]
