@@ -1,13 +1,13 @@
 """Runs the simulator on fixed seeds and on every seed that ever failed, and checks that it is deterministic.
 
 `-m soak` also runs 2,000 new seeds on all cores; replay a failure with `python -m swarmtui.sim --seed N`.
-SWARMTUI_SIM_SEED sets the first seed, SWARMTUI_SIM_SEEDS the count and SWARMTUI_SIM_SECONDS the time limit. The soak
-fails if fewer than a quarter of the seeds ran in that time.
+SWARMTUI_SIM_SEED sets the first seed, and SWARMTUI_SIM_SEEDS the count.
 """
 
 from __future__ import annotations
 
 import hashlib
+import math
 import os
 import subprocess
 import sys
@@ -24,7 +24,7 @@ from swarmtui.sim.scenarios import ATTESTED_FROM, SCENARIOS_FROM, parameters_for
 from swarmtui.sim.soak import fresh_seed, soak
 
 FRESH_RUNS = int(os.environ.get("SWARMTUI_SIM_SEEDS", "2000"))
-FRESH_S = float(os.environ.get("SWARMTUI_SIM_SECONDS", "180"))
+FRESH_HUNG_S = 120 + 2 * FRESH_RUNS  # only ends a simulator that hangs
 FRESH_SEED = int(os.environ.get("SWARMTUI_SIM_SEED", fresh_seed()))
 WORKERS_END_S = 20.0  # a worker exits only after finishing its current seed
 KNOWN = [
@@ -49,12 +49,12 @@ def test_no_fixed_seed_violates_an_invariant(offsets):
 
 
 @pytest.mark.soak
-@pytest.mark.timeout(FRESH_S + 120)
+@pytest.mark.timeout(FRESH_HUNG_S)
 def test_fresh_seeds():
-    report = soak(FRESH_SEED, FRESH_S, lambda text: None, failures_max=1, runs=FRESH_RUNS)
+    report = soak(FRESH_SEED, math.inf, lambda text: None, failures_max=1, runs=FRESH_RUNS)
     print(f"\nsimulated: {report.ran} of {FRESH_RUNS} seeds; {report}")
     assert not report.failures, report.failures[0].failure
-    assert report.ran >= FRESH_RUNS / 4, "the simulator has become too slow to find anything"
+    assert report.ran == FRESH_RUNS
 
 
 @pytest.mark.slow

@@ -29,8 +29,8 @@ ROOT = HERE.parents[2]
 COPIED = ("swarmtui", "tests", "docs", "pyproject.toml", "cluster.toml", "themes", "README.md", "LICENSE")
 TEST_TIMEOUT_S = 1200
 BASELINE_TIMEOUT_S = 3600
-SIMULATION = {"SWARMTUI_SIM_SEED": str(ATTESTED_FROM), "SWARMTUI_SIM_SEEDS": "2000", "SWARMTUI_SIM_SECONDS": "900"}
-"""Fixed seeds, and time for all of them, for repeatable runs. Lower seeds do not simulate restored directories."""
+SIMULATION = {"SWARMTUI_SIM_SEED": str(ATTESTED_FROM), "SWARMTUI_SIM_SEEDS": "2000"}
+"""Fixed seeds, for repeatable runs. Lower seeds do not simulate restored directories."""
 
 
 def load() -> list[Mutation]:

@@ -33,7 +33,6 @@ FAILURE = report("failure", "assert 1 == 2")
         (1, report("failure", "Failed: Timeout (>120.0s) from pytest-timeout."), Outcome.TIMED_OUT),
         (1, report("failure", "BaseExceptionGroup: 1", "    | Failed: Timeout (>120.0s)"), Outcome.TIMED_OUT),
         (1, report("failure", "subprocess.TimeoutExpired: Command 'x' timed out"), Outcome.TIMED_OUT),
-        (1, report("failure", "AssertionError: the simulator has become too slow to find"), Outcome.TIMED_OUT),
         (1, report("failure", "TooSlowError() [single exception in ExceptionGroup]"), Outcome.TIMED_OUT),
         (1, report("failure", "AssertionError: timed out after 5 s: a leader"), Outcome.TIMED_OUT),
         (1, report("failure", "NameError: name 'log' is not defined"), Outcome.BROKEN),

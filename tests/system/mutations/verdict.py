@@ -17,7 +17,7 @@ REASON_LENGTH_MAX = 200
 _TIMEOUT = re.compile(
     r"Failed: Timeout \(?>"  # pytest-timeout
     r"|\b(?:TimeoutExpired|TooSlowError)\b"  # subprocess and trio
-    r"|AssertionError\W+(?:timed out after|the simulator has become too slow)"  # wait_for and test_fresh_seeds
+    r"|AssertionError\W+timed out after"  # wait_for
 )
 # A planted text that no longer fits the source fails any test that reaches it. The last is a crashed worker.
 _CANNOT_RUN = re.compile(r"\b(?:Name|Import|ModuleNotFound|Syntax|Indentation)Error\b|a simulator process exited")
