@@ -5,6 +5,8 @@ On a full disk none are kept, and a slow follower gets the snapshot instead.
 
 A follower that gets a snapshot must be able to continue from it. Otherwise it needs another, and under steady writes it
 never catches up. The limit for such a follower therefore grows with the snapshot, as the time of the transfer does.
+Its entries are kept even while it is silent, because the transfer resumes. None are kept for a follower that is beyond
+its limit, since it needs a new snapshot anyway.
 """
 
 from __future__ import annotations
@@ -34,16 +36,12 @@ def on_snapshot_taken(core: RaftState, mark: SnapshotMark, is_disk_full: bool) -
 
 def _last_discardable_index(core: RaftState, index: int) -> int:
     """Return the last index that can be discarded after a snapshot at `index`."""
-    log = core.log
     options = core.options
-    keep_after = index - options.keep_entries
-    bytes_max = options.keep_bytes_max
+    keep_after = max(index - options.keep_entries, core.log.oldest_index_within_bytes(index, options.keep_bytes_max))
     if isinstance(core.role, Leader):
-        for peer in core.role.responsive_peers():
-            if peer.continues_after < index:
-                keep_after = min(keep_after, peer.continues_after)
-                bytes_max = max(bytes_max, KEPT_BYTES_PER_SNAPSHOT_BYTE * peer.snapshot_bytes)
-    keep_after = max(keep_after, log.base)
-    if log.bytes_between(keep_after, index) > bytes_max:
-        keep_after = log.oldest_index_within_bytes(index, bytes_max)
+        for peer in core.role.peers_to_keep_entries_for():
+            bytes_max = max(options.keep_bytes_max, KEPT_BYTES_PER_SNAPSHOT_BYTE * peer.snapshot_bytes)
+            oldest = core.log.oldest_index_within_bytes(index, bytes_max)
+            if peer.sends_after >= oldest:
+                keep_after = min(keep_after, max(peer.continues_after, oldest))
     return keep_after

@@ -142,8 +142,10 @@ class Leader:
         self.notice_at = self.core.now + self.core.options.commit_notice_s
         self.notice_commit = self.core.log.commit
 
-    def responsive_peers(self) -> list[Progress]:
-        return [progress for peer, progress in self.progress.items() if self.replication.is_responsive(peer)]
+    def peers_to_keep_entries_for(self) -> list[Progress]:
+        """Return the peers that respond or are being sent a snapshot."""
+        is_responsive = self.replication.is_responsive
+        return [progress for peer, progress in self.progress.items() if progress.outgoing or is_responsive(peer)]
 
     # ---- messages in the current term ----
 

@@ -63,6 +63,11 @@ class Progress:
         """The last index that the peer has, or will have once it receives its snapshot."""
         return self.outgoing.mark.index if self.outgoing else self.match
 
+    @property
+    def sends_after(self) -> int:
+        """The index after which the leader will send entries next, if nothing in flight is lost or rejected."""
+        return self.outgoing.mark.index if self.outgoing else self.next - 1
+
     def probe(self, next_index: int) -> None:
         """Enter the probe state at `next_index`, treating messages in flight as lost."""
         self.state = ProgressState.PROBE

@@ -222,13 +222,20 @@ def test_compaction_keeps_recent_and_needed_entries_within_the_limit(make_cluste
     assert bool(compact.forgotten) == bool(dropped)
 
 
-@pytest.mark.parametrize("is_installed", [False, True])
 @pytest.mark.parametrize(
-    ("written_kib", "silent_s", "is_kept"),
-    [(100, 0, True), (250, 0, False), (100, 1, False)],
-    ids=["more than the usual limit", "more than it could ever follow", "it no longer answers"],
+    ("written_kib", "silent_s", "is_installed", "kept"),
+    [
+        pytest.param(100, 0, False, "all", id="more than the usual limit"),
+        pytest.param(100, 0, True, "all", id="more than the usual limit, after the transfer"),
+        pytest.param(100, 0.6, False, "all", id="it pauses"),
+        pytest.param(100, 10, False, "all", id="it pauses for long"),
+        pytest.param(100, 1, True, "none", id="it no longer answers after the transfer"),
+        pytest.param(250, 0, False, "none", id="more than it could ever follow"),
+        pytest.param(250, 1, False, "none", id="it pauses beyond the limit"),
+        pytest.param(250, 0, True, "the limit", id="the entries beyond the limit are on their way"),
+    ],
 )
-def test_a_peer_that_gets_a_snapshot_can_continue_from_it(make_cluster, written_kib, silent_s, is_kept, is_installed):
+def test_a_peer_that_gets_a_snapshot_can_continue_from_it(make_cluster, written_kib, silent_s, is_installed, kept):
     """Otherwise it would need another snapshot, during which as much is written again."""
     cluster = make_cluster(3, options=RaftOptions(keep_entries=0, keep_bytes_max=64 * KIB))
     leader = cluster.cores[cluster.elect()]
@@ -248,8 +255,14 @@ def test_a_peer_that_gets_a_snapshot_can_continue_from_it(make_cluster, written_
 
     write(cluster, written_kib, KIB)
     cluster.run(silent_s)
-    snapshot(cluster, leader.node_id, 30 * KIB)
-    assert (leader.log.base == sent.index) is is_kept
+    at_limit = leader.log.oldest_index_within_bytes(leader.applied, 8 * 30 * KIB)
+    latest = snapshot(cluster, leader.node_id, 30 * KIB)
+    assert leader.log.base == {"all": sent.index, "the limit": at_limit, "none": latest.index}[kept]
+
+    if kept == "none":  # later entries are of no use to it either
+        write(cluster, 1)
+        latest = snapshot(cluster, leader.node_id, 30 * KIB)
+        assert leader.log.base == latest.index
 
 
 def test_compaction_keeps_no_entries_on_a_full_disk(make_cluster):
