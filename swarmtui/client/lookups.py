@@ -22,10 +22,10 @@ from swarmtui.client.requests.quorum_reads import QuorumReads
 from swarmtui.client.routing.hedged_requests import HedgedRequest
 from swarmtui.objects.records import KeyValue
 from swarmtui.wire.key_calls import GetKeys, KeyRows
-from swarmtui.wire.node_calls import Consistency, GetKey
+from swarmtui.wire.node_calls import Consistency, GetKey, Records
 
 BATCH_MAX = 256  # keys per call; several smaller calls let the client and the manager work in parallel
-TIMEOUT_S = 2.0  # for one manager to confirm a batch
+TIMEOUT_S = 2.0  # for one manager to confirm a batch, or to return its stale copy
 
 
 class _Read(Struct, eq=False):
@@ -65,8 +65,21 @@ class Lookups:
             await read.finished.wait()
             if read.has_row:
                 return read.row
-        records = (await self._state.read(GetKey(key, consistency))).records
+        records = (await self._read_separately(GetKey(key, consistency), manager)).records
         return next((record for record in records if isinstance(record, KeyValue)), None)
+
+    async def _read_separately(self, call: GetKey, manager: str) -> Records:
+        """Read one key. A stale read takes the copy of `manager` if it responds, even if others have a newer one."""
+        if not manager:
+            return await self._state.read(call)
+        name = self._connections.link(manager).name
+        if call.consistency != Consistency.STALE:
+            return await self._state.read(call, first=name)
+        with trio.move_on_after(TIMEOUT_S):
+            response = await self._state.read_one(name, call)
+            if response is not None and not response.refused:
+                return response
+        return await self._state.read(call)
 
     def _coalescer(self, manager: str) -> Coalescer[_Read]:
         if manager not in self._coalescers:

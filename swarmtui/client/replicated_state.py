@@ -68,14 +68,17 @@ class ReplicatedState:
         return await self.read(ListRecords(tables, consistency, service_id, node_id, prefix))
 
     @trio.lowlevel.enable_ki_protection
-    async def read(self, call: ListRecords | GetKey) -> Records:
-        """Return the first fresh response from any manager, otherwise the most recent stale one."""
+    async def read(self, call: ListRecords | GetKey, first: str = "") -> Records:
+        """Return the first fresh response from any manager, otherwise the most recent stale one.
+
+        `first` names the manager to ask first.
+        """
         check_consistency(call.consistency)
         if self.starting_watches.pending and call.consistency == Consistency.LINEARIZABLE:
             await self.starting_watches.settle(FIRST_CONNECTION_S)
 
         async def ask_managers() -> list[Records]:
-            request = HedgedRequest(self.connections, lambda name: self.read_one(name, call), _is_fresh)
+            request = HedgedRequest(self.connections, lambda name: self.read_one(name, call), _is_fresh, first)
             async with open_unwrapping_nursery() as nursery:
                 if call.consistency is Consistency.LINEARIZABLE:
                     nursery.start_soon(self._raise_once_quorum_is_lost)

@@ -64,6 +64,7 @@ class LockLease:
         self._renewals = trio.CancelScope()
         self._renewal_began_at = math.inf  # of the renewal in progress
         self._renewal_error = ""  # why the latest renewal failed
+        self._timeout_reason = ""  # why the time ran out, if a renewal has succeeded since
         self._pending_writes: set[trio.Event] = set()  # each is set when its write ends
         self._release_wait_until = math.inf
         self._release_was_tried = trio.Event()
@@ -121,7 +122,12 @@ class LockLease:
         return left_s
 
     def mark_lost(self, reason: str) -> None:
-        """Record that the lock is lost. The first reason is kept. Any thread may call this."""
+        """Record that the lock is lost. The first reason is kept. Any thread may call this.
+
+        If the holder's time has run out, the cause of that comes first: a revoked lease is then only its consequence.
+        """
+        if self._has_timed_out():
+            reason = self._why_time_ran_out()
         self.loss_reason = self.loss_reason or reason
 
     @contextmanager
@@ -167,12 +173,21 @@ class LockLease:
 
     def _extend_deadline(self, sent_at: float) -> None:
         """Extend the deadline after a renewal. The scope enforces it even if the renewing task never runs again."""
+        if self.scope.cancel_called and self._has_timed_out():
+            self._timeout_reason = self._why_time_ran_out()
         self._valid_until = sent_at + self._ttl_s
         if self._is_holding:
             self.scope.deadline = self._valid_until - self._grace_s
 
-    def why_time_ran_out(self) -> str:
+    def _has_timed_out(self) -> bool:
+        if not self._is_holding or self.has_ended:
+            return False
+        return bool(self._timeout_reason) or self._clock.current_time() >= self._valid_until - self._grace_s
+
+    def _why_time_ran_out(self) -> str:
         """Say whether a renewal began in time and failed, or the renewing task never got to run."""
+        if self._timeout_reason:
+            return self._timeout_reason
         if self._renewal_began_at < self._valid_until - self._grace_s:
             return self.describe_failed_renewals(self._ttl_s - self._grace_s)
         return LOOP_BLOCKED_REASON
@@ -188,7 +203,7 @@ class LockLease:
         if self.has_ended:
             return
         if self.scope.cancelled_caught or self.left_s() <= 0:
-            self.mark_lost(self.why_time_ran_out())
+            self.mark_lost(self._why_time_ran_out())
         self.has_ended = True
         self._release_wait_until = trio.current_time() + RELEASE_WAIT_S
         self._renewals.cancel()

@@ -1,4 +1,4 @@
-"""Chosen situations for locks and watches, which random faults seldom reach or cannot judge."""
+"""Chosen situations for locks, watches and stale reads, which random faults seldom reach or cannot judge."""
 
 import gc
 import itertools
@@ -7,8 +7,9 @@ from contextlib import aclosing
 import pytest
 import trio
 
-from swarmtui.client import LockHeld, NoCluster, NoLeader, NoQuorum
+from swarmtui.client import Consistency, LockHeld, LockLost, NoCluster, NoLeader, NoQuorum, Refused
 from swarmtui.client.cluster import connect_to
+from swarmtui.client.locks.fence import loss_error
 from swarmtui.objects.records import Lease
 from tests.system.virtual.world import simulated
 
@@ -182,3 +183,51 @@ async def test_every_change_is_in_a_watch_or_in_a_later_read(world, method):
                     (found,) = [await reader.kv.get("n")] if method == "get" else await reader.kv.list("n")
                     assert int((await anext(changes)).record.value) <= int(found.value) + 1
             nursery.cancel_scope.cancel()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("next_step", ["leave", "call"])
+@pytest.mark.parametrize(
+    "groups",
+    [[["n1"], ["n2"], ["n3", "n4"]], [["n1", "n2", "n3"], ["n4"]]],
+    ids=["the lease is renewed late", "the lease expires"],
+)
+@simulated
+async def test_a_lock_that_is_lost_in_a_partition_says_so_after_the_healing(world, groups, next_step):
+    async def hold():
+        async with cluster.kv.lock("job") as fence:
+            await admin.host.partition(groups, for_s=8)
+            with trio.CancelScope(shield=True):  # like plain code, which cannot be cancelled
+                await trio.sleep(15)
+            if next_step == "call":
+                raise loss_error(fence)
+            await trio.lowlevel.checkpoint()
+
+    await world.must("up -d --managers 3 --workers 1")
+    async with connect_to(world.cluster_directory) as admin, connect_to(world.task_credentials("n4")) as cluster:
+        with pytest.raises(LockLost, match="was lost: its lease could not be renewed for 4 s"):
+            await hold()
+
+
+@pytest.mark.slow
+@simulated
+async def test_a_stale_read_gets_the_copy_of_its_manager_while_that_responds(world):
+    async def read(manager, consistency=Consistency.STALE):
+        return (await cluster.kv.get("color", consistency=consistency, manager=manager)).value
+
+    await world.must("up -d --managers 3 --workers 1")
+    await world.lead("n1")
+    async with connect_to(world.cluster_directory) as cluster:
+        version = await cluster.kv.put("color", "old")
+        await world.until(lambda: world.nodes["n3"].store.index >= version, 5, "the copy on n3")
+        await world.must("partition n3")
+        await cluster.kv.put("color", "new")
+        assert await read("n3", Consistency.VIEW) == b"new"
+        assert await read("n3") == b"old"
+        assert [await read(name) for name in ("", "n1", "n4")] == [b"new"] * 3
+        with pytest.raises(Refused, match="no such node: n9"):
+            await read("n9")
+        for fault in ("pause n3", "kill n3"):
+            await world.must(fault)
+            with trio.fail_after(3):
+                assert await read("n3") == b"new"
