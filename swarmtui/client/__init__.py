@@ -10,6 +10,7 @@ From the public interface down:
     allowed_uses      collects the shared databases and ports that this cluster was allowed to use, and did
     discovery         finds the cluster's directory
     cluster           `Cluster`, whose methods are in kv, services, nodes, tasks, secrets, events and backup
+    atomic_write      the transaction of a write to several keys, and its errors
     locks/            locks, and the writes that they protect
     key_changes       a watch of keys; `streams` lets it outlast a cancelled read
     power_plan, power decide and carry out kill, stop, start and restart of services and tasks

@@ -39,6 +39,7 @@ if TYPE_CHECKING:
         put = _call(Keys.put)
         cas = _call(Keys.cas)
         delete = _call(Keys.delete)
+        write = _call(Keys.write)
         list = _call(Keys.list)
         names = _call(Keys.names)
         lock = _context(Keys.lock)

@@ -37,12 +37,16 @@ class Refused(ClientError):
 
 
 class Conflict(Refused):
-    """The object is not at the expected version. Read it again before retrying."""
+    """The object is not at the expected version. Read it again before retrying.
 
-    def __init__(self, expected: int | None, found: int | None, reason: str) -> None:
+    `kv.write` sets `key` to a key whose condition has failed, if it can tell.
+    """
+
+    def __init__(self, expected: int | None, found: int | None, reason: str, *, key: str = "") -> None:
         super().__init__("conflict", reason)
         self.expected = expected
         self.found = found
+        self.key = key
 
 
 class TryAgain(ClientError):

@@ -1,15 +1,17 @@
-"""`cluster.kv`: linearizable reads, writes, compare-and-swap and watches."""
+"""`cluster.kv`: linearizable reads, writes of one or several keys, locks and watches."""
 
 from __future__ import annotations
 
-from collections.abc import AsyncGenerator, Awaitable, Iterable, Sequence
+from collections.abc import AsyncGenerator, Awaitable, Iterable, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager, suppress
 
 from swarmtui.client.arguments import as_bytes, as_text, as_version
+from swarmtui.client.atomic_write import AtomicWrite, found_version, no_such_key
 from swarmtui.client.elections import read_consistent
 from swarmtui.client.errors import Conflict, Refused
 from swarmtui.client.key_changes import KeyChange, watch_keys
 from swarmtui.client.locks.claim import PREFIX as LOCK_PREFIX
+from swarmtui.client.locks.claim import short_holder
 from swarmtui.client.locks.fence import Fence, guarding_fences
 from swarmtui.client.locks.guarded_writes import write_guarded
 from swarmtui.client.locks.holding import Locks
@@ -41,12 +43,12 @@ class Keys:
 
     async def put(self, key: str, value: bytes | str, *, fence: Fence | None = None) -> int:
         """Set a key and return its new version. With a `fence`, raise LockLost instead unless its lock is held."""
-        return (await self._write(as_text("key", key), as_bytes(value), None, fence)).index
+        return (await self._set(as_text("key", key), as_bytes(value), None, fence)).index
 
     async def cas(self, key: str, expected: int | None, value: bytes | str, *, fence: Fence | None = None) -> int:
         """Set a key if it is at version `expected` (0 or None: absent), and return its new version. Raises Conflict.
         For `fence`, see `put`."""
-        return (await self._write(as_text("key", key), as_bytes(value), as_version("expected", expected), fence)).index
+        return (await self._set(as_text("key", key), as_bytes(value), as_version("expected", expected), fence)).index
 
     async def delete(self, key: str, *, expected: int | None = None, fence: Fence | None = None) -> None:
         """Delete a key. Raises Refused if it does not exist, even with `expected`, or Conflict if it has another
@@ -54,17 +56,51 @@ class Keys:
         if expected is not None:
             expected = as_version("expected", expected)
         try:
-            await self._write(as_text("key", key), None, expected, fence)
+            await self._set(as_text("key", key), None, expected, fence)
         except Refused as error:
             if error.rule == Verdict.ABSENT:
-                raise Refused(error.rule, f"no such key: {key}") from None
+                raise no_such_key(key) from None
             raise
 
-    def _write(self, key: str, value: bytes | None, expected: int | None, fence: Fence | None) -> Awaitable[Result]:
+    async def write(
+        self,
+        changes: Mapping[str, bytes | str | None],
+        *,
+        expected: Mapping[str, int | None] | None = None,
+        fence: Fence | None = None,
+    ) -> int:
+        """Apply all changes or none, and return the keys' new version. A value of None deletes its key.
+
+        Raises Conflict unless every key in `expected`, changed or not, is at its version (0 or None: absent). Raises
+        Refused if a key to delete does not exist, or if the write is too large. For `fence`, see `put`.
+        """
+        write = AtomicWrite.from_arguments(changes, expected)
+        try:
+            return (await write_guarded(self._state, guarding_fences(), fence, *write.operations())).index
+        except Refused as refusal:
+            raise await self._error_with_key(write, refusal) from None
+
+    async def _error_with_key(self, write: AtomicWrite, refusal: Refused) -> Refused:
+        """Return the error for a refused write. Raises TryAgain if that needs a read, and an outage has just begun."""
+        keys = write.possible_causes(refusal)
+        for key in keys:
+            if len(keys) == 1:
+                found = found_version(refusal)
+            else:
+                record = await self.get(key)
+                found = 0 if record is None else record.version
+            if error := write.error_at(refusal, key, found):
+                return error
+        # If a key was the cause, it has been created or deleted again since. The store's own text names it.
+        if refusal.rule == Verdict.EXISTS:
+            return Conflict(0, None, str(refusal))
+        return refusal
+
+    def _set(self, key: str, value: bytes | None, expected: int | None, fence: Fence | None) -> Awaitable[Result]:
         """Set a key, or delete it if `value` is None."""
         fences = guarding_fences()
         if key.startswith(LOCK_PREFIX):
-            return self._write_unless_locked(key, value, expected, fences, fence)
+            return self._set_unless_locked(key, value, expected, fences, fence)
         return self._commit(key, value, expected, fences, fence)
 
     def _commit(
@@ -76,7 +112,7 @@ class Keys:
             return write_guarded(self._state, fences, fence, Put(key, value, expected))
         return self._state.transact(OnePut(key, value, expected))
 
-    async def _write_unless_locked(
+    async def _set_unless_locked(
         self, key: str, value: bytes | None, expected: int | None, fences: Sequence[Fence], fence: Fence | None
     ) -> Result:
         """Write a key under the prefix of locks, unless it belongs to a holder or a waiter. Raises Refused if it does.
@@ -86,7 +122,7 @@ class Keys:
         while True:
             record = await read_consistent(self.get, key)
             if record is not None and record.lease:
-                owner = record.value.decode(errors="replace")
+                owner = short_holder(record.value)
                 raise Refused("held", f"key {key} belongs to a lock; it is deleted when its owner ({owner}) ends")
             if expected is not None:
                 return await self._commit(key, value, expected, fences, fence)
@@ -118,7 +154,8 @@ class Keys:
         each holder. Waits up to `timeout_s` (None: forever, 0: not at all), then raises LockHeld. A killed holder keeps
         the lock for up to `ttl_s` (default 6 s, longer if elections are slow), counted anew after each election. If
         the lock is lost, the block is cancelled `grace_s` before anyone else can acquire it, and LockLost is raised.
-        A `put`, `cas` or `delete` in the block is applied only while the lock is held, and otherwise raises LockLost.
+        A write of keys in the block is applied only while the lock is held, and otherwise raises LockLost. `holder`
+        becomes the value of the key `locks/NAME`.
         """
         return self._locks.hold(name, timeout_s, ttl_s, grace_s, holder)
 

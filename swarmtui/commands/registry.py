@@ -49,7 +49,7 @@ MODULES: tuple[tuple[str, str], ...] = (
     ),
     ("rebalance", "service rebalance"),
     ("stack", "stack deploy, stack config, stack ls, stack ps, stack services, stack rm"),
-    ("kv", "kv get, kv put, kv cas, kv delete, kv ls, kv watch"),
+    ("kv", "kv get, kv put, kv cas, kv write, kv delete, kv ls, kv watch"),
     ("lock", "lock"),
     ("docker", "docker"),
     ("lesson", "demo, lesson ls, lesson run, lesson show, lesson check"),

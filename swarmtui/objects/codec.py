@@ -256,17 +256,23 @@ def decode(data: bytes, cls: type[T]) -> T:
 
 
 def decode_first_writes(data: bytes, count: int) -> tuple[Transaction, int]:
-    """Decode only a transaction's first `count` writes, to save time. Raises MalformedObject.
+    """Decode only a transaction's first `count` writes and its conditions on keys, to save time.
 
-    Return the shortened transaction and the number of omitted writes.
+    Return the shortened transaction and the number of omitted writes. Raises MalformedObject.
     """
     try:
-        writes = [operation for operation in _unpack(data)["operations"] if operation[TAG] != "Require"]
+        operations = _unpack(data)["operations"]
+        writes = [operation for operation in operations if operation[TAG] != "Require"]
     except (msgspec.DecodeError, TypeError, KeyError):
         writes = []  # a single Put, or malformed data
     if len(writes) <= count:
         return decode(data, Transaction), 0
-    return from_plain({"operations": writes[:count]}, Transaction), len(writes) - count
+    conditions = [
+        operation
+        for operation in operations
+        if operation[TAG] == "Require" and operation.get("table") == KeyValue.TABLE
+    ]
+    return from_plain({"operations": conditions + writes[:count]}, Transaction), len(writes) - count
 
 
 def encode_json(value: object) -> str:

@@ -8,7 +8,7 @@ networks, disks and clocks. It injects faults and checks invariants at every ste
     nodes/       the nodes, the event queue, and safety checks across all nodes and disks
     faults/      random load and faults, and faults that rare states trigger
     scheduling/  the manager, agents and an operator, with checks of tasks, jobs and updates
-    clients/     clients that write, read, watch and lock keys; `checkers/` checks what they saw
+    clients/     clients that write, read, watch and lock keys, or run a bank; `checkers/` checks what they saw
     healing      clears all faults and checks that the cluster recovers; `epoch` recovers from a lost quorum
     cluster      one complete run
     soak         runs new seeds on all cores

@@ -12,6 +12,7 @@ import attrs
 from swarmtui.raft.inputs import CampaignAsked
 from swarmtui.sim.clients.contenders import Contenders
 from swarmtui.sim.clients.kv import Clients
+from swarmtui.sim.clients.tellers import Tellers
 from swarmtui.sim.clients.watchers import Watchers
 from swarmtui.sim.epoch import NewEpoch
 from swarmtui.sim.faults.generator import Faults
@@ -67,6 +68,7 @@ class SimulatedCluster(Testbed):
         self.clients = Clients(self)
         self.watchers = Watchers(self)
         self.contenders = Contenders(self)
+        self.tellers = Tellers(self)
         self.scheduling = Scheduling(self, self.faults.node_faults)
         self.healing = Healing(self, self.faults, self.clients, self.scheduling)
         self.hooks.crash = self.faults.node_faults.crash
@@ -84,11 +86,13 @@ class SimulatedCluster(Testbed):
             self.run_until(self.parameters.duration_s)
             # The recovery.
             self.contenders.stop_claiming()
+            self.tellers.stop_transferring()
             self.healing.end_faults()
             self.scheduling.run_until_converged()
             self.healing.run_until_recovered()
             # The final checks.
             self.contenders.finish_and_check()
+            self.tellers.finish_and_check()
             self.healing.check_stable()
             self.healing.check_clients_are_served()
             self.clients.check()
@@ -111,6 +115,7 @@ class SimulatedCluster(Testbed):
         self.clients.begin()
         self.watchers.begin()
         self.contenders.begin()
+        self.tellers.begin()
         self.scheduling.begin()
 
     def summary(self) -> RunSummary:

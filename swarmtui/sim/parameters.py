@@ -81,6 +81,7 @@ class Parameters:
     keys: int = 2  # number of keys that the clients use
     watchers: int = 0  # number of clients that watch those keys
     contenders: int = 0  # number of clients that take turns at a lock
+    tellers: int = 0  # number of clients that transfer money between keys
     attested: float = 0.0  # share of client reads that are quorum reads
     services: int = 0  # number of services; the real manager schedules them on simulated agents
     varied: bool = False  # also create and remove services of all modes, relabel nodes, and vary task endings

@@ -2,7 +2,8 @@
 
 Seeds below `SCENARIOS_FROM` use unbiased parameters, so that regression seeds keep their runs. For higher seeds a
 second random stream picks a scenario and enables `timed_faults`. From `ATTESTED_FROM` on, more runs have clients, and
-some of their reads are quorum reads, and their keys are watched. From `LOCKS_FROM` on, those runs also have a lock.
+some of their reads are quorum reads, and their keys are watched. From `LOCKS_FROM` on, those runs also have a lock,
+and from `BANK_FROM` on a bank.
 """
 
 from __future__ import annotations
@@ -16,9 +17,10 @@ from swarmtui.sim.parameters import Parameters, draw_parameters, with_services
 
 SCENARIOS_FROM = 10**9
 ATTESTED_FROM = 2 * 10**9
-VARIED_FROM = 25 * 10**8  # from this seed on, runs may set `Parameters.varied` (30 % of new seeds)
-UPDATES_FROM = 28 * 10**8  # from this seed on, runs with services may set `Parameters.updates` (20 % of new seeds)
-LOCKS_FROM = 281 * 10**7  # from this seed on, runs with clients have contenders for a lock (19 % of new seeds)
+VARIED_FROM = 25 * 10**8  # from this seed on, runs may set `Parameters.varied` (24 % of new seeds)
+UPDATES_FROM = 28 * 10**8  # from this seed on, runs with services may set `Parameters.updates` (36 % of new seeds)
+LOCKS_FROM = 281 * 10**7  # from this seed on, runs with clients have contenders for a lock (35 % of new seeds)
+BANK_FROM = 3 * 10**9  # from this seed on, runs with clients have tellers (20 % of new seeds)
 LOST_MAJORITY_SHARE = 0.1  # chance that a run without services ends with quorum loss
 
 
@@ -34,6 +36,7 @@ def parameters_for_seed(seed: int) -> Parameters:
         biased = _with_quorum_reads(biased, random.Random(f"attested {seed}"))
         if biased.clients:
             biased = attrs.evolve(biased, watchers=2, contenders=3 if seed >= LOCKS_FROM else 0)
+            biased = attrs.evolve(biased, tellers=3 if seed >= BANK_FROM else 0)
     biased = attrs.evolve(biased, varied=VARIED_FROM <= seed < UPDATES_FROM, updates=seed >= UPDATES_FROM)
     ending_rng = random.Random(f"end {seed}")
     if biased.services or ending_rng.random() > LOST_MAJORITY_SHARE:

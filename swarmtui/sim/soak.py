@@ -18,7 +18,7 @@ from swarmtui.sim.scenarios import ATTESTED_FROM
 
 REPORT_EVERY_S = 10.0
 POLL_INTERVAL_S = 0.5
-FRESH_SEEDS = 10**9  # size of the range, starting at ATTESTED_FROM, from which new seeds are drawn
+FRESH_SEEDS = 125 * 10**7  # size of the range, starting at ATTESTED_FROM, from which new seeds are drawn
 
 Log = Callable[[str], None]
 

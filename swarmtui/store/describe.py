@@ -51,7 +51,7 @@ def describe_encoded(encoded: bytes, store: Store | None = None) -> str:
 
 
 def describe(transaction: Transaction, store: Store | None = None, omitted_operations: int = 0) -> str:
-    """Describe a transaction's writes. If it has none, describe its preconditions.
+    """Describe a transaction's writes and its conditions on keys. If it writes nothing, describe all its conditions.
 
     `omitted_operations` is the number of further operations that the caller did not decode.
     """
@@ -63,7 +63,32 @@ def describe(transaction: Transaction, store: Store | None = None, omitted_opera
         return _printable_line(f"cannot be described: {error}")
     if len(shown) + omitted_operations > OPERATIONS_SHOWN:
         phrases.append(f"and {len(shown) + omitted_operations - OPERATIONS_SHOWN} more")
-    return _printable_line(", ".join(phrases)) if phrases else "nothing"
+    if not phrases:
+        return "nothing"
+    line = ", ".join(phrases)
+    conditions = _describe_key_conditions(transaction) if writes else ""
+    if len(writes) > 1 and all(map(_changes_plain_key, writes)):
+        return _printable_line(f"atomic write{conditions}: {line}")
+    return _printable_line(f"write{conditions}: {line}" if conditions else line)
+
+
+def _changes_plain_key(operation: Operation) -> bool:
+    if isinstance(operation, Put):
+        return not operation.lease
+    return isinstance(operation, Remove) and operation.table == KeyValue.TABLE
+
+
+def _describe_key_conditions(transaction: Transaction) -> str:
+    """Describe the conditions on keys that are not written, as in ` (if paid is absent)`, or return ""."""
+    conditions = [
+        f"{operation.id} is at version {operation.version}" if operation.version else f"{operation.id} is absent"
+        for operation in transaction.operations
+        if isinstance(operation, Require) and operation.table == KeyValue.TABLE
+    ]
+    shown = conditions[:OPERATIONS_SHOWN]
+    if len(conditions) > len(shown):
+        shown.append(f"and {len(conditions) - len(shown)} more")
+    return f" (if {', '.join(shown)})" if shown else ""
 
 
 def _describe_operation(operation: Operation, store: Store | None) -> str:
@@ -76,7 +101,7 @@ def _describe_operation(operation: Operation, store: Store | None) -> str:
     if isinstance(operation, Update):
         return _describe_update(operation.record, store)
     if isinstance(operation, Remove):
-        return f"remove {_display_name_by_id(operation.table, operation.id, store)}"
+        return _describe_remove(operation, store)
     return f"require {_display_name_by_id(operation.table, operation.id, store)}"
 
 
@@ -84,6 +109,13 @@ def _describe_put(put: Put) -> str:
     if put.expected is None:
         return f"put {put.key} = {_describe_value(put.value)}"
     return f"put {put.key} = {_describe_value(put.value)} if version {put.expected}"
+
+
+def _describe_remove(remove: Remove, store: Store | None) -> str:
+    text = f"remove {_display_name_by_id(remove.table, remove.id, store)}"
+    if remove.table == KeyValue.TABLE and remove.version is not None:
+        return f"{text} if version {remove.version}"
+    return text
 
 
 def _describe_value(value: bytes) -> str:

@@ -30,5 +30,5 @@ def test_a_claims_state_is_derived_from_the_locks_keys_alone(holder: str, queue:
     records += [key("locks/job/note", 2, "")]  # not a waiter, because it has no lease
     records += [key("locks/job", 3, holder)] if holder else []
     records += [key(f"locks/job/{lease}", 4 + place, lease) for place, lease in enumerate(queue)]
-    claim = LockClaim("job", Lease(id="own", holder="the same name", ttl_s=6.0))
+    claim = LockClaim("job", Lease(id="own", holder="the same name", ttl_s=6.0), b"the same name")
     assert claim.standing(claim.select_keys(sorted(records, key=lambda record: record.id))) is standing

@@ -13,7 +13,7 @@ from swarmtui.client import Cluster, LockHeld, LockLost, Refused, TryAgain, Unkn
 from swarmtui.client.locks.lease import GRACE_S as DEFAULT_GRACE_S
 from swarmtui.client.locks.lease import RENEWALS_PER_TTL, default_ttl_s, renewal_interval_s
 from swarmtui.objects.codec import encode
-from swarmtui.objects.operations import LEASE_TTL_MAX_S, Remove, Transaction, Update
+from swarmtui.objects.operations import LEASE_TTL_MAX_S, VALUE_BYTES_MAX, Remove, Transaction, Update
 from swarmtui.objects.records import KeyValue, Lease
 from tests.client.fake_swarm import connected, until
 
@@ -38,6 +38,29 @@ async def test_the_lock_is_a_key_that_vanishes_with_its_lease(world, cluster):
         assert world.store.get(Lease, held.lease).holder == "me"
     assert keys(world) == []
     assert world.store.count(Lease) == 0
+
+
+async def test_a_long_holder_is_stored_whole_and_abbreviated_in_errors(world, cluster):
+    holder = "é" * 5000
+
+    async def wait() -> None:
+        async with cluster.kv.lock("deploy", holder=holder):
+            assert world.store.get(KeyValue, "locks/deploy").value.decode() == holder
+
+    async with trio.open_nursery() as nursery, cluster.kv.lock("deploy", holder=holder):
+        nursery.start_soon(wait)
+        await until(lambda: len(keys(world)) == 2)
+        assert [key.value.decode() for key in world.store.keys("locks/")] == [holder, holder]
+        with pytest.raises(LockHeld, match=r"is held by é{199}…$"):
+            async with cluster.kv.lock("deploy", timeout_s=0):
+                pytest.fail("two holders")
+
+
+async def test_a_holder_can_be_as_large_as_a_value(cluster):
+    async with cluster.kv.lock("deploy", holder="x" * VALUE_BYTES_MAX):
+        with pytest.raises(Refused, match="a holder can be at most 1048576 bytes, not 1048577"):
+            async with cluster.kv.lock("other", holder="x" * (VALUE_BYTES_MAX + 1)):
+                pytest.fail("held")
 
 
 async def test_a_deep_copy_of_a_fence_follows_its_lock(cluster):

@@ -49,6 +49,7 @@ CLUSTER_COMMANDS = (
     "service create --detach --name other --mode global -- sleep 86400",
     "kv put order paid",
     "kv cas colour 0 red",
+    "kv write order paid colour red",
     "kv delete order",
     "raft snapshot n1",
 )

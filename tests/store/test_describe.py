@@ -53,6 +53,7 @@ N3 = Node(id="abcdefghijklmnop", spec=NodeSpec("n3"))
         ),
         (Remove("task", "t1"), "remove task web.2"),
         (Remove("kv", "color"), "remove key color"),
+        (Remove("kv", "color", 7), "remove key color if version 7"),
         (Remove("service", "gone"), "remove service gone"),
         (Require("node", N3.id, 4), "require node n3"),
         (Advance("t1", TaskStatus(TaskState.ASSIGNED), node_id=N3.id), "task web.2 assigned to n3"),
@@ -73,9 +74,19 @@ def test_preconditions_are_not_described_if_the_transaction_writes(log: Log) -> 
     assert describe(Transaction((Require("node", N3.id, 1), assigned)), log.store) == "task web.2 assigned to n3"
 
 
+def test_conditions_on_keys_are_described_however_many_writes_follow() -> None:
+    fenced = Transaction((Require("kv", "locks/job", 7), Put("a", b"1")))
+    assert describe(fenced) == "write (if locks/job is at version 7): put a = 1"
+    long = Transaction((*(Require("kv", key) for key in "wxyz"), *(Put(key, b"1") for key in "abcde")))
+    assert describe_encoded(codec.encode(long)) == (
+        "atomic write (if w is absent, x is absent, y is absent, and 1 more): "
+        "put a = 1, put b = 1, put c = 1, and 2 more"
+    )
+
+
 def test_long_transactions_and_entries_are_summed_up() -> None:
     puts = tuple(Put(key, b"1") for key in "abcde")
-    assert describe(Transaction(puts)) == "put a = 1, put b = 1, put c = 1, and 2 more"
+    assert describe(Transaction(puts)) == "atomic write: put a = 1, put b = 1, put c = 1, and 2 more"
     entry = encode_transactions([codec.encode(Transaction((put,))) for put in puts], 1.0)
     assert describe_entry(entry) == "put a = 1; put b = 1; put c = 1; and 2 more"
     assert describe(Transaction(())) == "nothing"

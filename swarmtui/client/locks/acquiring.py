@@ -18,7 +18,7 @@ from swarmtui.client.errors import (
     TryAgain,
     Unknown,
 )
-from swarmtui.client.locks.claim import ClaimState, LockKeys
+from swarmtui.client.locks.claim import ClaimState, LockKeys, short_holder
 from swarmtui.client.locks.lease import RETRY_S, LockLease, read_lock_keys
 from swarmtui.objects.operations import Verdict
 from swarmtui.objects.records import KeyValue
@@ -104,7 +104,7 @@ class Contender:
     def _held_error(self, keys: LockKeys) -> LockHeld:
         if keys.holder is None:
             return LockHeld(self._claim.name, "has other clients waiting for it")
-        return LockHeld(self._claim.name, f"is held by {keys.holder.value.decode(errors='replace')}")
+        return LockHeld(self._claim.name, f"is held by {short_holder(keys.holder.value)}")
 
     async def _read_lock(self) -> LockKeys:
         self._last_keys = await read_lock_keys(self._state, self._claim)

@@ -18,10 +18,16 @@ from itertools import takewhile
 
 from msgspec import Struct
 
-from swarmtui.objects.operations import Create, Put, Remove, Require, Transaction
+from swarmtui.objects.operations import LEASE_HOLDER_LENGTH_MAX, Create, Put, Remove, Require, Transaction
 from swarmtui.objects.records import KeyValue, Lease
 
 PREFIX = "locks/"
+
+
+def short_holder(holder: bytes) -> str:
+    """Return the value of a lock's key as a name for its lease and for messages."""
+    text = holder.decode(errors="replace")
+    return text if len(text) <= LEASE_HOLDER_LENGTH_MAX else text[: LEASE_HOLDER_LENGTH_MAX - 1] + "…"
 
 
 class ClaimState(enum.Enum):
@@ -45,10 +51,11 @@ class LockKeys(Struct, frozen=True):
 
 
 class LockClaim(Struct, frozen=True):
-    """One client's claim to the lock `name`."""
+    """One client's claim to the lock `name`. `holder` is the value of its keys."""
 
     name: str
     lease: Lease
+    holder: bytes
 
     @property
     def key(self) -> str:
@@ -102,4 +109,4 @@ class LockClaim(Struct, frozen=True):
 
     def _create(self, key: str) -> Put:
         """Return a Put that attaches `key` to the lease. Expecting version 0 makes it fail if the key exists."""
-        return Put(key, self.lease.holder.encode(), 0, self.lease.id)
+        return Put(key, self.holder, 0, self.lease.id)

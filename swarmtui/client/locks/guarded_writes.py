@@ -1,4 +1,4 @@
-"""Writes a key only if the writer still holds its locks. The store checks that in the write's own transaction."""
+"""Writes keys only if the writer still holds its locks. The store checks that in the write's own transaction."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from swarmtui.client.locks.claim import ClaimState
 from swarmtui.client.locks.fence import Fence, lease_of
 from swarmtui.client.locks.lease import REVOKED_REASON, LockLease, read_lock_keys
 from swarmtui.client.replicated_state import ReplicatedState
-from swarmtui.objects.operations import OPERATIONS_MAX, Put, Remove, Result, Transaction, Verdict
+from swarmtui.objects.operations import OPERATIONS_MAX, Operation, Result, Transaction, Verdict
 
 GUARDS_MAX = OPERATIONS_MAX - 1
 RELEASED_REASON = "it has been released"
@@ -21,9 +21,9 @@ RELEASED_REASON = "it has been released"
 
 @trio.lowlevel.enable_ki_protection
 async def write_guarded(
-    state: ReplicatedState, block_fences: Sequence[Fence], named_fence: Fence | None, operation: Put | Remove
+    state: ReplicatedState, block_fences: Sequence[Fence], named_fence: Fence | None, *operations: Operation
 ) -> Result:
-    """Commit the operation if the locks are still held. Raises LockLost if one is not, or the errors of a write.
+    """Commit the operations if the locks are still held. Raises LockLost if one is not, or the errors of a write.
 
     `block_fences` are those of the blocks around the caller. `named_fence` is required, wherever it comes from.
     """
@@ -38,7 +38,7 @@ async def write_guarded(
             if lease.state is state:  # another connection's lease may belong to another thread
                 stack.enter_context(lease.delaying_release())
         try:
-            return await state.transact(Transaction((*guards, operation)))
+            return await state.transact(Transaction((*guards, *operations)))
         except Refused as refusal:
             for fence in fences:
                 if _may_come_from_guard(refusal, fence):

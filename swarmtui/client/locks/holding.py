@@ -11,14 +11,15 @@ from contextlib import asynccontextmanager
 
 import trio
 
+from swarmtui.client.arguments import as_text
 from swarmtui.client.errors import LockLost, Refused, closed_error
 from swarmtui.client.locks.acquiring import Contender
-from swarmtui.client.locks.claim import LockClaim
+from swarmtui.client.locks.claim import LockClaim, short_holder
 from swarmtui.client.locks.fence import Fence, holder_block
 from swarmtui.client.locks.lease import LockLease, default_ttl_s
 from swarmtui.client.replicated_state import ReplicatedState
 from swarmtui.objects.identifiers import new_id
-from swarmtui.objects.operations import LEASE_HOLDER_LENGTH_MAX
+from swarmtui.objects.operations import VALUE_BYTES_MAX
 from swarmtui.objects.records import Lease
 
 LOCK_NAME = re.compile(r"[A-Za-z0-9_.:-]{1,128}")
@@ -39,14 +40,14 @@ class Locks:
         """Hold the lock while the body runs. See `Keys.lock`. Raises LockHeld, LockLost and the errors of a write."""
         if ttl_s is None:
             ttl_s = default_ttl_s(self._state.connections.manifest.raft.election_timeout_s, grace_s)
-        _check_arguments(name, ttl_s, grace_s)
-        holder = (holder or _holder_name())[:LEASE_HOLDER_LENGTH_MAX]
+        value = as_text("holder", holder or _holder_name()).encode()
+        _check_arguments(name, ttl_s, grace_s, value)
         if timeout_s is None:
             timeout_s = math.inf
         began = trio.current_time()
         version = 0
         while not version:
-            claim = LockClaim(name, Lease(id=new_id(), holder=holder, ttl_s=ttl_s))
+            claim = LockClaim(name, Lease(id=new_id(), holder=short_holder(value), ttl_s=ttl_s), value)
             lease = self._start_lease(claim, grace_s)
             contender = Contender(lease, began, timeout_s)
             try:
@@ -95,11 +96,13 @@ class Locks:
             await lease.wait_for_release()
 
 
-def _check_arguments(name: str, ttl_s: float, grace_s: float) -> None:
+def _check_arguments(name: str, ttl_s: float, grace_s: float, holder: bytes) -> None:
     if not LOCK_NAME.fullmatch(name):
         raise Refused("invalid", f"invalid lock name {name!r}: expected 1 to 128 letters, digits or . _ : -")
     if not 0 <= grace_s < ttl_s / 2:
         raise Refused("invalid", f"invalid grace period {grace_s:g} s: must be less than half of the {ttl_s:g} s lease")
+    if len(holder) > VALUE_BYTES_MAX:
+        raise Refused("invalid", f"a holder can be at most {VALUE_BYTES_MAX} bytes, not {len(holder)}")
 
 
 def _holder_name() -> str:

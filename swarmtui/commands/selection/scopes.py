@@ -38,7 +38,7 @@ _COMMANDS = {
         "service create, service ls, service ps, service inspect, service logs, "
         "secret create, secret ls, secret inspect, config create, config ls, config inspect, "
         "stack deploy, stack ls, stack ps, stack services, "
-        "kv get, kv put, kv cas, kv delete, kv ls, kv watch, lock, raft log, raft state, raft snapshot save"
+        "kv get, kv put, kv cas, kv write, kv delete, kv ls, kv watch, lock, raft log, raft state, raft snapshot save"
     ),
 }
 SCOPES = {words: scope for scope, text in _COMMANDS.items() for words in text.split(", ")}

@@ -1,10 +1,11 @@
-"""`kv get | put | cas | delete | ls | watch`: the key-value store. Values are bytes; versions are log indexes."""
+"""`kv get | put | cas | write | delete | ls | watch`: the key-value store. Values are bytes; versions are indexes."""
 
 from __future__ import annotations
 
 import base64
 import re
 from collections.abc import Mapping
+from contextlib import ExitStack
 from typing import Any
 
 from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, Risk, flag, option, positional
@@ -49,12 +50,44 @@ def parse_version(text: str) -> int:
     return int(text)
 
 
+def parse_condition(text: str) -> tuple[str, int]:
+    key, separator, version = text.rpartition("=")  # a key may contain `=`
+    if not separator:
+        raise ValueError(f"invalid condition {text!r}: expected KEY=VERSION")
+    return check_key(key), parse_version(version)
+
+
 AFTER = option("--after", "Start after this version", metavar="VERSION", reader=parse_version)
 VERSION = positional("version", "Expected version, or 0 if the key must not exist", reader=parse_version)
 
 
 VALUE = positional("value", "The value; - reads standard input", is_bytes=True)
 KEY = positional("key", reader=check_key, completes=Completes.KEY)
+CONDITIONS = option(
+    "--if",
+    "Write only if this key is at this version, or with 0 does not exist",
+    name="conditions",
+    metavar="KEY=VERSION",
+    repeated=True,
+    reader=parse_condition,
+)
+DELETIONS = option(
+    "--delete",
+    "Delete this key, which must exist",
+    metavar="KEY",
+    repeated=True,
+    reader=check_key,
+    completes=Completes.KEY,
+)
+PAIRS = positional(
+    "pairs",
+    "A key and its value; one value may be -, which reads standard input",
+    required=False,
+    repeated=True,
+    completes=Completes.KEY,
+    metavar="KEY VALUE",
+    is_bytes=True,
+)
 
 
 def key_json(record: KeyValue) -> dict[str, Any]:
@@ -75,8 +108,7 @@ def decode_or_none(value: bytes) -> str | None:
         return None
 
 
-def _read_value(context: Context, arguments: Arguments) -> bytes:
-    text = arguments.value(VALUE)
+def _read_value(context: Context, text: str) -> bytes:
     value = context.read_input(VALUE_BYTES_MAX + 1) if text == "-" else text.encode(errors="surrogateescape")
     if len(value) > VALUE_BYTES_MAX:
         raise WrongUsage(f"the value is too large: at most {VALUE_BYTES_MAX} bytes are allowed")
@@ -103,20 +135,61 @@ async def run_get(context: Context, arguments: Arguments) -> None:
 
 async def run_put(context: Context, arguments: Arguments) -> None:
     key = arguments.value(KEY)
-    value = _read_value(context, arguments)
+    value = _read_value(context, arguments.value(VALUE))
     with context.request_log.track("put", key, value):
         _show_version(context, key, await context.cluster.kv.put(key, value))
 
 
 async def run_cas(context: Context, arguments: Arguments) -> None:
     key = arguments.value(KEY)
-    value = _read_value(context, arguments)
+    value = _read_value(context, arguments.value(VALUE))
     with context.request_log.track("cas", key, value):
         _show_version(context, key, await context.cluster.kv.cas(key, arguments.value(VERSION), value))
 
 
 def _show_version(context: Context, key: str, version: int) -> None:
     context.out.show(Document({"key": key, "version": version}, str(version)))
+
+
+async def run_write(context: Context, arguments: Arguments) -> None:
+    expected = _expected_versions(arguments)
+    texts = _requested_changes(arguments)
+    changes = {key: None if text is None else _read_value(context, text) for key, text in texts.items()}
+    with ExitStack() as requests:
+        for key, value in changes.items():
+            requests.enter_context(context.request_log.track("delete" if value is None else "write", key, value))
+        version = await context.cluster.kv.write(changes, expected=expected)
+    context.out.show(Document({"keys": list(changes), "version": version}, str(version)))
+
+
+def _expected_versions(arguments: Arguments) -> dict[str, int]:
+    expected: dict[str, int] = {}
+    for key, version in arguments.repeated(CONDITIONS):
+        if expected.setdefault(key, version) != version:
+            raise WrongUsage(f"key {key} cannot be at both version {expected[key]} and version {version}")
+    return expected
+
+
+def _requested_changes(arguments: Arguments) -> dict[str, str | None]:
+    """Return each key's value as it was typed, or None for a deletion."""
+    words = arguments.repeated(PAIRS)
+    try:
+        keys = [check_key(word) for word in words[::2]]
+    except ValueError as error:
+        raise WrongUsage(str(error)) from None
+    values = words[1::2]
+    if len(values) < len(keys):
+        raise WrongUsage(f"missing value for key {keys[-1]}")
+    if values.count("-") > 1:
+        raise WrongUsage("only one value can be read from standard input")
+    changes: dict[str, str | None] = dict.fromkeys(arguments.repeated(DELETIONS))
+    for key, value in zip(keys, values, strict=True):
+        if key in changes:
+            raise WrongUsage(f"key {key} is changed twice")
+        changes[key] = value
+    if not changes:
+        raise WrongUsage("nothing to write: give a KEY and its VALUE, or --delete KEY")
+    return changes
 
 
 async def run_delete(context: Context, arguments: Arguments) -> None:
@@ -189,6 +262,17 @@ COMMANDS: tuple[Command, ...] = (
         brief=True,
         risk=Risk.CHANGE,
         examples=("kv cas color 412 blue", "kv cas lock 0 mine"),
+    ),
+    Command(
+        name=("kv", "write"),
+        summary="Change several keys atomically and print their new version",
+        detail="Either all changes are applied or none. --if may also name a key that is not changed, such as that of "
+        "a lock. The exit code is 1 if a condition fails, and 3 if the outcome is unknown.",
+        parameters=(CONDITIONS, DELETIONS, PAIRS),
+        run=run_write,
+        brief=True,
+        risk=Risk.CHANGE,
+        examples=("kv write --if alice=412 --if bob=398 alice 90 bob 110", "kv write --delete todo/7 done/7 ok"),
     ),
     Command(
         name=("kv", "delete"),

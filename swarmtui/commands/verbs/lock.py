@@ -15,6 +15,7 @@ TIMEOUT = option("--timeout", "Maximum time to wait for the lock", metavar="DURA
 TTL = option(
     "--ttl", "Time until a killed holder's lock expires; at least 5s", metavar="DURATION", reader=parse_duration_s
 )
+HOLDER = option("--holder", "The value of the key locks/NAME, such as an address (default: describes the process)")
 
 
 def parse_lock_name(text: str) -> str:
@@ -37,7 +38,8 @@ async def run_lock(context: Context, arguments: Arguments) -> None:
         raise WrongUsage(
             f"--ttl must be at least {TTL_MIN_S:g}s, because the command is stopped 2s before the lock expires"
         )
-    async with context.cluster.kv.lock(name, timeout_s=timeout_s, ttl_s=ttl_s) as fence:
+    holder = arguments.get(HOLDER) or ""
+    async with context.cluster.kv.lock(name, timeout_s=timeout_s, ttl_s=ttl_s, holder=holder) as fence:
         environment = {**context.place.environment, LOCK_VARIABLE: name, "SWARMTUI_LOCK_VERSION": str(fence.version)}
         code = await context.machine.run_program(
             arguments.get_texts("command"), environment, KILL_AFTER_S, lambda: fence.left_s() - MARGIN_S
@@ -66,6 +68,7 @@ COMMANDS: tuple[Command, ...] = (
             flag("--no-wait", "Fail immediately if the lock is held", name="no_wait"),
             TIMEOUT,
             TTL,
+            HOLDER,
             positional("name", "Lock name: letters, digits and . _ : -", reader=parse_lock_name),
             Parameter(name="command", rest=True, metavar="COMMAND [ARG...]", help="What to run"),
         ),

@@ -9,24 +9,17 @@ Expiry is left to the tests in tests/system/nemesis, because the simulated clock
 from __future__ import annotations
 
 import random
-from collections.abc import Callable
-from typing import TypeVar
 
 from swarmtui.client.locks.claim import ClaimState, LockClaim, LockKeys
 from swarmtui.objects.operations import LEASE_TTL_MAX_S, Result, Transaction, Verdict
 from swarmtui.objects.records import Lease
 from swarmtui.sim.checkers.lock_history import LockHold, check_holds
-from swarmtui.sim.nodes.machine import StoreMachine
-from swarmtui.sim.nodes.node import SimulatedNode
+from swarmtui.sim.clients.requester import Requester
 from swarmtui.sim.nodes.testbed import Testbed
 
 LOCK = "job"
-PAUSE_S = 0.03  # mean time between a contender's steps, and of holding the lock
-PATIENCE_S = 0.5  # mean time until a request is abandoned
-LEADER_SHARE = 0.8  # chance that a request goes to the leader rather than to a random node
+HOLD_S = 0.03  # mean time of holding the lock
 FINISH_S = 60.0  # time for all contenders to finish once the cluster has recovered
-
-T = TypeVar("T")
 
 
 class Contenders:
@@ -58,29 +51,21 @@ class Contenders:
 
 
 class Contender:
-    """A client with one request in flight.
-
-    `request_number` increases when a request is sent and when it ends, so that a late answer is recognized and ignored.
-    """
-
     def __init__(self, contenders: Contenders, name: str) -> None:
         self.contenders = contenders
         self.cluster = contenders.cluster
         self.name = name
         self.rng = random.Random(f"contender {self.cluster.seed} {name}")
-        self.request_number = 0
+        self.requester = Requester(self.cluster, self.rng)
         self.is_finished = False
 
     def start_claim(self) -> None:
         """Begin a new attempt to take the lock, under a new lease, unless the contenders have been told to stop."""
         self.is_finished = not self.contenders.is_active
         if not self.is_finished:
-            lease = Lease(
-                id=f"{self.name}r{self.request_number}".ljust(25, "x"), holder=self.name, ttl_s=LEASE_TTL_MAX_S
-            )
-            self._read(LockClaim(LOCK, lease))
-
-    # ---- steps ----
+            lease_id = f"{self.name}r{self.requester.request_number}".ljust(25, "x")
+            lease = Lease(id=lease_id, holder=self.name, ttl_s=LEASE_TTL_MAX_S)
+            self._read(LockClaim(LOCK, lease, self.name.encode()))
 
     def _on_keys(self, claim: LockClaim, keys: LockKeys) -> None:
         match claim.standing(keys):
@@ -92,7 +77,7 @@ class Contender:
             case ClaimState.OUTSIDE if keys.is_free:
                 self._acquire(claim, claim.take_free_lock())
             case ClaimState.OUTSIDE:
-                self._write(claim.join_queue(), lambda result: self._read(claim))
+                self.requester.write(claim.join_queue(), lambda result: self._read(claim))
             case ClaimState.WAITING:
                 self._read(claim)
 
@@ -103,11 +88,11 @@ class Contender:
             else:
                 self._read(claim)
 
-        self._write(transaction, on_result)
+        self.requester.write(transaction, on_result)
 
     def _hold(self, claim: LockClaim, fence: int) -> None:
         now = self.cluster.now
-        hold = LockHold(self.name, now, now + self.rng.expovariate(1 / PAUSE_S), fence)
+        hold = LockHold(self.name, now, now + self.rng.expovariate(1 / HOLD_S), fence)
         self.cluster.note("", f"{self.name} holds the lock with {fence}", None)
         self.contenders.holds.append(hold)
         self.cluster.at(hold.ended, self._release, claim)
@@ -119,52 +104,7 @@ class Contender:
             else:
                 self.start_claim()
 
-        self._write(claim.release(), on_result)
-
-    # ---- requests ----
+        self.requester.write(claim.release(), on_result)
 
     def _read(self, claim: LockClaim) -> None:
-        """Read the lock's keys linearizably, retrying until a read succeeds."""
-
-        def on_answer(keys: LockKeys | None) -> None:
-            if keys is None:
-                self._read(claim)
-            else:
-                self._on_keys(claim, keys)
-
-        answer = self._expect_answer(on_answer)
-        node = self._choose_node()
-
-        def serve(refusal: str) -> None:
-            assert isinstance(node.machine, StoreMachine)
-            answer(None if refusal else claim.select_keys(node.machine.store.keys(claim.key)))
-
-        node.requests.read(serve)
-
-    def _write(self, transaction: Transaction, callback: Callable[[Result | None], None]) -> None:
-        """Write once. `callback` gets None if the transaction was not applied, or may still be."""
-        answer = self._expect_answer(callback)
-        node = self._choose_node()
-        node.run_when_unpaused(lambda: node.requests.write(transaction, lambda outcome: answer(outcome.result)))
-
-    def _expect_answer(self, callback: Callable[[T | None], None]) -> Callable[[T | None], None]:
-        """Return the function that takes a new request's answer.
-
-        `callback` is called once: with the answer, or with None if the answer is late.
-        """
-        self.request_number += 1
-        number = self.request_number
-
-        def answer(value: T | None) -> None:
-            if number == self.request_number:
-                self.request_number += 1
-                self.cluster.after(self.rng.expovariate(1 / PAUSE_S), callback, value)
-
-        self.cluster.after(self.rng.expovariate(1 / PATIENCE_S), answer, None)
-        return answer
-
-    def _choose_node(self) -> SimulatedNode:
-        leader = self.cluster.leader
-        if leader is not None and self.rng.random() < LEADER_SHARE:
-            return leader
-        return self.rng.choice(list(self.cluster.nodes.values()))
+        self.requester.list_keys(claim.key, lambda keys: self._on_keys(claim, claim.select_keys(keys)))

@@ -22,6 +22,7 @@ ARGUMENTS = {
     "fill": "1",
     "link": "n1 n2 loss=1%",
     "kv cas": "key 0 0",
+    "kv write": "key 0",
 }
 
 

@@ -9,6 +9,7 @@ import pytest
 from swarmtui.client.errors import NoQuorum, Refused, Unknown
 from swarmtui.commands.framework.errors import CommandFailed, SomeFailed, WrongUsage
 from swarmtui.commands.framework.output import Document, Line
+from swarmtui.interpreter.grammar import UsageProblem
 from swarmtui.objects.records import KeyValue
 
 
@@ -125,3 +126,22 @@ async def test_ls_quiet_fetches_no_values(run_command, cluster, monkeypatch):
     monkeypatch.delattr(type(cluster.kv), "list")
     (listing,) = (await run_command("kv ls -q big/")).items
     assert [row.values[listing.quiet] for row in listing.rows] == ["big/a"]
+
+
+@pytest.mark.parametrize(
+    ("words", "message"),
+    [
+        ("--if a=1", "nothing to write"),
+        ("a 1 b", "missing value for key b"),
+        ("a 1 a 2", "key a is changed twice"),
+        ("--delete a a 2", "key a is changed twice"),
+        ("a - b -", "only one value can be read"),
+        ("'' 1", "a key must be 1 to 1024 bytes"),
+        ("--if a a 1", "expected KEY=VERSION"),
+        ("--if locks/= a 1", "invalid version ''"),
+        ("--if a=1 --if a=2 a 1", "cannot be at both version 1 and version 2"),
+    ],
+)
+async def test_write_rejects_an_unclear_line(run_command, words, message):
+    with pytest.raises((WrongUsage, UsageProblem), match=message):
+        await run_command(f"kv write {words}")

@@ -18,7 +18,7 @@ def locks(cluster, machine, monkeypatch):
     seen = SimpleNamespace(order=[], code=0)
 
     @asynccontextmanager
-    async def lock(name, *, timeout_s=None, ttl_s=None):
+    async def lock(name, *, timeout_s=None, ttl_s=None, holder=""):
         seen.ttl_s = ttl_s
         seen.order.append(("take", name, timeout_s))
         yield SimpleNamespace(version=412, left_s=lambda: 6.0)

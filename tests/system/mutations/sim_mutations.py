@@ -12,6 +12,7 @@ from tests.system.mutations.mutation import Mutation
 
 SIMULATOR = ("tests/sim/test_seeds.py::test_fresh_seeds",)
 ROLE_CHANGES = ("tests/sim/test_scheduling.py::test_promotions_and_demotions_complete_despite_faults",)
+ATOMIC_WRITES = "tests/system/virtual/test_atomic_writes.py"
 
 MEMBERSHIP = ("removal-waits-for-the-change-behind-it",)
 """The bugs from membership_mutations.py that the simulator also finds."""
@@ -138,6 +139,22 @@ MUTATIONS = (
         old="                self.failure = wrapped\n",
         new="                pass\n",
         tests=SIMULATOR,
+    ),
+    Mutation(
+        name="simulated-torn-write",
+        rule="a write of several keys is applied whole or not at all",
+        file="swarmtui/store/transaction_rules.py",
+        old="in reversed(self._written):",
+        new="in reversed(self._written[1:]):",
+        tests=("tests/sim/test_bank.py::test_competing_transfers_keep_the_total",),
+    ),
+    Mutation(
+        name="client-splits-a-write",
+        rule="a write of several keys is one transaction",
+        file="swarmtui/client/locks/guarded_writes.py",
+        old="await state.transact(Transaction((*guards, *operations)))",
+        new="[await state.transact(Transaction((*guards, operation))) for operation in operations][-1]",
+        tests=(f"{ATOMIC_WRITES}::test_transfers_keep_the_total_through_faults_and_cancellations",),
     ),
     Mutation(
         name="version-told-to-the-wrong-write",

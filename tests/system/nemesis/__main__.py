@@ -3,6 +3,7 @@
     python -m tests.system.nemesis [--seconds 60] [--seed N] [--managers 5] [--keep DIR]
 
 The exit code is 1 if a guarantee was violated. The same seed gives the same faults, but their timing varies.
+To test a program of your own, pass `--clients 0 --keep DIR`, and run it in DIR once the cluster is ready.
 """
 
 from __future__ import annotations
@@ -16,9 +17,11 @@ import tempfile
 import time
 from pathlib import Path
 
+import attrs
 import trio
 
 import swarmtui
+from swarmtui.raft.errors import InvariantViolation
 from tests.system.cluster.real_cluster import RealCluster, ended
 from tests.system.nemesis.machine import Machine, small_disk
 from tests.system.nemesis.storm import StormPlan, Summary, Violation, storm
@@ -43,7 +46,10 @@ def run(plan: StormPlan, directory: Path, quiet: bool = False, disk: Path | None
 
     async def run_storm() -> Summary:
         async with swarmtui.connect(directory) as cluster:
-            return await storm(cluster, machine, plan, log)
+            try:
+                return await storm(cluster, machine, plan, log)
+            except InvariantViolation as error:
+                raise Violation(str(error)) from None
 
     with tempfile.TemporaryDirectory(prefix="swarmtui-machine-") as room:
         machine = Machine(real, Path(room), disk)
@@ -68,7 +74,9 @@ def main() -> int:
     parser.add_argument("--seconds", type=float, default=60.0, help="of faults")
     parser.add_argument("--seed", type=int, help="of what is drawn; a fresh one if none is given")
     parser.add_argument("--managers", type=int, default=5)
-    parser.add_argument("--clients", type=int, default=8)
+    parser.add_argument(
+        "--clients", type=int, default=8, help="with 0, there are no watches, locks or transfers either"
+    )
     parser.add_argument("--keep", metavar="DIR", type=Path, help="an empty directory for the cluster, kept for a look")
     parser.add_argument(
         "--only", action="append", default=[], metavar="FAULT", help="as it is printed; may be repeated"
@@ -85,6 +93,8 @@ def main() -> int:
         clients=options.clients,
         only=tuple(options.only),
     )
+    if not plan.clients:
+        plan = attrs.evolve(plan, watchers=0, lock_users=0, tellers=0)
     print(
         f"nemesis seed {seed}; again: python -m tests.system.nemesis --seed {seed} --seconds {options.seconds:g}",
         flush=True,

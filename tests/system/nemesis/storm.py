@@ -5,6 +5,7 @@
 - Every acknowledged creation exists with its version and value, and no refused one does.
 - The history of each key is linearizable, and versions follow real time across all keys.
 - Watches report every change or its gap, and the lock has one holder at a time and reaches every waiter.
+- Transfers between keys keep their total, in every list during the faults and afterwards.
 """
 
 from __future__ import annotations
@@ -23,7 +24,7 @@ from swarmtui.agent.launcher.trees import MARK
 from swarmtui.client.errors import ClientError
 from swarmtui.objects.records import KeyValue, Task
 from swarmtui.objects.states import TaskState
-from swarmtui.raft.errors import InvariantViolation
+from swarmtui.sim.checkers import bank
 from swarmtui.sim.checkers.explanation import explain
 from swarmtui.sim.checkers.history import Operation, OperationEnding, OperationKind
 from swarmtui.sim.checkers.linearizability import LinearizabilityVerdict, check_history, find_misordered_versions
@@ -35,6 +36,7 @@ from tests.system.nemesis.coordination import LockUser, Watcher
 from tests.system.nemesis.faults import Log, Nemesis
 from tests.system.nemesis.machine import Machine
 from tests.system.nemesis.recorder import CREATED, SHARED, Client, Record
+from tests.system.nemesis.teller import Teller, open_bank
 
 CONVERGE_TIMEOUT_S = 120.0  # how long a healed cluster may take to converge on a slow machine
 POLL_INTERVAL_S = 0.1
@@ -72,6 +74,7 @@ class StormPlan:
     keys: int = 6
     watchers: int = 3
     lock_users: int = 3
+    tellers: int = 3
     only: tuple[str, ...] = ()  # the names of the faults to use; () means all
 
     @property
@@ -105,7 +108,7 @@ class Summary:
 
 
 async def storm(cluster: swarmtui.Cluster, machine: Machine, plan: StormPlan, log: Log) -> Summary:
-    """Run the clients and the nemesis, heal the cluster and check the results. Raises Violation."""
+    """Run the clients and the nemesis, then heal and check the results. Raises Violation or InvariantViolation."""
     record = Record()
     rng = random.Random(f"nemesis {plan.seed}")
     nemesis = Nemesis(cluster, machine, random.Random(f"faults {plan.seed}"), log, plan.only)
@@ -114,12 +117,15 @@ async def storm(cluster: swarmtui.Cluster, machine: Machine, plan: StormPlan, lo
     watchers = [Watcher(cluster, record, f"w{n + 1}", random.Random(rng.random())) for n in range(plan.watchers)]
     users = [LockUser(cluster, record, f"l{n + 1}", random.Random(rng.random())) for n in range(plan.lock_users)]
     await wait_until_converged(cluster)
+    opened_at = await open_bank(cluster)
+    tellers = [Teller(cluster, record, random.Random(rng.random()), opened_at) for _ in range(plan.tellers)]
+    log(f"the cluster is ready in {cluster.directory.parent}")
     enough = trio.Event()
     async with open_unwrapping_nursery() as waiting:  # these may need a healed cluster to finish
         for user in (*watchers, *users):
             waiting.start_soon(user.run, enough)
-        async with trio.open_nursery() as nursery:
-            for client in clients:
+        async with open_unwrapping_nursery() as nursery:
+            for client in (*clients, *tellers):
                 nursery.start_soon(client.run, enough)
             nursery.start_soon(nemesis.run, enough)
             await trio.sleep(plan.seconds)
@@ -130,10 +136,11 @@ async def storm(cluster: swarmtui.Cluster, machine: Machine, plan: StormPlan, lo
             while not all(user.is_finished for user in users):
                 await trio.sleep(POLL_INTERVAL_S)
         waiting.cancel_scope.cancel()
-    judge_lock(record, [user.name for user in users if not user.is_finished])
+    check_holds(record.holds, [user.name for user in users if not user.is_finished])
     await wait_until_converged(cluster)
     await until("the tasks are as wanted", lambda: check_tasks(cluster))
     await final_reads(cluster, record, keys)
+    bank.check_total(await cluster.kv.list(bank.PREFIX))
     await judge_watches(record, watchers)
     check_replicas_agree(await contents(cluster), record)
     began = time.perf_counter()
@@ -246,13 +253,6 @@ def check_replicas_agree(found: dict[str, dict[str, tuple[int, bytes]]], record:
         raise Violation(f"refused, and there all the same: {', '.join(impossible)}")
 
 
-def judge_lock(record: Record, still_waiting: list[str]) -> None:
-    try:
-        check_holds(record.holds, still_waiting)
-    except InvariantViolation as error:
-        raise Violation(str(error)) from None
-
-
 async def judge_watches(record: Record, watchers: list[Watcher]) -> None:
     try:
         for watch in record.watches:
@@ -262,8 +262,6 @@ async def judge_watches(record: Record, watchers: list[Watcher]) -> None:
                 check_watch(await watcher.watch_to_the_end(), record.history)
     except trio.TooSlowError:
         raise Violation(f"a watch did not report the last write within {CONVERGE_TIMEOUT_S:g} s") from None
-    except InvariantViolation as error:
-        raise Violation(str(error)) from None
 
 
 def judge_history(history: list[Operation]) -> dict[str, int]:

@@ -30,3 +30,4 @@ def test_the_history_is_linearizable_under_random_faults(tmp_path: Path):
     assert len(summary.record.answered_at) > 10 * SECONDS / 5, "hardly anything was written"
     assert summary.record.holds, "the lock was never held"
     assert any(watch.changes for watch in summary.record.watches), "no watch reported anything"
+    assert summary.record.counts["transfer done"], "no money was transferred"

@@ -96,7 +96,12 @@ async def hold_until_lost(kv, body):
 @in_every_style
 async def test_an_old_holder_cannot_change_a_key(style, kv, other, rare_renewals):
     async def try_each_write(version):
-        for write in (lambda: kv.put("key", "old"), lambda: kv.cas("key", version, "old"), lambda: kv.delete("key")):
+        for write in (
+            lambda: kv.put("key", "old"),
+            lambda: kv.cas("key", version, "old"),
+            lambda: kv.delete("key"),
+            lambda: kv.write({"key": "old", "second": "old"}, expected={"key": version}),
+        ):
             with pytest.raises(LockLost):
                 await write()
 
@@ -479,6 +484,18 @@ def test_a_lock_decorates_a_function_for_every_call(other):
         return other.kv.get("locks/job").version
 
     assert token() < token()
+
+
+@in_every_style
+async def test_a_write_changes_several_keys_or_none(style, kv, other):
+    async with kv.lock("job") as fence:
+        version = await kv.write({"pair/a": "1", "pair/b": "1", "key": None}, fence=fence)
+        with pytest.raises(Conflict) as conflict:
+            await kv.write({"pair/a": "2"}, expected={"pair/b": version, "key": version})
+        assert conflict.value.key == "key"
+    with pytest.raises(LockLost):
+        await kv.write({"pair/a": "3", "pair/b": "3"}, fence=fence)
+    assert [(found.value, found.version) for found in other.kv.list("pair/")] == [(b"1", version)] * 2
 
 
 @in_every_style

@@ -1,6 +1,7 @@
 """`swarmtui lock` with real processes, when the holder is killed, the leader dies or the quorum is lost."""
 
 import os
+import re
 import signal
 import subprocess
 import sys
@@ -131,3 +132,15 @@ def test_a_killed_holders_children_are_gone_before_the_next_holder_starts(cluste
     holder.wait()
     alive = f"kill -0 {step.read_text().strip()} 2>/dev/null && echo both; true"
     assert cluster.run("lock", "--timeout", "30s", "deploy", "--", "sh", "-c", alive).stdout == ""
+
+
+def test_the_manuals_fenced_write_works_only_under_its_lock(cluster: RealCluster):
+    manual = (Path(__file__).parents[4] / "docs/guides/python.md").read_text()
+    write = re.search(r"^swarmtui kv write .*SWARMTUI_LOCK.*", manual, re.MULTILINE)[0]
+    cluster.up(managers=1)
+    script = f"{write} >&2 && echo $SWARMTUI_LOCK_VERSION && swarmtui kv get locks/deploy"
+    version, holder = cluster.run("lock", "--holder", "a:80", "deploy", "--", "sh", "-c", script).stdout.split()
+    assert holder == "a:80"
+    assert cluster.run("kv", "get", "release").stdout.strip() == "2"
+    late = cluster.run("lock", "deploy", "--", "sh", "-c", f"SWARMTUI_LOCK_VERSION={version}; {write}", expect=1)
+    assert "key locks/deploy is at version" in late.stderr

@@ -46,7 +46,7 @@ def end_lease(client: swarmtui.BlockingCluster, lock: str) -> None:
     client.transact(Transaction((Remove("lease", client.kv.get(f"locks/{lock}").lease),)))
 
 
-@pytest.mark.parametrize("heading", ["Plain scripts", "asyncio"])
+@pytest.mark.parametrize("heading", ["Plain scripts", "asyncio", "Registering members"])
 def test_the_manuals_examples_print_the_documented_output(heading, place, monkeypatch, capsys) -> None:
     monkeypatch.chdir(place)
     section = (ROOT / "docs/guides/python.md").read_text().split(f"## {heading}\n")[1].split("\n## ")[0]

@@ -22,7 +22,8 @@ command = ["sh", "-c", '''{script}''']
 
 SWARMTUI = shlex.join([sys.executable, "-m", "swarmtui"])
 SCRIPT = f"""
-{SWARMTUI} kv put from-task hello
+{SWARMTUI} kv put to-delete hello
+{SWARMTUI} kv write --if finished=0 --delete to-delete from-task hello
 {SWARMTUI} lock mine -- {SWARMTUI} kv put under-lock hello
 {SWARMTUI} service ls 2> refused; echo $$? >> refused
 {SWARMTUI} service create --name more -- true 2>> refused; echo $$? >> refused
