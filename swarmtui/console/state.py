@@ -55,6 +55,7 @@ class ConsoleState:
         self.election_player = ElectionPlayer(self.now)
         self.recorder = Recorder(self.model)
         self.pending_commands: set[Invocation] = set()  # commands that are running or awaiting confirmation
+        self.running_lines: list[str] = []  # the command lines of those that are running, the newest last
         self._echo = ("", "echo", 0.0)  # (command line, style, time)
 
     @property
@@ -78,8 +79,9 @@ class ConsoleState:
         now = self.now()
         held = self.held_view
         echo, ink, since = self._echo
-        if now - since > ECHO_SECONDS:  # after that, a command stays visible only while one is running
-            echo = f"{echo} …" if echo and self.pending_commands else ""
+        if now - since > ECHO_SECONDS:  # after that, a command stays visible only while it is running
+            echo = f"{self.running_lines[-1]} …" if self.running_lines else ""
+            ink = "echo"
         if held is not None:
             snapshot = held.snapshot
             log = held.log

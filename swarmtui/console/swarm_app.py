@@ -41,7 +41,8 @@ class SwarmDispatcher(CommandDispatcher):
         shown = Invocation(invocation.words, f"{options} {invocation.line.partition(' ')[2]}")
         self._app.clear_notifications()
         self._context.echo(shown.line, "echo")
-        answer = await self._run(shown, typed)
+        with self._running(shown):
+            answer = await self._run(shown, typed)
         while answer.question:  # confirm again if the swarm has changed in the meantime
             held = ["The view is paused; this acts on the current swarm."] if self._state.held_view else []
             lines = (*held, *answer.question.splitlines())
@@ -50,7 +51,8 @@ class SwarmDispatcher(CommandDispatcher):
                 self._context.echo("", "echo")
                 return None
             self._state.travel.held = None
-            answer = await self._link.run(invocation.words, answer.question)
+            with self._running(shown):
+                answer = await self._link.run(invocation.words, answer.question)
         return CommandResult(shown, answer, began)
 
     async def _run(self, invocation: Invocation, typed: bool) -> Answer:

@@ -46,8 +46,8 @@ class CommandSequence:
         if answer := await self._run_own(words):
             return CommandResult(Invocation(tuple(words)), answer, self._state.now())
         invocation = self._dispatcher.typed_invocation(words)
-        if not is_first and self._dispatcher.may_ask_about(invocation):
-            await self._state.backend.catch_up()  # its risk depends on what the earlier commands have just done
+        if not is_first:
+            await self._dispatcher.catch_up_for(invocation)
         return await self._dispatcher.run_in_sequence(invocation)
 
     def _show_results(self, results: Sequence[CommandResult]) -> None:

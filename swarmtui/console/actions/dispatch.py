@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import textwrap
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 from functools import partial
 from typing import NamedTuple
 
 from textual.notifications import SeverityLevel
 
+from swarmtui.console.actions.command_order import CommandOrder
 from swarmtui.console.actions.context import KeyContext
 from swarmtui.console.actions.programs import (
     run_on_terminal,
@@ -70,6 +72,7 @@ class CommandDispatcher:
         self._context = context
         self._app = context.app
         self._state = context.state
+        self._order = CommandOrder()
         self.asks_first = True  # whether a risky command needs confirmation
         self.up_arguments: tuple[str, ...] = ()  # the project arguments of the `up` that opened the console
 
@@ -103,8 +106,12 @@ class CommandDispatcher:
 
     async def _run_as_pending(self, invocation: Invocation, typed: bool) -> CommandResult | None:
         self._state.pending_commands.add(invocation)
+        follows_another = self._order.is_busy or bool(self._state.running_lines)
         try:
-            result = await self._confirm_and_run(self._with_up_arguments(invocation), typed)
+            async with self._order.turn():
+                if follows_another:
+                    await self.catch_up_for(invocation)
+                result = await self._confirm_and_run(self._with_up_arguments(invocation), typed)
         finally:
             self._state.pending_commands.discard(invocation)
         if result is not None:
@@ -136,7 +143,8 @@ class CommandDispatcher:
             will_wait = self._would_wait_for_leader(invocation)
             if will_wait:
                 self._app.notify("waiting for a leader…", title=invocation.line, timeout=WAITING_SECONDS)
-            answer = await self._run(invocation, typed)
+            with self._running(invocation):
+                answer = await self._run(invocation, typed)
             if will_wait:
                 self._app.clear_notifications()
         except Exception as error:  # a bug must be reported without crashing the console
@@ -144,12 +152,23 @@ class CommandDispatcher:
             began = self._state.now()
         return CommandResult(invocation, answer, began)
 
-    def may_ask_about(self, invocation: Invocation) -> bool:
-        """Whether the command needs confirmation in some state of the cluster."""
+    @contextmanager
+    def _running(self, invocation: Invocation) -> Iterator[None]:
+        """Count the command as running, which it is not while it waits for its turn or for confirmation."""
+        self._order.limit_turn()
+        self._state.running_lines.append(invocation.line)
+        try:
+            yield
+        finally:
+            self._state.running_lines.remove(invocation.line)
+
+    async def catch_up_for(self, invocation: Invocation) -> None:
+        """Learn what the earlier commands have just done, if that can decide whether this one needs confirmation."""
         from swarmtui.console.actions.risk import predict  # keeps start-up fast
 
         prediction = predict(invocation, self._state.model, self._state.live_snapshot())
-        return self.asks_first and prediction is not None and prediction.may_ask
+        if self.asks_first and prediction is not None and prediction.may_ask:
+            await self._state.backend.catch_up()
 
     def _would_wait_for_leader(self, invocation: Invocation) -> bool:
         from swarmtui.console.actions.risk import predict  # keeps start-up fast

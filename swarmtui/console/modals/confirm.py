@@ -12,14 +12,15 @@ from textual.content import Content
 from textual.widgets import Button, Label
 
 from swarmtui.console.keys.commands import Question
-from swarmtui.console.modals.dialog import Dialog
+from swarmtui.console.modals.question_dialog import QuestionDialog
 
 UPDATE_S = 0.5
 
 
-class Confirm(Dialog[bool]):
+class Confirm(QuestionDialog[bool]):
     """A dialog whose result is True only for `y` or the Yes button. `ask_again` returns the current question."""
 
+    DECLINING_KEYS = ("n", "q", "enter")
     BINDINGS: ClassVar[list[BindingType]] = [
         Binding("y", "answer(True)", "yes", show=False, priority=True),
         Binding("n,escape,q", "answer(False)", "no", show=False, priority=True),
@@ -58,6 +59,7 @@ class Confirm(Dialog[bool]):
         question = self._ask_again() if self.is_active else None
         if question is not None and question != self.question:
             self.question = question
+            self.mark_as_changed()
             await self.recompose()
             self._focus_no()
 

@@ -14,12 +14,12 @@ from textual.geometry import Region
 from textual.renderables.background_screen import BackgroundScreen
 from textual.strip import Strip
 
-from swarmtui.console.terminal.textual_internals import SteadyModalScreen, laid_out_size, render_screen_strips
+from swarmtui.console.terminal.textual_internals import BaseModalScreen, laid_out_size, render_screen_strips
 
 T = TypeVar("T")
 
 
-class Dialog(SteadyModalScreen[T]):
+class Dialog(BaseModalScreen[T]):
     """A modal screen that caches the dimmed background. Textual's own dimming takes half of a key press's time."""
 
     def dismiss(self, result: T | None = None) -> AwaitComplete:

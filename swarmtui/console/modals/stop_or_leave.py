@@ -10,12 +10,13 @@ from textual.containers import Horizontal, Vertical
 from textual.content import Content
 from textual.widgets import Button, Label
 
-from swarmtui.console.modals.dialog import Dialog
+from swarmtui.console.modals.question_dialog import QuestionDialog
 
 
-class StopOrLeave(Dialog[bool | None]):
+class StopOrLeave(QuestionDialog[bool | None]):
     """The result is True to stop the project, False to leave it running, and None to stay in the console."""
 
+    DECLINING_KEYS = ("q", "enter")
     BINDINGS: ClassVar[list[BindingType]] = [
         Binding("s,ctrl+c", "answer(True)", "stop", show=False, priority=True),
         Binding("q", "answer(False)", "leave running", show=False, priority=True),

@@ -105,10 +105,10 @@ class TextPage(Dialog[None]):
         self.app.run_worker(copy_text(self.app, self.text, "this page"))
 
     def action_scroll(self, rows: int) -> None:
-        self._page.scroll_relative(y=rows, animate=False)
+        self._page.scroll_relative(y=rows, animate=False, immediate=True)
 
     def action_move_sideways(self, columns: int) -> None:
-        self._page.scroll_relative(x=columns, animate=False)
+        self._page.scroll_relative(x=columns, animate=False, immediate=True)
 
     async def action_command(self) -> None:
         """Close the page and open the `:` line. Otherwise the letters of a typed command would trigger actions."""

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import asyncio
+from contextlib import suppress
 from typing import ClassVar
 
 from textual import events
@@ -13,6 +15,7 @@ from textual.suggester import Suggester
 from textual.widgets import Input, Label
 
 HISTORY_MAX = 200
+COMPLETION_WAIT_S = 0.5  # later keys wait meanwhile
 
 
 class _OneLine(Input):
@@ -117,10 +120,15 @@ class CommandLine(Horizontal):
             self.post_message(self.Filtered("", done=True))
         self.close()
 
-    def action_complete(self) -> None:
+    async def action_complete(self) -> None:
+        """Complete the last word, even if its suggestion has not been shown yet."""
         line = self.query_one("#typed", Input)
+        if line.suggester is not None:
+            with suppress(TimeoutError):
+                completed = await asyncio.wait_for(line.suggester.get_suggestion(line.value), COMPLETION_WAIT_S)
+                line.value = completed or line.value
         line.cursor_position = len(line.value)
-        line.action_cursor_right()
+        line.action_cursor_right()  # accepts a suggestion that is shown, if the cluster is too slow to repeat it
 
     def action_previous_command(self) -> None:
         self._step_through_history(-1)

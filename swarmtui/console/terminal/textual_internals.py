@@ -2,17 +2,23 @@
 
 from __future__ import annotations
 
+import asyncio
+from collections import deque
 from typing import Any, TypeVar
 
 from rich.console import RenderableType
 from textual import events
 from textual._compositor import ChopsUpdate, CompositorUpdate
+from textual._context import active_message_pump
+from textual._time import get_time
 from textual.app import App
 from textual.binding import Binding
 from textual.drivers.linux_driver import LinuxDriver
 from textual.geometry import Size
+from textual.message import Message
 from textual.screen import ModalScreen, Screen
 from textual.strip import Strip
+from textual.widget import Widget
 
 from swarmtui.util.window import window_size
 
@@ -20,18 +26,73 @@ __all__ = ["ChopsUpdate", "CompositorUpdate"]
 
 T = TypeVar("T")
 
+# Both count turns of the event loop.
+QUIET_TURNS = 3  # without a message; enough for a worker to start, or to receive a dialog's result
+INPUT_TURNS_MAX = 200  # a widget that stays busy must not block the keyboard
+
 
 class BaseApp(App[int]):
-    """An application that holds input back while a screen opens, and can change what is sent to the terminal."""
+    """An application that finishes each key or click before the next, and can change what is sent to the terminal.
+
+    Textual passes a key through the queues of several widgets. Its effects, such as a field's binding for Enter, then
+    return to the end of the application's queue, behind any later keys. This class handles those effects first.
+    """
+
+    _input_effects: deque[Message] | None = None  # what widgets have sent to the application during this input
 
     async def on_event(self, event: events.Event) -> None:
-        # Textual would deliver a key before the screen has its widgets and its focus.
-        if isinstance(event, events.InputEvent | events.Paste):
-            while self.screen_stack and not self.screen.is_mounted:
-                await self.screen._mounted_event.wait()
-            if not self.screen_stack or self._is_on_removed_widget(event):  # Textual would crash
+        if not isinstance(event, events.InputEvent | events.Paste):
+            await super().on_event(event)
+            return
+        await self._wait_until_screen_is_mounted()
+        if not self._admit(event):
+            return
+        if self._input_effects is not None or isinstance(event, events.MouseMove):
+            await super().on_event(event)
+            return
+        self._input_effects = deque()
+        try:
+            await super().on_event(event)
+            await self._finish_input(self._input_effects)
+        finally:
+            self._input_effects = None
+
+    def post_message(self, message: Message) -> bool:
+        if self._input_effects is not None and isinstance(active_message_pump.get(None), Widget):
+            self._input_effects.append(message)
+            return True
+        return super().post_message(message)
+
+    async def _finish_input(self, effects: deque[Message]) -> None:
+        """Handle the effects of an input, until no widget on the screen has a message left."""
+        quiet_turns = 0
+        for _ in range(INPUT_TURNS_MAX):
+            await asyncio.sleep(0)
+            await self._flush_next_callbacks()
+            await self._wait_until_screen_is_mounted()
+            quiet_turns = 0 if effects or self._has_busy_widgets() else quiet_turns + 1
+            if quiet_turns == QUIET_TURNS:
                 return
-        await super().on_event(event)
+            while effects:
+                await self._dispatch_message(effects.popleft())
+
+    def _has_busy_widgets(self) -> bool:
+        if not self.screen_stack:
+            return False
+        return any(widget.message_queue_size for widget in self.screen.walk_children(with_self=True))
+
+    async def _wait_until_screen_is_mounted(self) -> None:
+        """Textual would deliver a key before the screen has its widgets and its focus."""
+        while self.screen_stack and not self.screen.is_mounted:
+            await self.screen._mounted_event.wait()
+
+    def _admit(self, event: events.Event) -> bool:
+        """Return whether to handle this input."""
+        if not self.screen_stack or self._is_on_removed_widget(event):  # Textual would crash
+            return False
+        if isinstance(self._driver, LinuxDriver) and not is_in_application_mode(self._driver):
+            return False  # it was typed for the program that now has the terminal
+        return not isinstance(self.screen, BaseModalScreen) or self.screen.admit(event)
 
     def _is_on_removed_widget(self, event: events.Event) -> bool:
         """Whether the mouse is on a widget, such as a notification, that was removed since the last layout."""
@@ -43,6 +104,8 @@ class BaseApp(App[int]):
         return update
 
     def _display(self, screen: Screen[Any], renderable: RenderableType | None) -> None:
+        if isinstance(screen, BaseModalScreen) and renderable is not None and not self._batch_count:
+            screen.mark_as_drawn(get_time())
         super()._display(screen, None if renderable is None else self.filter_update(renderable))
 
 
@@ -54,8 +117,15 @@ class WindowSizeDriver(LinuxDriver):
         return columns, rows
 
 
-class SteadyModalScreen(ModalScreen[T]):
-    """A modal screen that skips Textual's redundant second layout for an unchanged size."""
+class BaseModalScreen(ModalScreen[T]):
+    """A modal screen that can refuse input, and skips Textual's redundant second layout for an unchanged size."""
+
+    def mark_as_drawn(self, now: float) -> None:
+        """Note that a frame is being sent to the terminal. `now` can be compared with the `time` of an event."""
+
+    def admit(self, event: events.Event) -> bool:
+        """Return whether to handle this key, paste or mouse event."""
+        return True
 
     def _screen_resized(self, size: Size) -> None:
         if size != self._compositor.size:
