@@ -136,6 +136,7 @@ class LessonApp(ConsoleApp):
         self.course = Course(lesson, player.variables)
         self._referee = referee or Referee(player)
         self.panel = LessonPanel(self.course, player, self._referee, notes=notes)
+        self.panel.key_hint = self.key_hint
         self.message_pane = MessagePane(id="messages")
         self.sequel: Sequel | None = None
         self._earlier_answers = answers
@@ -212,7 +213,7 @@ class LessonApp(ConsoleApp):
         if (picture := self._earlier_picture) is not None:
             return picture.view
         view = super().view()
-        snapshot = show_timers_to_scale(view.snapshot)
+        snapshot = show_timers_to_scale(view.snapshot, self.state.model.manifest.raft.election_timeout_s)
         if not self.main_screen.status.shows_health:
             snapshot = hide_earlier_votes(hide_health_warnings(snapshot), self.state.model.incident_tracker.opened_at)
         return attrs.evolve(view, snapshot=snapshot)

@@ -105,10 +105,17 @@ def as_earlier_page(view: View) -> View:
     )
 
 
-def show_timers_to_scale(snapshot: ClusterSnapshot) -> ClusterSnapshot:
-    """Return the snapshot with one scale for all election timers, so that the shortest bar runs out first."""
-    longest_s = max((node.timer[1] for node in snapshot.nodes if node.timer), default=0.0)
-    nodes = (attrs.evolve(node, timer=(node.timer[0], longest_s)) if node.timer else node for node in snapshot.nodes)
+def show_timers_to_scale(snapshot: ClusterSnapshot, election_timeout_s: float) -> ClusterSnapshot:
+    """Return the snapshot with one scale for all election timers, so that the shortest bar runs out first.
+
+    A full bar is the longest timer that a node can draw. So no bar changes when another node's timer does.
+    """
+    longest_s = 2 * election_timeout_s * snapshot.facts.pace
+    nodes = []
+    for node in snapshot.nodes:
+        # A node can report a new pace before the host does.
+        timer = None if node.timer is None else (min(node.timer[0], longest_s), longest_s)
+        nodes.append(attrs.evolve(node, timer=timer))
     return attrs.evolve(snapshot, nodes=tuple(nodes))
 
 

@@ -156,6 +156,7 @@ class Lesson:
     next_name: str = ""  # the lesson that follows in the same console
     next_command: str = ""  # the command that continues the course
     noun: str = "lesson"  # what messages call this lesson, such as "tour"
+    is_variant: bool = False  # whether it is one of several cases, which the student has to tell apart
 
     @property
     def is_exercise(self) -> bool:
@@ -167,7 +168,7 @@ class Lesson:
         for varied in self.steps:
             for case in varied.cases:
                 steps = tuple(case.step if step is varied else step for step in self.steps)
-                variants.append(attrs.evolve(self, setup=self.setup + case.setup, steps=steps))
+                variants.append(attrs.evolve(self, setup=self.setup + case.setup, steps=steps, is_variant=True))
         return variants or [self]
 
 

@@ -157,6 +157,7 @@ def test_an_exercise_shows_its_goals_and_hints_asks_nothing_and_names_a_broken_r
             screen = await after("pagedown")
             for text in ("your turn", "✗ Writes work", "✓ The network is intact", "Rule: Add or remove"):
                 assert text in screen
+            assert ": command  K kill" in screen.splitlines()[-1]
             assert "esc task" in await after("h")
             assert "Kill as many" in await after("escape")
             for text in ("Hint 1:", "Hint 2:", ":kill n4 n5", "Kill as many"):

@@ -15,8 +15,17 @@ from swarmtui.wire.node_calls import LogLine, LogLines
 def test_full_timers_of_different_lengths_are_drawn_differently(observed) -> None:
     snapshot = observed.snapshot()
     nodes = tuple(attrs.evolve(node, timer=(s, s)) for node, s in zip(snapshot.nodes, (3.0, 6.0, 4.5), strict=False))
-    scaled = show_timers_to_scale(attrs.evolve(snapshot, nodes=nodes))
+    scaled = show_timers_to_scale(attrs.evolve(snapshot, nodes=nodes), election_timeout_s=3.0)
     assert [left / total for left, total in (node.timer for node in scaled.nodes)] == [0.5, 1.0, 0.75]
+
+
+def test_a_timers_bar_keeps_its_length_when_a_longer_timer_ends(observed) -> None:
+    snapshot = observed.snapshot()
+    short = attrs.evolve(snapshot.nodes[0], timer=(3.0, 3.0))
+    for other_timer in ((5.9, 5.9), (3.1, 3.1), None):
+        nodes = (short, attrs.evolve(snapshot.nodes[1], timer=other_timer))
+        scaled = show_timers_to_scale(attrs.evolve(snapshot, nodes=nodes), election_timeout_s=3.0)
+        assert scaled.nodes[0].timer == (3.0, 6.0)
 
 
 def test_only_the_votes_of_an_election_during_the_lesson_are_shown(observed) -> None:

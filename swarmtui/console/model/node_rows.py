@@ -48,7 +48,7 @@ def _node_row(
         reached=assessment.voters_reached_by(node) if node.is_manager and mark else frozenset(),
         votes=_votes(node, assessment, leaderships) if condition in CONDITIONS_WITH_VOTES else frozenset(),
         electorate=leaderships.voters_in(node.term) if condition is NodeCondition.LEADER else (),
-        timer=node.election_timer(assessment.now) if condition.is_responding else None,
+        timer=_timer(node, assessment) if condition.is_responding else None,
         stopped_timer_s=_stopped_timer_s(node, assessment),
         availability=node.availability,
         cut_off=node.name in assessment.cut_off_nodes,
@@ -62,6 +62,11 @@ def _node_row(
             node.condition_began_at(condition, assessment.now), assessment.history_condition(node.name), node.term
         ),
     )
+
+
+def _timer(node: NodeKnowledge, assessment: ClusterAssessment) -> tuple[float, float] | None:
+    """Return the election timer. A stopped one stays as it was reported."""
+    return node.election_timer(assessment.now if assessment.timers_run else node.mark_at)
 
 
 def _stopped_timer_s(node: NodeKnowledge, assessment: ClusterAssessment) -> float | None:

@@ -17,6 +17,8 @@ from swarmtui.commands.teaching.referee import Referee
 from swarmtui.console.drawing.bars import KeyHint, clicked_key, key_row
 from swarmtui.console.drawing.caption import CAPTION_ROWS_MIN, caption_frame, wrap_paragraph
 from swarmtui.console.drawing.ink import Line, Span, line_width, one_line
+from swarmtui.console.keys.exercise_keys import exercise_keys
+from swarmtui.console.keys.table import DEFAULT_HINTS
 from swarmtui.console.layouts import TALL
 from swarmtui.console.panes.client_rows import client_rows
 from swarmtui.console.panes.exercise_rows import goal_rows, help_labels, help_rows
@@ -67,6 +69,7 @@ class LessonPanel(Vertical):
         super().__init__()
         self.is_busy = False
         self.is_automatic = False
+        self.key_hint = DEFAULT_HINTS
         self.text = _Lines()
         self.client = _Lines(id="lesson-client")
         self.keys = _Keys(id="lesson-keys")
@@ -174,7 +177,8 @@ class LessonPanel(Vertical):
         if self.has_needs:
             return [(" waiting for you ", "warn")]
         if self.turn is not None and not self._referee.is_testing:
-            return [(" your turn ", "good-fill"), (" ← → select, K kill, R start, X partition, : command ", "quiet")]
+            skip = ", ^n skip" if self._course.lesson.next_name else ""
+            return [(" your turn ", "good-fill"), (f" ← → select, ^t restart{skip} ", "quiet")]
         if self.is_busy and self._course.is_at_newest:
             return [(f" {one_line(self._player.activity)} … ", "quiet")]
         if not page.commands or page.step is self._course.lesson.reset:
@@ -212,7 +216,10 @@ class LessonPanel(Vertical):
         labels = help_labels(exercise)
         hints = [("PgDn", "test it")] if exercise.trials else []
         hints.append(("h", labels[(self.help_position + 1) % len(labels)]))
-        hints.append(("esc", "task") if self.is_task_hidden else ("PgUp", "back"))
+        if self.is_task_hidden:
+            hints.append(("esc", "task"))
+        hints += exercise_keys(self._course.lesson, exercise, self.key_hint)
+        hints.append(("PgUp", "back"))
         hints.append(("^t", "restart"))
         if self._course.lesson.next_name:
             hints.append(("^n", "skip"))
