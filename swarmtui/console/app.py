@@ -36,7 +36,7 @@ from swarmtui.console.help_text import help_lines
 from swarmtui.console.keys.commands import KeyTarget
 from swarmtui.console.keys.table import ALIASES, CHANGING_ACTIONS, KEY_BY_ID, KEYS, unavailable_actions
 from swarmtui.console.keys.user_keys import key_hints, load_custom_keys
-from swarmtui.console.layouts import OUTPUT, ScreenLayout, initial_layout
+from swarmtui.console.layouts import ScreenLayout, initial_layout
 from swarmtui.console.modals.stop_or_leave import StopOrLeave
 from swarmtui.console.modals.text import TextPage
 from swarmtui.console.model.cluster_snapshot import ConnectionState
@@ -322,7 +322,7 @@ class ConsoleApp(ShareableApp):
             return
         if more or target != self.main_screen.selected_output or (target,) != self.state.output_follower.targets:
             self.open_output(target, *more)  # otherwise keep the position that the user has paged to
-        self.main_screen.show_pane(OUTPUT)
+        self.main_screen.enter_output()
 
     def open_output(self, target: KeyTarget, *more: KeyTarget) -> None:
         """Start following the output of these targets from its newest line, without moving the focus."""

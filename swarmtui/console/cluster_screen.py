@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
-from typing import ClassVar
+from typing import ClassVar, NamedTuple
 
 from textual import events
 from textual.app import ComposeResult
@@ -47,6 +47,14 @@ from swarmtui.console.terminal.textual_internals import remove_empty_toasts
 from swarmtui.console.view import View
 
 MOVE_ACTIONS = frozenset(("move", "page", "move_sideways", "home", "end", "next_pane", "previous_pane"))
+
+
+class _Place(NamedTuple):
+    """The current pane and the panes around it, at one moment."""
+
+    pane: ListPane | NodeStrip
+    open_order: OpenOrder
+    is_full: bool
 
 
 class _Body(Container):
@@ -109,6 +117,7 @@ class ClusterScreen(Screen[None]):
         self.output_target: KeyTarget | None = None  # the target whose output is shown
         self._last_focused: ListPane | NodeStrip = self.nodes
         self._open_order = OpenOrder.initial(layout)
+        self._before_output: _Place | None = None  # where Esc leads from the output
         self._view: View | None = None
         self._is_repaint_scheduled = False
         self._arranged_for: PaneNeeds | None = None  # the input of the current placement
@@ -161,6 +170,7 @@ class ClusterScreen(Screen[None]):
         self.what_happened.show(view)
         self._clear_stale_notifications(view)
         self.key_bar.is_output = current_pane is self.output_view
+        self.key_bar.offers_way_back = self.can_leave_output
         self.key_bar.is_at_all_services = self.selected_output == EVERYTHING
         self.key_bar.target = self.target  # read only now, because showing the view can change the selection
         self.key_bar.is_searching = bool(self.current_list.search)
@@ -330,6 +340,28 @@ class ClusterScreen(Screen[None]):
             self.set_focus(pane)
         self._schedule_repaint()
 
+    def enter_output(self) -> None:
+        """Show and focus the output, and remember the way back."""
+        if self.current_pane is not self.output_view:
+            self._before_output = _Place(self.current_pane, self._open_order, self.is_full)
+        self.show_pane(OUTPUT)
+
+    @property
+    def can_leave_output(self) -> bool:
+        """Whether there is a way back from the output. A full screen that was turned on there must end first."""
+        if self._before_output is None or self.current_pane is not self.output_view:
+            return False
+        return self._before_output.is_full or not self.is_full
+
+    def leave_output(self) -> None:
+        """Return to where `enter_output` was called. Unlike `show_pane`, this never selects another row."""
+        place = self._before_output
+        assert place is not None
+        self._open_order = place.open_order
+        self.is_full = place.is_full
+        self._arrange_panes(next_focus=place.pane)
+        self.set_focus(place.pane)
+
     def _show_log_boxes(self) -> None:
         """Return to the newest entries, because a log that was scrolled stays a list."""
         if not self.log_grid.following:
@@ -439,6 +471,8 @@ class ClusterScreen(Screen[None]):
         self.focus_previous()
 
     def on_descendant_focus(self) -> None:
+        if self.current_pane is not self.output_view:
+            self._before_output = None
         if isinstance(self.focused, ListPane):
             self._open_order = self._open_order.after_opening(self.focused.NUMBER)
         self._schedule_repaint()

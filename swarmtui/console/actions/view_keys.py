@@ -33,7 +33,7 @@ def save_screenshot(context: KeyContext, name: str) -> None:
 
 
 def handle_escape(context: KeyContext) -> None:
-    """Close the first of: notification, selection, search, filter, full screen, pane, banner."""
+    """Close the first of: notification, selection, search, filter, output, full screen, pane, banner."""
     pane = context.screen.current_list
     screen = context.screen
     if has_notifications(context.app):
@@ -44,6 +44,8 @@ def handle_escape(context: KeyContext) -> None:
         pane.search = ""
     elif pane.filter:
         pane.set_filter("")
+    elif screen.can_leave_output:
+        screen.leave_output()
     elif screen.is_full:
         screen.toggle_full_screen()
     elif screen.is_log_replaced and screen.current_pane is screen.nodes:  # Esc never changes what K would kill

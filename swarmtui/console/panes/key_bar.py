@@ -68,6 +68,7 @@ class KeyBar(LineWidget):
         self.target: KeyTarget | None = None
         self.has_rows = False  # whether the current pane has rows to select
         self.is_output = False  # whether the current pane is Output
+        self.offers_way_back = False  # whether Esc leads back from the output
         self.is_at_all_services = False
         self.offers_replay = False
         self.is_searching = False
@@ -103,8 +104,9 @@ class KeyBar(LineWidget):
             await self.app.run_action(f"command({command!r})")
             return
         names = {key.shown: key.key for key in KEYS if key.bar}
+        names |= {ARROWS: "down", "esc": "escape"}
         names |= {custom.shown: custom.key for custom in self.custom_keys}
-        self.app.simulate_key("down" if key_text == ARROWS else names.get(key_text, key_text))
+        self.app.simulate_key(names.get(key_text, key_text))
 
     def _clicked_command(self, spans_up_to_click: Line) -> str:
         """Return the command of the remedy that was clicked, or "" for any other key."""
@@ -125,6 +127,8 @@ class KeyBar(LineWidget):
         yield from ((custom.shown, custom.label) for custom in self.custom_keys if custom.built_in is None)
         if self.is_output or target is None:
             yield replay
+            if self.offers_way_back:
+                yield "esc", "back"
             if self.has_rows:
                 yield ARROWS, "select"
             elif not self.is_output:

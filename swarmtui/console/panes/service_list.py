@@ -5,6 +5,7 @@ from __future__ import annotations
 from operator import attrgetter
 from typing import ClassVar
 
+from swarmtui.console.drawing.frame import FRAME_CELLS
 from swarmtui.console.drawing.ink import Line, Pen, Span, fit_name, one_line, service_ink
 from swarmtui.console.keys.commands import KeyTarget
 from swarmtui.console.model.capabilities import DOCKER_SWARM, LOCAL_CLUSTER
@@ -55,6 +56,13 @@ def has_crashed(service: ServiceRow, snapshot: ClusterSnapshot) -> bool:
     newest = {task.name: task for task in reversed(started)}.values()
     relevant = started if service.is_failing else newest
     return any(task.state in (TaskState.FAILED, TaskState.REJECTED) for task in relevant)
+
+
+def _urgency(service: ServiceRow) -> int:
+    """Return the service's priority in a list that is too long for its pane. It is 0 for a healthy one."""
+    if service.is_failing:
+        return 2
+    return 1 if service.trouble is not None or service.is_below_desired else 0
 
 
 def _tasks_cell(service: ServiceRow, snapshot: ClusterSnapshot) -> Span:
@@ -175,7 +183,7 @@ class ServiceList(ListPane):
         self.offers_all = False
         self._rows: list[ServiceRow | None] = []  # None is the row for all services
         self._crashed_ids: set[str] = set()
-        self._selected_for_crash = ""  # the ID of the service that was selected because it crashed
+        self._is_users_choice = False  # whether the user has selected the row, rather than the console
         self._layout = ColumnLayout(COLUMNS)
         self._loaded_inputs: object = None
         self._longest_stack = 0
@@ -195,11 +203,14 @@ class ServiceList(ListPane):
 
     def load(self, view: View) -> int:
         snapshot = view.snapshot
-        inputs = (snapshot.services, snapshot.usage, self.filter, self.sorting.order, self.offers_all)
+        room = max(0, self.size.height - FRAME_CELLS - self.has_header - self.offers_all)
+        inputs = (snapshot.services, snapshot.usage, self.filter, self.sorting.order, self.offers_all, room)
         if inputs != self._loaded_inputs:
             self._loaded_inputs = inputs
             matching = row_filter(self.filter).select(snapshot.services, _searchable_texts)
             self.services = sorted(matching, key=attrgetter("stack"))
+            if room and any(map(_urgency, self.services[room:])):
+                self.services.sort(key=_urgency, reverse=True)
             self.sorting.sort(self.services, SORT_VALUES, snapshot)
             has_all_row = self.offers_all and len(self.services) > 1 and not self.filter
             self._rows = [None, *self.services] if has_all_row else [*self.services]
@@ -236,6 +247,7 @@ class ServiceList(ListPane):
         self.offers_all = offers_all
         self.chosen_id = ""
         self.cursor = 0
+        self._is_users_choice = False
 
     def select_new_crash(self, view: View, *, may_move: bool) -> None:
         """Select a service that has just crashed, unless the user has chosen one or an earlier crash is selected.
@@ -245,18 +257,25 @@ class ServiceList(ListPane):
         crashed = [service.id for service in view.snapshot.services if has_crashed(service, view.snapshot)]
         newly_crashed = [id for id in crashed if id not in self._crashed_ids]
         self._crashed_ids = set(crashed)
-        is_selection_replaceable = (
-            self.chosen_id in ("", EVERYTHING.name, self._selected_for_crash) and self.chosen_id not in crashed
-        )
-        if newly_crashed and is_selection_replaceable and may_move:
+        has_user_chosen = self._is_users_choice and self.chosen() is not None
+        if newly_crashed and may_move and not has_user_chosen and self.chosen_id not in crashed:
             self.count = self.load(view)
             if (position := self.position_of(newly_crashed[0])) is not None:
                 self._choose(position)
-                self._selected_for_crash = self.chosen_id
+                self._is_users_choice = False
 
     def action_move(self, rows: int) -> None:
-        self._selected_for_crash = ""
+        self._is_users_choice = True
         super().action_move(rows)
+
+    def set_filter(self, words: str) -> None:
+        self._is_users_choice = True
+        super().set_filter(words)
+
+    def _scroll_into_view(self, row: int | None) -> None:
+        """Show the problems at the top rather than the selected row, while no key acts on that row."""
+        shows_top = not self.is_current_pane and any(map(_urgency, self.services[: self.window]))
+        super()._scroll_into_view(0 if shows_top else row)
 
     def title_detail(self) -> list[Span]:
         unseen = (*self._rows[: self.top], *self._rows[self.top + self.window :])

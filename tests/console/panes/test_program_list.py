@@ -63,6 +63,59 @@ def test_a_crash_is_selected_unless_the_user_is_busy_with_something_else(ui, key
     ui(scene)
 
 
+def test_a_crash_is_selected_if_the_services_have_appeared_one_by_one(ui):
+    async def scene(app, cluster, pilot):
+        await press(app, pilot, "v")
+        view = app.view()
+        only_first = attrs.evolve(view.snapshot, services=view.snapshot.services[:1])
+        app.main_screen.show(attrs.evolve(view, snapshot=only_first))
+        assert "Output: agent" in await press(app, pilot)
+        crash(cluster, "flaky")
+        assert "Output: flaky" in await press(app, pilot)
+
+    ui(scene)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("keys", [["v", "down"], ["2", "0"]], ids=["services layout", "Raft layout"])
+def test_healthy_services_do_not_hide_one_with_a_problem(ui, keys):
+    async def scene(app, cluster, pilot):
+        await press(app, pilot, *keys)
+        view = app.view()
+        good = view.snapshot.service("agent")
+        healthy = [good, *(attrs.evolve(good, id=str(number)) for number in range(40))]
+        short = attrs.evolve(view.snapshot.service("ticker"), running=0)
+        failing = attrs.evolve(view.snapshot.service("web"), trouble=Trouble("web", TroubleKind.FAILED, "why", ""))
+        snapshot = attrs.evolve(view.snapshot, services=(*healthy, short, failing))
+        pane = app.main_screen.service_list
+        pane.draw(attrs.evolve(view, snapshot=snapshot), *pane.size)
+        assert pane.top == 0
+        assert pane.services[:2] == [failing, short]
+        assert pane.chosen() == good
+
+    ui(scene, (120, 36))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("keys", ["right down", "3 down down", "v down", "2 down f"])
+def test_escape_clears_the_outputs_filter_and_then_leads_back(ui, keys):
+    async def scene(app, cluster, pilot):
+        screen = app.main_screen
+
+        def place():
+            return screen.current_pane, screen.target, [pane.region for pane in screen.panes.values()]
+
+        await press(app, pilot, *keys.split())
+        before = place()
+        assert "esc back" in await press(app, pilot, "l", "a", "slash", "x", "enter", "escape")
+        assert screen.current_pane is screen.output_view
+        await press(app, pilot, "escape")
+        assert place() == before
+        assert "esc back" not in await press(app, pilot, "4")
+
+    ui(scene)
+
+
 def test_the_output_is_paged_and_cleared_from_the_list(ui):
     async def scene(app, cluster, pilot):
         await press(app, pilot, "v", "down", "down")
@@ -252,7 +305,7 @@ def test_the_list_counts_the_failing_services_that_are_out_of_sight(ui):
         await press(app, pilot, "v")
         view, pane = app.view(), app.main_screen.service_list
         good, trouble = view.snapshot.service("ticker"), Trouble("ticker", TroubleKind.FAILED, "why", "")
-        services = (*[good] * 40, attrs.evolve(good, trouble=trouble, state=ServiceState.IN_TROUBLE))
+        services = (attrs.evolve(good, trouble=trouble, state=ServiceState.IN_TROUBLE),) * pane.window
         pane.count = pane.load(attrs.evolve(view, snapshot=attrs.evolve(view.snapshot, services=services)))
         assert pane.title_detail()[0] == (" ✗ 1 more ", "bad")
 
