@@ -223,6 +223,14 @@ def test_no_term_has_the_hue_of_a_failure(name: str) -> None:
         assert math.hypot(term.a, term.b) < 15 or 50 <= angle <= 310, number
 
 
+@pytest.mark.parametrize("shown", [lambda colour: colour, nearest_of_256], ids=["true colour", "256 colours"])
+def test_the_pale_boxes_of_consecutive_terms_differ_on_a_projector(shown) -> None:
+    theme = next(theme for theme in load_themes().themes if theme.name == "paper")
+    terms = [Color.parse(theme.variables[f"term-{number % 6}"]) for number in range(7)]
+    boxes = [rgb_to_lab(shown(Color.parse(theme.background).blend(term, CELL_STRENGTH))) for term in terms]
+    assert min(math.dist(*pair) for pair in itertools.pairwise(boxes)) >= 24
+
+
 def test_a_dark_grey_background_stays_grey_in_256_colours() -> None:
     assert in_256_colours(load_themes().themes[0]).panel == "#1C1C1C"
 
