@@ -49,6 +49,7 @@ _RESULT_TEMPLATES = {
     "create": "created with ID {}",
     "put": "written as version {}",
     "cas": "written as version {}",
+    "write": "written as version {}",
 }
 
 
