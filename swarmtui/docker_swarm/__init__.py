@@ -5,7 +5,7 @@
     engine       the requests to one context; `engine_info` reads its `docker info`
     transport    connections through `docker system dial-stdio`, which `stdio_process` runs
     ssh/         one login for all the connections of an ssh context
-    relay        lets a docker command use those connections
+    relay        lets a docker command use those connections, through a `private_socket`
     errors       what can go wrong
     credentials  recognises a credential by its name or notation
     redaction    hides credentials, environment values and join tokens

@@ -23,11 +23,13 @@ from swarmtui.docker_swarm.errors import (
     NoSwarmLeader,
     ReadOnly,
     SwarmError,
+    SwarmLocked,
     SwarmRefused,
     SwarmUnreachable,
 )
 from swarmtui.docker_swarm.failover import Failover
 from swarmtui.docker_swarm.fields import JsonFields
+from swarmtui.docker_swarm.private_socket import find_parent_for_docker
 from swarmtui.docker_swarm.redaction import redacted
 from swarmtui.docker_swarm.relay import Relay
 from swarmtui.docker_swarm.snapshot import Listing, Snapshot, SnapshotBuilder, network_ids
@@ -69,6 +71,7 @@ class DockerSwarm:
         self.changes_sent = 0  # also by the docker command, but without those that Docker has refused
         self._failover = Failover(name, [SwarmEngine(context) for context in dict.fromkeys(name.split(","))])
         self._network_names: dict[str, str] = {}  # cached, because Docker cannot rename a network
+        self._socket_parent = ""
 
     @property
     def context(self) -> str:
@@ -98,8 +101,13 @@ class DockerSwarm:
 
     @property
     def connection_errors(self) -> list[SwarmError]:
-        """The errors of the contexts that `open` could not reach."""
-        return [error for error in self._failover.open_errors.values() if isinstance(error, SwarmUnreachable)]
+        """The errors of the contexts that `open` could not reach, or found locked."""
+        errors = self._failover.open_errors.values()
+        return [error for error in errors if isinstance(error, SwarmUnreachable | SwarmLocked)]
+
+    @property
+    def lock_errors(self) -> list[SwarmLocked]:
+        return self._failover.lock_errors
 
     @property
     def silent_contexts(self) -> list[str]:
@@ -290,25 +298,32 @@ class DockerSwarm:
         self.require_write_access()
 
         async def verified(engine: SwarmEngine) -> SwarmEngine:
-            if engine.dialer.ssh:
+            if engine.dialer.uses_ssh:
                 await self._failover.verify(engine)
             else:  # each new connection resolves the context again, so check that one leads to the same swarm
                 async with aclosing(SwarmEngine(engine.context)) as fresh:
                     await self._failover.verify(fresh)
             return engine
 
-        relay = Relay(await self._failover.read(verified, verifies=False))
+        socket_parent = await self.find_socket_parent()
+        relay = Relay(await self._failover.read(verified, verifies=False), socket_parent)
         try:
             async with relay.serving():
                 yield relay
         finally:
             self.changes_sent += relay.changes_sent
 
-    def ssh_relay(self, context: str) -> Relay | None:
+    async def ssh_relay(self, context: str) -> Relay | None:
         """Return a relay through the ssh login of one of the contexts, or None if that does not use ssh."""
         self.require_write_access()
         engine = self._engine_of(context)
-        return Relay(engine) if engine.dialer.ssh else None
+        return Relay(engine, await self.find_socket_parent()) if engine.dialer.uses_ssh else None
+
+    async def find_socket_parent(self) -> str:
+        """Return the directory in which to serve a socket for the docker command."""
+        if not self._socket_parent:
+            self._socket_parent = await find_parent_for_docker(docker_environment())
+        return self._socket_parent
 
     async def client_warning(self) -> str:
         """Return a warning if the docker command is older than the engine, or ""."""

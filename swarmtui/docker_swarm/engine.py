@@ -121,6 +121,16 @@ class SwarmEngine:
             raise SwarmError(f"{self.context} does not run Docker Engine 20.10 or later (API version {version!r})")
         self.api_version = version
 
+    async def connect(self) -> JsonFields:
+        """Make the first `fetch_cluster`. The user's shared ssh login may have gone silent before this command."""
+        try:
+            async with self._checking_login():
+                return await self.fetch_cluster()
+        except SwarmUnreachable:
+            if not (self.dialer.ssh and self.dialer.ssh.avoids_users_login):
+                raise
+        return await self.fetch_cluster()
+
     async def fetch_cluster(self, *, skips_queue: bool = False) -> JsonFields:
         """Refresh `info`, and return `Swarm.Cluster` of /info. Raises unless this is a manager that has a leader."""
         asked_at = time.time()
@@ -199,8 +209,8 @@ class SwarmEngine:
                 httpcore.ProtocolError,
                 httpcore.ReadError,
             ) as error:
-                if self.dialer.ssh and path == PING_ROUTE and isinstance(error, httpcore.ReadTimeout):
-                    self.dialer.ssh.drop()
+                if path == PING_ROUTE and isinstance(error, httpcore.ReadTimeout):
+                    self.dialer.drop_logins()
                 if pool is self._requests and not path.startswith(REGISTRY_ROUTE):
                     await self._drop_other_connections(error)
                 raise
@@ -216,7 +226,7 @@ class SwarmEngine:
 
         async def check() -> None:
             await trio.sleep(LOGIN_CHECK_AFTER_S)
-            if self._is_checking_login:
+            if self._is_checking_login or not self.dialer.ssh:
                 return
             self._is_checking_login = True
             try:
@@ -225,7 +235,7 @@ class SwarmEngine:
             finally:
                 self._is_checking_login = False
 
-        if not self.dialer.ssh:
+        if self.dials and not self.dialer.ssh:
             yield
             return
         async with open_unwrapping_nursery() as nursery:

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 
 from msgspec import Struct
 
-from swarmtui.docker_swarm.errors import NoSwarmLeader, NotAManager
+from swarmtui.docker_swarm.errors import NoSwarmLeader, NotAManager, SwarmLocked
 from swarmtui.docker_swarm.fields import JsonFields
 from swarmtui.util.screen_text import one_line
 
@@ -62,7 +62,7 @@ def require_manager(name: str, info: EngineInfo, swarm: JsonFields) -> None:
     """Raise an error with the reason unless the context `name` leads to a manager. `swarm` is `Swarm` of /info."""
     state = swarm.text("LocalNodeState")
     if state == "locked":
-        raise NotAManager(f"the swarm at {name} is locked; unlock it with: docker --context {name} swarm unlock")
+        raise SwarmLocked(f"the swarm at {name} is locked; unlock it with: docker --context {name} swarm unlock")
     if state in ("", "inactive"):
         raise NotAManager(f"{name} is not part of a swarm; create one with: docker --context {name} swarm init")
     if info.is_manager:

@@ -24,6 +24,7 @@ from swarmtui.docker_swarm.errors import (
     NoSwarmLeader,
     NotAManager,
     SwarmError,
+    SwarmLocked,
     SwarmRefused,
     SwarmUnreachable,
     WrongSwarm,
@@ -61,6 +62,11 @@ class Failover:
         """Whether `verify` has passed since the last new connection, which might lead to a different engine."""
         return self._verified_dials == self.current.dials
 
+    @property
+    def lock_errors(self) -> list[SwarmLocked]:
+        """The errors of the managers that `open` found locked."""
+        return [error for error in self.open_errors.values() if isinstance(error, SwarmLocked)]
+
     async def open(self) -> None:
         """Connect to all contexts, check that they lead to one swarm, and choose the first of the best."""
         clusters = await self._connect_all()
@@ -76,7 +82,8 @@ class Failover:
         self.current = (with_leader or leaderless)[0]
         await self._close_unused_connections()
         if not with_leader:
-            raise self.open_errors[self.current]
+            causes = [self.open_errors[self.current], *self.lock_errors]
+            raise NoSwarmLeader("\n".join(map(str, causes)))
         self._accept_cluster(self.current, clusters[self.current])
 
     async def verify(self, engine: SwarmEngine) -> None:
@@ -150,7 +157,7 @@ class Failover:
 
         async def connect(engine: SwarmEngine) -> None:
             try:
-                clusters[engine] = await engine.fetch_cluster()
+                clusters[engine] = await engine.connect()
             except NoSuchContext:
                 raise  # otherwise a mistyped name would be noticed only when that context is needed
             except SwarmError as error:

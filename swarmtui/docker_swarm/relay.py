@@ -7,9 +7,7 @@ limit, so the engine is pinged meanwhile. If it is silent or a connection breaks
 from __future__ import annotations
 
 import re
-import socket
-import tempfile
-from collections.abc import AsyncIterator, Awaitable, Callable
+from collections.abc import AsyncIterator
 from contextlib import aclosing, asynccontextmanager, suppress
 
 import httpcore
@@ -17,47 +15,35 @@ import trio
 
 from swarmtui.docker_swarm.engine import SwarmEngine
 from swarmtui.docker_swarm.errors import SwarmError, SwarmUnreachable
+from swarmtui.docker_swarm.private_socket import serve_private_socket
 from swarmtui.docker_swarm.transport import Connection, docker_environment
 from swarmtui.util.exception_groups import open_unwrapping_nursery
 
 PING_INTERVAL_S = 2.0
 SILENCE_LIMIT_S = 30.0
 CHUNK_BYTES = 64 * 1024
+_REQUEST = re.compile(rb"[A-Z]+ /")
 _READS = (b"GET ", b"HEAD ")
 _REFUSAL = re.compile(rb"HTTP/1\.\d 4")
 _UPGRADE = re.compile(rb"HTTP/1\.\d 101")
 
 
-@asynccontextmanager
-async def serve_private_socket(handler: Callable[[trio.SocketStream], Awaitable[None]]) -> AsyncIterator[str]:
-    """Serve a socket that only this user can reach, and yield its address for `docker --host`."""
-    # Use /tmp, because TMPDIR may be too long for a socket path.
-    with tempfile.TemporaryDirectory(prefix="swarmtui-", dir="/tmp") as directory, socket.socket(socket.AF_UNIX) as raw:
-        path = f"{directory}/docker.sock"
-        raw.bind(path)
-        raw.listen()
-        listener = trio.SocketListener(trio.socket.from_stdlib_socket(raw))
-        async with open_unwrapping_nursery() as nursery:
-            nursery.start_soon(trio.serve_listeners, handler, [listener])
-            yield f"unix://{path}"
-            nursery.cancel_scope.cancel()
-
-
 class Relay:
     """While it is `serving`, run `argv` with the words of a docker command, in `environment`."""
 
-    def __init__(self, engine: SwarmEngine) -> None:
+    def __init__(self, engine: SwarmEngine, socket_parent: str) -> None:
         self.argv: list[str] = []
         self.environment = docker_environment()
         self.failure: SwarmError | None = None  # why the command was cut off from the engine
         self.changes_sent = 0  # without those that the engine has refused
         self._engine = engine
+        self._socket_parent = socket_parent
         self._client_scopes: list[trio.CancelScope] = []
 
     @asynccontextmanager
     async def serving(self) -> AsyncIterator[None]:
-        async with serve_private_socket(self._serve) as address, open_unwrapping_nursery() as nursery:
-            self.argv = ["docker", "--host", address]
+        async with serve_private_socket(self._serve, self._socket_parent) as path, open_unwrapping_nursery() as nursery:
+            self.argv = ["docker", "--host", f"unix://{path}"]
             nursery.start_soon(self._watch_engine)
             yield
             nursery.cancel_scope.cancel()
@@ -92,8 +78,20 @@ class Relay:
                 with self._engine.translate_connection_errors():
                     async with aclosing(await self._engine.dialer.dial()) as connection:
                         await _Exchange(self, client, connection).run()
+                await _end_answers(client)
             except SwarmError as error:
                 self._fail(error)
+
+
+async def _end_answers(client: trio.SocketStream) -> None:
+    """Tell docker that the engine has closed the connection, and discard its input until it closes too.
+
+    Closing a socket that has unread data resets the connection, which docker would report instead of its result.
+    """
+    with suppress(trio.BrokenResourceError):
+        await client.send_eof()
+        async for _ in client:
+            pass
 
 
 class _Exchange:
@@ -117,7 +115,8 @@ class _Exchange:
     async def _copy_requests(self, scope: trio.CancelScope) -> None:
         with suppress(trio.BrokenResourceError):
             async for data in self._client:
-                if not self._awaits_answer and not self._is_upgraded:
+                # If the engine refuses a large request early, the rest of its body follows the answer.
+                if not self._awaits_answer and not self._is_upgraded and _REQUEST.match(data):
                     self._awaits_answer = True
                     self._is_change = not data.startswith(_READS)
                     if self._is_change:

@@ -21,6 +21,13 @@ ERROR_BYTES_MAX = 4096
 EXIT_WAIT_S = 1.0
 EXIT_POLL_S = 0.005
 _LOG_LINE = re.compile(r'^time=".*', re.MULTILINE)
+# The lines that ssh writes around the cause, above all when a jump host or a ProxyCommand has failed.
+_NO_CAUSE = re.compile(
+    r"\w+_exchange_identification: |Connection closed by UNKNOWN|stdio forwarding failed|Disconnected from "
+    r"|Warning: Permanently added|.*: terminating, \d+ bad configuration"
+)
+_REFUSED_KEY = re.compile(r"Permission denied \(.*publickey")
+_UNUSABLE_KEY = re.compile(r'Load key ".*": (?!incorrect passphrase).*')
 
 
 class StdioProcess:
@@ -89,4 +96,12 @@ def describe_errors(text: str) -> str:
         return "its ssh host key is unknown or has changed; connect with ssh to check it"
     # Docker appends the error from ssh to a long message of its own.
     lines = _LOG_LINE.sub("", text).rpartition("stderr=")[2].strip().splitlines()
-    return one_line(lines[-1]).removeprefix("failed to open the raw stream connection: ") if lines else ""
+    if not lines:
+        return ""
+    causes = [line for line in lines if line.strip() and not _NO_CAUSE.match(line)]
+    cause = one_line((causes or lines)[-1]).removeprefix("failed to open the raw stream connection: ")
+    if not _REFUSED_KEY.search(cause):
+        return cause
+    key_errors = map(one_line, filter(_UNUSABLE_KEY.match, lines))
+    hint = next(key_errors, "if your key has a passphrase, load it with: ssh-add")
+    return f"{cause.removesuffix('.')}; {hint}"

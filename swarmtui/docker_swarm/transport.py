@@ -20,8 +20,9 @@ import trio
 
 from swarmtui.docker_swarm.errors import NoSuchContext, SwarmUnreachable
 from swarmtui.docker_swarm.ssh.login import LOGIN_LIMIT_S
-from swarmtui.docker_swarm.ssh.sharing import NO_SESSION, SharedLogins
+from swarmtui.docker_swarm.ssh.sharing import NO_SESSION, SharedLogins, can_share
 from swarmtui.docker_swarm.ssh.target import parse_target, read_settings
+from swarmtui.docker_swarm.ssh.unshared import UnsharedLogins
 from swarmtui.docker_swarm.stdio_process import StdioProcess, describe_errors
 from swarmtui.engine.address import NoEngine, host_of_context
 
@@ -50,7 +51,7 @@ def docker_environment(kept_names: Collection[str] = ()) -> dict[str, str]:
     return {name: value for name, value in os.environ.items() if name in kept_names or name not in OVERRIDING_VARIABLES}
 
 
-async def _find_ssh(context: str) -> SharedLogins | None:
+async def _find_ssh(context: str) -> SharedLogins | UnsharedLogins | None:
     """Return the logins for an ssh context. Return None to leave the context, and its errors, to the docker command."""
     _, environment = docker_invocation(context)
     try:
@@ -63,7 +64,9 @@ async def _find_ssh(context: str) -> SharedLogins | None:
     if target is None:
         return None
     settings = await read_settings(target, environment)
-    return SharedLogins(target, settings, environment) if settings else None
+    if settings and await can_share(target, environment):
+        return SharedLogins(target, settings, environment)
+    return UnsharedLogins(target)
 
 
 class Dialer(httpcore.AsyncNetworkBackend):
@@ -76,9 +79,26 @@ class Dialer(httpcore.AsyncNetworkBackend):
         self.context = context
         self.dials = 0  # how many processes have been started
         self.first_dialed_at = 0.0  # the Unix time when the first was started, which is after an ssh login
-        self.ssh: SharedLogins | None = None  # set by the first connection to an ssh context
+        self.logins: SharedLogins | UnsharedLogins | None = None  # set by the first connection to an ssh context
+        self.connections: set[Connection] = set()  # those that are open
         self.failure: httpcore.ReadError | None = None  # of the last connection, if that ended without any answer
         self._retry_at = -math.inf
+
+    @property
+    def uses_ssh(self) -> bool:
+        return self.logins is not None
+
+    @property
+    def ssh(self) -> SharedLogins | None:
+        """The logins, if they are shared."""
+        return self.logins if isinstance(self.logins, SharedLogins) else None
+
+    def drop_logins(self) -> None:
+        """Give up the shared logins and their sessions, because the engine has not answered through them."""
+        if self.ssh:
+            self.ssh.drop()
+            for connection in self.connections:
+                connection.end_if_dropped()
 
     async def connect_tcp(self, *_: Any, **__: Any) -> httpcore.AsyncNetworkStream:
         return await self.dial()
@@ -87,6 +107,7 @@ class Dialer(httpcore.AsyncNetworkBackend):
         await trio.lowlevel.checkpoint()
         await self._wait_for_turn()
         connection = Connection(self)
+        self.connections.add(connection)
         try:
             await connection.start()
         except BaseException:
@@ -97,21 +118,24 @@ class Dialer(httpcore.AsyncNetworkBackend):
     async def start_process(self, stdin: socket.socket, refusing_paths: Collection[str]) -> tuple[StdioProcess, str]:
         """Return the process for a connection, and the socket of its ssh login or ""."""
         arguments, environment = docker_invocation(self.context, "system", "dial-stdio")
-        if not self.dials and not self.ssh:
+        if not self.dials and not self.logins:
             found = await _find_ssh(self.context)
-            self.ssh = self.ssh or found  # a concurrent caller may have been quicker
+            self.logins = self.logins or found  # a concurrent caller may have been quicker
         control_path = ""
         try:
             if self.ssh:
                 control_path = await self.ssh.find_login(refusing_paths)
                 arguments = self.ssh.session_arguments(control_path)
+            elif isinstance(self.logins, UnsharedLogins):
+                arguments = await self.logins.next_arguments()
             self.dials += 1
             self.first_dialed_at = self.first_dialed_at or time.time()
             may_prompt = self.dials == 1 and not self.ssh
             return StdioProcess(arguments, environment, stdin, may_prompt=may_prompt), control_path
         except OSError as error:
             reason = "it is not installed or not on PATH" if isinstance(error, FileNotFoundError) else error.strerror
-            raise SwarmUnreachable(f"cannot run the {'ssh' if self.ssh else 'docker'} command: {reason}") from None
+            program = "ssh" if self.uses_ssh else "docker"
+            raise SwarmUnreachable(f"cannot run the {program} command: {reason}") from None
 
     async def _wait_for_turn(self) -> None:
         earlier_failure = self.failure
@@ -133,6 +157,7 @@ class Connection(httpcore.AsyncNetworkStream):
         self._process: StdioProcess | None = None
         self._control_paths: list[str] = []  # of the ssh logins that were tried; the last one is in use
         self._has_answered = False
+        self._is_dropped = False
 
     async def start(self) -> None:
         with trio.move_on_after(LOGIN_LIMIT_S):
@@ -150,12 +175,13 @@ class Connection(httpcore.AsyncNetworkStream):
             if data := await _receive(self._process.output, max_bytes, timeout or math.inf):
                 self._note_answer()
                 return data
-            if self._dialer.ssh and self._control_paths[-1] in self._dialer.ssh.dropped_paths:
+            if self._is_dropped:
                 raise httpcore.ReadTimeout
             if self._has_answered or NO_SESSION not in self._process.errors:
                 await self._raise_unless_ended_normally(self._process)
                 return b""
             self._process.close()
+            self._process = None
             await self.start()
 
     async def write(self, buffer: bytes, timeout: float | None = None) -> None:  # noqa: ASYNC109
@@ -168,7 +194,16 @@ class Connection(httpcore.AsyncNetworkStream):
     def end_input(self) -> None:
         self._input.socket.close()
 
+    def end_if_dropped(self) -> None:
+        """Make reads fail if the session's login was dropped. The user's login stays open, and would never end them."""
+        ssh = self._dialer.ssh
+        if ssh and self._process and self._control_paths[-1] in ssh.dropped_paths:
+            self._is_dropped = True
+            with suppress(OSError):
+                self._process.output.socket.shutdown(socket.SHUT_RDWR)
+
     async def aclose(self) -> None:
+        self._dialer.connections.discard(self)
         if self._process is not None:
             self._process.close()
         self._child_input.close()
@@ -186,15 +221,19 @@ class Connection(httpcore.AsyncNetworkStream):
         self._dialer.failure = None
         if self._dialer.ssh:
             self._dialer.ssh.note_answer(self._control_paths[-1])
+        elif isinstance(self._dialer.logins, UnsharedLogins):
+            self._dialer.logins.note_answer()
 
     async def _raise_unless_ended_normally(self, process: StdioProcess) -> None:
         if await process.wait_for_exit() != SSH_FAILED and self._has_answered:
             return
-        if not self._dialer.ssh and _UNKNOWN_CONTEXT.search(process.errors):
+        if not self._dialer.uses_ssh and _UNKNOWN_CONTEXT.search(process.errors):
             raise NoSuchContext(f"the Docker context {self._dialer.context} does not exist; see: docker context ls")
         error = httpcore.ReadError(describe_errors(process.errors) or CONNECTION_CLOSED)
         if not self._has_answered:
             self._dialer.failure = error
+            if isinstance(self._dialer.logins, UnsharedLogins):
+                self._dialer.logins.note_failure(str(error))
         raise error
 
 

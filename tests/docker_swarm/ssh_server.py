@@ -48,6 +48,12 @@ class SshFiles:
         (self.bin / "ssh").write_text(f'#!/bin/sh\nexec {command} "$@"\n')
         (self.bin / "ssh").chmod(0o755)
 
+    def break_sharing(self) -> None:
+        """Make `ssh` fail whenever it should use a control socket, as Windows' ssh.exe does."""
+        refusal = 'case " $* " in *" -S "*) echo "getsockname failed: Not a socket" >&2; exit 255;; esac'
+        script = self.bin / "ssh"
+        script.write_text(script.read_text().replace("\nexec ", f"\n{refusal}\nexec "))
+
     def server_script(self, engine: str, log: Path, *settings: str) -> str:
         """Return a shell line that sets the firewall rule and runs sshd. It needs its own network and /run."""
         docker_directory = os.path.dirname(shutil.which("docker"))

@@ -5,14 +5,14 @@ import shlex
 import stat
 import subprocess
 import sys
-from contextlib import AsyncExitStack, suppress
+from contextlib import AsyncExitStack, aclosing, suppress
 from pathlib import Path
 
 import psutil
 import pytest
 import trio
 
-from swarmtui.docker_swarm import engine, logs
+from swarmtui.docker_swarm import engine, logs, transport
 from swarmtui.docker_swarm.client import DockerSwarm, connect
 from swarmtui.docker_swarm.errors import SwarmUnreachable
 from swarmtui.docker_swarm.poller import PollState
@@ -26,6 +26,7 @@ from tests.docker_swarm.ssh_server import ssh_server
 
 pytestmark = pytest.mark.slow
 
+REFUSED_KEY = "root@127.0.0.1: Permission denied (publickey); if your key has a passphrase, load it with: ssh-add"
 CONNECT = """
 import trio
 from swarmtui.docker_swarm.client import connect
@@ -150,7 +151,7 @@ async def test_all_streams_share_the_paced_attempts_at_a_server_that_refuses(fak
             await lines.next(lambda line: "Permission denied" in line.text)
         for _ in range(3):
             update = await seen.next(lambda update: "Permission denied" in update.reason)
-        assert update.reason == "cannot reach remote: root@127.0.0.1: Permission denied (publickey)."
+        assert update.reason == f"cannot reach remote: {REFUSED_KEY}"
         assert (update.state, len(update.snapshot.nodes)) == (PollState.UNREACHABLE, 3)
         assert sshd.attempts == 2
 
@@ -253,3 +254,109 @@ def test_the_login_and_its_private_socket_end_with_a_killed_client_even_if_the_s
     assert len(children) == 4
     wait_until(lambda: have_ended(children), "ssh to exit")
     assert not directory.exists()
+
+
+@pytest.mark.parametrize(
+    ("setting", "cause"),
+    [
+        ("ProxyJump 127.0.0.1:23", "port 23: Connection refused"),
+        ("ProxyJump 127.0.0.1\nPort 23", "open failed: connect failed: Connection refused"),
+        ("ProxyCommand sh -c 'echo the token has expired >&2'", "the token has expired"),
+        ("Colour blue", "Bad configuration option: colour"),
+    ],
+)
+async def test_an_error_ends_with_the_line_that_says_why(fake_swarm, sshd, setting, cause):
+    sshd.files.configure("Host far", "HostName 127.0.0.2", setting)
+    write_context(fake_swarm.config, "remote", "ssh://far")
+    with pytest.raises(SwarmUnreachable, match=f"{cause}$"):
+        await DockerSwarm("remote").open()
+
+
+async def test_a_jump_hosts_refusal_names_ssh_add_unless_the_key_is_unusable(fake_swarm, sshd):
+    sshd.files.configure("Host far", "HostName 127.0.0.2", "ProxyJump 127.0.0.1")
+    write_context(fake_swarm.config, "remote", "ssh://far")
+    key = sshd.files.directory / "user"
+    await trio.run_process(["ssh-keygen", "-q", "-p", "-N", "a passphrase", "-f", key])
+    with pytest.raises(SwarmUnreachable) as refusal:
+        await DockerSwarm("remote").open()
+    assert str(refusal.value) == f"cannot reach remote: {REFUSED_KEY}"
+    key.chmod(0o644)
+    with pytest.raises(SwarmUnreachable, match=r"Permission denied.*bad permissions$"):
+        await DockerSwarm("remote").open()
+
+
+@pytest.fixture
+def users_login(sshd):
+    """The user's shared login, which must still be open after the test."""
+    sshd.files.configure(f"ControlPath {sshd.files.directory}/%C", "ControlMaster auto", "ControlPersist 120")
+    assert users_ssh() == 0
+    yield
+    assert users_ssh("-O", "exit") == 0
+
+
+async def miss_a_ping(swarm):
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(engine, "SSH_PING_LIMIT_S", 0.1)
+        with pytest.raises(SwarmUnreachable, match="does not respond"):
+            await swarm.ping()
+
+
+async def test_a_private_login_takes_over_if_the_users_goes_silent(sshd, users_login):
+    async with connect("remote") as swarm:
+        sshd.drop_present_connections()
+        await miss_a_ping(swarm)
+        assert await swarm.nodes()
+    assert sshd.attempts == 2
+
+
+async def test_a_command_works_if_the_users_login_went_silent_before_it(sshd, users_login, monkeypatch):
+    monkeypatch.setattr(engine, "LOGIN_CHECK_AFTER_S", 1)
+    monkeypatch.setattr(engine, "SSH_PING_LIMIT_S", 0.5)
+    sshd.drop_present_connections()
+    async with connect("remote") as swarm:
+        assert swarm.cluster_id
+    assert sshd.attempts == 2
+
+
+async def test_the_users_login_is_tried_again_if_no_private_one_is_accepted(fake_swarm, sshd, users_login):
+    sshd.files.authorized_keys.unlink()
+    async with connect("remote") as swarm:
+        fake_swarm.hang()
+        await miss_a_ping(swarm)
+        fake_swarm.recover()
+        with pytest.raises(SwarmUnreachable, match="Permission denied"):
+            await swarm.nodes()
+        assert await swarm.nodes()
+
+
+def test_an_ssh_that_cannot_share_reads_and_changes(fake_swarm, sshd, monkeypatch):
+    sshd.files.break_sharing()
+    service = fake_swarm.add_service("web")
+    shell = Shell("remote", monkeypatch)
+    assert "web" in shell("service ls").out
+    assert sshd.attempts == 1
+    shell("--write service update --detach --env-add MODE=new web")
+    assert service["Spec"]["TaskTemplate"]["ContainerSpec"]["Env"] == ["MODE=new"]
+    assert not ssh_children()
+
+
+async def test_an_ssh_that_cannot_share_keeps_to_the_limit_on_refused_logins(sshd, monkeypatch):
+    monkeypatch.setattr(transport, "RETRY_S", 0)
+    monkeypatch.setattr(sharing, "RETRY_S", 1000)
+    sshd.files.break_sharing()
+    key = sshd.files.authorized_keys.read_text()
+    sshd.files.authorized_keys.write_text("")
+
+    async def keep_trying():
+        for _ in range(3):
+            with pytest.raises(SwarmUnreachable, match="Permission denied"):
+                await remote.ping(skips_queue=True)
+
+    async with aclosing(engine.SwarmEngine("remote")) as remote:
+        async with trio.open_nursery() as nursery:
+            for _ in range(6):
+                nursery.start_soon(keep_trying)
+        assert 1 <= sshd.attempts <= 3
+        sshd.files.authorized_keys.write_text(key)
+        monkeypatch.setattr(sharing, "RETRY_S", 0)
+        await remote.ping()

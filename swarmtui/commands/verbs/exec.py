@@ -116,7 +116,7 @@ async def run_docker_exec(context: Context, arguments: Arguments) -> None:
         argv = _docker_exec_command(docker, container, arguments, options)
         return await context.machine.run_program(argv, environment, GRACE_MAX_S, fails_on_signal=True)
 
-    if relay := context.swarm.ssh_relay(context_name):
+    if relay := await context.swarm.ssh_relay(context_name):
         async with relay.serving():
             code = await run(relay.argv, relay.environment)
         if code and relay.failure and relay.changes_sent:

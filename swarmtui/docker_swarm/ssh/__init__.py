@@ -6,4 +6,5 @@ Docker logs in for each of its connections, and a firewall rule such as `ufw lim
     target   the context's URL and the user's ssh settings, as arguments for ssh
     login    the process that holds one login
     sharing  chooses the login for a session, and decides when to log in again
+    unshared paces the logins of an ssh that cannot share one
 """

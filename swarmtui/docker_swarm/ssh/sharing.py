@@ -1,7 +1,8 @@
 """Shares the logins of one ssh context among its sessions. A login is named by the path of its socket.
 
-The user's own shared login comes first, and is never closed. A further login is made only if all others have refused a
-session, as sshd does beyond its `MaxSessions`. A session never logs in by itself, so every attempt is paced here.
+The user's own shared login comes first, and is never closed. If it goes silent, a private one takes its place. A
+further login is made only if all others have refused a session, as sshd does beyond its `MaxSessions`. A session never
+logs in by itself, so every attempt is paced here.
 """
 
 from __future__ import annotations
@@ -12,6 +13,7 @@ from collections.abc import Collection, Mapping
 import httpcore
 import trio
 
+from swarmtui.docker_swarm.private_socket import can_connect
 from swarmtui.docker_swarm.ssh.login import Login
 from swarmtui.docker_swarm.ssh.target import SshSettings, SshTarget, ask_ssh
 from swarmtui.docker_swarm.stdio_process import describe_errors, without_prompts
@@ -19,6 +21,7 @@ from swarmtui.docker_swarm.stdio_process import describe_errors, without_prompts
 RETRY_S = 11.0  # from the start of a login that has failed or ended to the next, which makes at most three in 30 s
 UNUSED_LOGINS_MAX = 3  # ends the attempts on a server that allows a login but no session
 POLL_S = 0.01
+CHECK_LIMIT_S = 5.0  # for the local process that holds the user's login
 
 # If a login refuses a session or has ended, ssh connects to the server by itself. This ProxyCommand stops it there.
 NO_SESSION = "swarmtui-got-no-session"
@@ -29,6 +32,11 @@ SESSION_OPTIONS = (
     "-oClearAllForwardings=yes",  # the login has set them up
     "-oLogLevel=QUIET",
 )
+
+
+async def can_share(target: SshTarget, environment: Mapping[str, str]) -> bool:
+    """Whether ssh can use a login's socket. Windows' ssh.exe has the settings, but cannot. This contacts no server."""
+    return await can_connect(lambda path: target.arguments("-S", path, "-O", "check", *SESSION_OPTIONS), environment)
 
 
 class SharedLogins:
@@ -42,7 +50,12 @@ class SharedLogins:
         self._logins: list[Login] = []
         self._used_paths: set[str] = set()
         self._last_ended: Login | None = None
+        self._is_users_login_open = False  # at its last check
         self._lock = trio.Lock()
+
+    @property
+    def avoids_users_login(self) -> bool:
+        return self._settings.control_path in self.dropped_paths
 
     def session_arguments(self, control_path: str) -> list[str]:
         """Return the command for a session. If it gets none, it reads no input, and writes NO_SESSION as an error."""
@@ -63,6 +76,8 @@ class SharedLogins:
                 if path := await self._find_ready(refusing_paths):
                     return path
                 if awaited and awaited not in self._logins:
+                    # With a second factor, only the user can log in, and their login may work again by now.
+                    self.dropped_paths.discard(self._settings.control_path)
                     raise _login_error(awaited)
                 untried = [login for login in self._logins if login.control_path not in refusing_paths]
                 awaited = untried[0] if untried else self._log_in(refusing_paths)
@@ -70,9 +85,11 @@ class SharedLogins:
                 await trio.sleep(POLL_S)
 
     def drop(self) -> None:
-        """End the private logins that are ready, and with them their sessions."""
+        """End the private logins that are ready. Stop using the user's login, but leave it open."""
         ready = [login for login in self._logins if login.is_ready]
         self.dropped_paths.update(login.control_path for login in ready)
+        if self._is_users_login_open:
+            self.dropped_paths.add(self._settings.control_path)
         self._close(ready)
 
     def close(self) -> None:
@@ -80,25 +97,29 @@ class SharedLogins:
 
     async def _find_ready(self, refusing_paths: Collection[str]) -> str:
         users_path = self._settings.control_path
-        if users_path and users_path not in refusing_paths:
+        if users_path and users_path not in refusing_paths and not self.avoids_users_login:
             check = self._target.arguments("-S", users_path, "-O", "check")
-            if await ask_ssh(check, self._environment) is not None:
+            with trio.move_on_after(CHECK_LIMIT_S) as limit:
+                self._is_users_login_open = await ask_ssh(check, self._environment) is not None
+            if limit.cancelled_caught:
+                self.dropped_paths.add(users_path)
+            elif self._is_users_login_open:
                 return users_path
         paths = [login.control_path for login in self._logins if login.is_ready]
         return next((path for path in paths if path not in refusing_paths), "")
 
     def _log_in(self, refusing_paths: Collection[str]) -> Login:
-        is_users_login_full = self._settings.control_path in refusing_paths
+        is_users_login_unusable = self._settings.control_path in refusing_paths or self.avoids_users_login
         last = self._last_ended
         if last and time.monotonic() < last.started_at + RETRY_S:
-            has_succeeded = not last.is_private and is_users_login_full
+            has_succeeded = not last.is_private and is_users_login_unusable
             if not has_succeeded:
                 raise _login_error(last)
         unused = [login for login in self._logins if login.control_path not in self._used_paths]
         if len(unused) >= UNUSED_LOGINS_MAX:
             raise httpcore.ConnectError("its ssh server allows no session")
         # Without ControlPersist, a login at the user's path would end with this command, and cut off their sessions.
-        is_private = is_users_login_full or not self._settings.keeps_logins
+        is_private = is_users_login_unusable or not self._settings.keeps_logins
         login = Login(self._target, self._settings, self._environment, is_private=is_private)
         self._environment = without_prompts(self._environment)
         self._logins.append(login)

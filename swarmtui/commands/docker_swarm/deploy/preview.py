@@ -24,8 +24,8 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.machine.docker_command import run_docker
 from swarmtui.docker_swarm.client import DockerSwarm
 from swarmtui.docker_swarm.errors import SwarmError, SwarmRefused
+from swarmtui.docker_swarm.private_socket import serve_private_socket
 from swarmtui.docker_swarm.redaction import redacted_error
-from swarmtui.docker_swarm.relay import serve_private_socket
 from swarmtui.docker_swarm.transport import docker_environment
 
 MANAGER_INFO = {"Swarm": {"LocalNodeState": "active", "ControlAvailable": True}}
@@ -51,8 +51,8 @@ async def preview_deploy(
 ) -> Preview:
     """Run docker against a fake API that records its writes, with `file` on stdin. Raises CommandFailed."""
     recorder = _Recorder(swarm, plan, values, registries)
-    async with _serve_fake_api(recorder, swarm.api_version) as address:
-        command = ("docker", "--host", address, *words)
+    async with _serve_fake_api(recorder, swarm.api_version, await swarm.find_socket_parent()) as path:
+        command = ("docker", "--host", f"unix://{path}", *words)
         result = await run_docker(docker_environment(), command, stdin=file, capture_stdout=True, capture_stderr=True)
     if recorder.failure:
         raise recorder.failure
@@ -134,8 +134,8 @@ def _to_api_error(error: BaseException) -> ApiError:
     return ApiError(str(error), HTTPStatus.BAD_GATEWAY)
 
 
-def _serve_fake_api(recorder: _Recorder, api_version: str) -> AbstractAsyncContextManager[str]:
-    """Serve the fake API on a private socket and yield its address.
+def _serve_fake_api(recorder: _Recorder, api_version: str, socket_parent: str) -> AbstractAsyncContextManager[str]:
+    """Serve the fake API on a private socket and yield its path.
 
     It offers the engine's `api_version`, so that the docker command negotiates the same version as in the real deploy.
     """
@@ -143,4 +143,4 @@ def _serve_fake_api(recorder: _Recorder, api_version: str) -> AbstractAsyncConte
     async def serve(stream: trio.SocketStream) -> None:
         await ApiConnection(stream, recorder.answer, _to_api_error, api_version).serve()
 
-    return serve_private_socket(serve)
+    return serve_private_socket(serve, socket_parent)
