@@ -14,7 +14,7 @@ import msgspec
 import trio
 
 from swarmtui.docker_swarm.fields import JsonFields
-from swarmtui.docker_swarm.quorum import SwarmQuorum, read_manager
+from swarmtui.docker_swarm.quorum import SwarmQuorum, read_quorum
 from swarmtui.docker_swarm.records import (
     read_node,
     read_service,
@@ -65,10 +65,10 @@ class SnapshotBuilder:
         decoded = [_decode(raw) for raw in listing]
         nodes = with_unique_names([read_node(fields) for fields in decoded])
         pairs = sorted(zip(nodes, decoded, strict=True), key=lambda pair: pair[0].name)
-        managers = (read_manager(node, fields["ManagerStatus"]) for node, fields in pairs if "ManagerStatus" in fields)
+        managers = [(node, fields["ManagerStatus"]) for node, fields in pairs if "ManagerStatus" in fields]
         self._node_keys = keys
         self._nodes = tuple(node for node, _ in pairs)
-        self._quorum = SwarmQuorum(tuple(managers))
+        self._quorum = read_quorum(managers)
         return True
 
     def set_services(self, listing: Listing, network_names: Mapping[str, str] = {}) -> set[str]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from swarmtui.health.faults import faults_of_poll
-from swarmtui.health.problems import HealthFacts, Replicas
+from swarmtui.health.problems import HealthFacts, Replicas, SwarmFacts
 from swarmtui.health.status import ClusterStatus, quorum_from_status
 from swarmtui.health.verdict import ServiceVerdict, find_troubles
 from swarmtui.objects.records import Node
@@ -19,6 +19,7 @@ def polled_facts(
     verdicts: Sequence[ServiceVerdict],
     host: HostReport | None,
     now: float,
+    swarm: SwarmFacts | None = None,
 ) -> HealthFacts:
     """Return the facts about the cluster, and about those of its services that have a verdict."""
     services = {verdict.service.name: verdict.service for verdict in verdicts}
@@ -34,9 +35,10 @@ def polled_facts(
         quorum=quorum_from_status(status),
         nodes=nodes,
         replicas=replicas,
-        troubles=find_troubles(verdicts, host, now),
+        troubles=find_troubles(verdicts, host, now, is_swarm=swarm is not None),
         host=host,
         faults=faults_of_poll(host, tasks, nodes),
         disk_errors={node.name: node.disk for node in status.nodes if node.disk},
         is_stale=status.stale,
+        swarm=swarm,
     )

@@ -65,6 +65,13 @@ class Replicas(Struct, frozen=True):
         return not self.is_job and self.running + self.completed < self.wanted
 
 
+class SwarmFacts(Struct, frozen=True):
+    """What only a Docker swarm has."""
+
+    context: str  # the Docker context that has answered
+    manager_addresses: Mapping[str, str]  # by node ID
+
+
 class HealthFacts(Struct, frozen=True, kw_only=True):
     """All that is known about a cluster. A Docker swarm has no host, faults or disk errors."""
 
@@ -78,6 +85,7 @@ class HealthFacts(Struct, frozen=True, kw_only=True):
     disk_errors: Mapping[str, str] = {}  # by the node's name
     quorum_advice: str = ""  # how to restore a lost quorum
     is_stale: bool = False  # the services and tasks could not be read, or may be out of date
+    swarm: SwarmFacts | None = None
 
 
 def find_problems(facts: HealthFacts) -> tuple[Problem, ...]:
@@ -94,6 +102,10 @@ def find_problems(facts: HealthFacts) -> tuple[Problem, ...]:
         *_disk_problems(facts),
         *(_fault_problem(fault) for fault in facts.faults if not fault.task),  # a paused task is its service's trouble
     ]
+    return worst_problems_first(problems)
+
+
+def worst_problems_first(problems: Sequence[Problem]) -> tuple[Problem, ...]:
     order = list(ProblemKind)
     return tuple(sorted(problems, key=lambda problem: order.index(problem.kind)))
 
@@ -159,11 +171,30 @@ def _dead_nodes(facts: HealthFacts) -> Iterator[Problem]:
         if power is not None and power.power is not Power.RUNNING:  # the host knows this before the managers do
             yield _ended_node_problem(power)
         elif node.status.state is NodeState.DOWN:
-            cause = f"{node.name} is down: {node.status.message or 'it does not answer'}"
-            next_step = f"bring it back or, if it is not needed, use: swarmtui drain {node.name}"
-            if node.role is NodeRole.MANAGER:
-                next_step = "bring it back, or replace it"
-            yield Problem(ProblemKind.NODE, node.name, "DOWN", cause, next_step)
+            yield _old_entry_problem(node, facts) or _down_node_problem(node)
+
+
+def _down_node_problem(node: Node) -> Problem:
+    cause = f"{node.name} is down: {node.status.message or 'it does not answer'}"
+    next_step = f"bring it back or, if it is not needed, use: swarmtui drain {node.name}"
+    if node.role is NodeRole.MANAGER:
+        next_step = "bring it back, or replace it"
+    return Problem(ProblemKind.NODE, node.name, "DOWN", cause, next_step)
+
+
+def _old_entry_problem(down_node: Node, facts: HealthFacts) -> Problem | None:
+    """Return a problem if the node is a manager of a Docker swarm, and a ready manager has its address."""
+    if facts.swarm is None:
+        return None
+    addresses = facts.swarm.manager_addresses
+    address = addresses.get(down_node.id)
+    ready_addresses = {addresses.get(node.id) for node in facts.nodes if node.status.state is NodeState.READY}
+    if not address or address not in ready_addresses:
+        return None
+    cause = f"{down_node.name} is an old entry of the manager at {address}: it counts as a manager, but cannot vote"
+    removal = f"docker --context {facts.swarm.context} node rm {down_node.id}"
+    next_step = f"remove it with: swarmtui node demote {down_node.id} && {removal}"
+    return Problem(ProblemKind.NODE, down_node.name, "DOWN", cause, next_step)
 
 
 def _is_needed(node: Node, facts: HealthFacts) -> bool:

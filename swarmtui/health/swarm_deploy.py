@@ -2,6 +2,8 @@
 
 Docker stops a task that fails its health check, and calls it complete if it then exits with 0. Only its container tells
 such a dead server from a finished migration. Where that cannot be read, this goes by what the polls have seen.
+
+A *migration* is a service that another needs to complete. If the deploy has started its run, running is not enough.
 """
 
 from __future__ import annotations
@@ -16,6 +18,7 @@ from swarmtui.health.troubles import TroubleKind, exited_server_trouble
 from swarmtui.health.verdict import ServiceVerdict
 from swarmtui.objects.health import enabled_health_check, health_timing
 from swarmtui.objects.jobs import run_progress
+from swarmtui.objects.matching import matches_spec
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.slots.crash_loops import EXITS_MIN
@@ -23,6 +26,7 @@ from swarmtui.objects.slots.exits import unrequested_exit
 from swarmtui.objects.slots.lifecycle import creation_order, has_ended, is_running
 from swarmtui.objects.specs import replicas_of
 from swarmtui.objects.states import TaskState, UpdateState
+from swarmtui.objects.updates import is_rolling_back
 
 # The bounds on how long tasks must stay up (the service's `monitor` period).
 STEADY_MIN_S = 1.0
@@ -32,12 +36,24 @@ START_AND_STOP_S = 60.0  # allowed for in a task's lifetime, besides the time of
 
 
 class DeployedService:
-    """Follows one service. `earlier_exit_ids` are the tasks that had ended before the deploy."""
+    """Follows one service. Before the deploy, the tasks `earlier_exit_ids` had ended, and `earlier_live_ids` not."""
 
-    def __init__(self, name: str, earlier_exit_ids: Collection[str]) -> None:
+    def __init__(
+        self,
+        name: str,
+        earlier_exit_ids: Collection[str],
+        earlier_live_ids: Collection[str] = (),
+        *,
+        is_migration: bool = False,
+    ) -> None:
         self.name = name
+        self.is_migrating = False  # at the last poll, a run that the deploy started had neither completed nor failed
         self.healthy_at: float | None = None  # when the service first became healthy
         self._earlier_exit_ids = earlier_exit_ids
+        self._earlier_live_ids = earlier_live_ids
+        self._is_migration = is_migration
+        self._earlier_run_slots: set[int | str] = set()  # kept here because Docker deletes old tasks
+        self._own_run: list[Task] = []  # the tasks of a migration's run that the deploy started
         self._seen_exit_ids = set(earlier_exit_ids)
         self._exit_counts = Counter[str]()  # by slot; counted here because Docker deletes old tasks
         self._last_exit_at = -math.inf
@@ -75,7 +91,10 @@ class DeployedService:
             self._unchanged_since = now
         self._record_states(verdict, now)
         self._record_exits(verdict, now)
+        if self._is_migration and not verdict.service.is_job:
+            self._record_run(verdict)
         mark, reason = self._decide(verdict, now - self._unchanged_since, others_healthy_at)
+        self.is_migrating = bool(self._own_run) and mark is SlotMark.MOVING and not is_rolling_back(verdict.service)
         if mark is SlotMark.RUNNING and self.healthy_at is None:
             self.healthy_at = now
         return SlotProgress(self.name, mark, "; ".join(filter(None, (_describe_counts(verdict), reason))))
@@ -100,12 +119,21 @@ class DeployedService:
             self._last_exit_at = now
             self._last_error = task.status.error or "exit code 0"
 
+    def _record_run(self, verdict: ServiceVerdict) -> None:
+        """Find the tasks that the deploy has started. Docker's retries of an earlier run are not among them."""
+        tasks = [task for task in verdict.tasks if matches_spec(task, verdict.service)]
+        self._earlier_run_slots.update(_slot_of(task) for task in tasks if task.id in self._earlier_live_ids)
+        recent_tasks = (task for task in tasks if task.id not in self._earlier_exit_ids)
+        self._own_run = [task for task in recent_tasks if _slot_of(task) not in self._earlier_run_slots]
+
     def _decide(self, verdict: ServiceVerdict, unchanged_s: float, others_healthy_at: float) -> tuple[SlotMark, str]:
         """Return the service's mark and the reason to show beside it."""
         service = verdict.service
         error = f": {self._last_error}" if self._last_error else ""
         if message := _why_update_failed(verdict):
             return SlotMark.FAILED, message + error
+        if any(slot.failure and slot.final in self._own_run for slot in verdict.slots):
+            return SlotMark.FAILED, _describe_obstacle(verdict)
         activity = _describe_activity(verdict)
         if not activity and (obstacle := _describe_obstacle(verdict)):
             return SlotMark.FAILED if unchanged_s >= STUCK_S else SlotMark.WAITING, obstacle
@@ -113,7 +141,10 @@ class DeployedService:
         if state is UpdateState.ROLLBACK_STARTED:
             return SlotMark.MOVING, f"rolling back{error}"
         is_ready = not activity and _is_ready(verdict)
-        if is_ready and unchanged_s >= _steady_period_s(service):
+        has_migrated = bool(self._own_run) and verdict.has_completed
+        if is_ready and (has_migrated or unchanged_s >= _steady_period_s(service)):
+            if any(map(is_running, self._own_run)):
+                return SlotMark.MOVING, "waiting for it to complete"
             if state is UpdateState.UPDATING:
                 return SlotMark.MOVING, "update in progress"
             if reason := self._why_server_is_dead(verdict):
@@ -149,6 +180,10 @@ class DeployedService:
         """Return how long an ended task ran at most. Docker's own times include the pull of the image."""
         between_polls_s = self._ended_at[task.id] - self._unstarted_at.get(task.id, -math.inf)
         return min(task.status.healthy_s, between_polls_s)
+
+
+def _slot_of(task: Task) -> int | str:
+    return task.slot or task.node_id
 
 
 def _exited_servers(verdict: ServiceVerdict) -> list[Task]:

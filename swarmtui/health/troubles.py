@@ -32,6 +32,7 @@ class TroubleKind(enum.Enum):
     UNREACHABLE = "unreachable"
     UNHEALTHY = "unhealthy"
     STUCK = "stuck"
+    STALLED = "update stalled"
     FAILED = "failed"
     EXITED = "exited"
     NOT_ANSWERING = "not answering"

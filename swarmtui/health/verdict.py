@@ -14,6 +14,7 @@ from msgspec.structs import replace
 
 from swarmtui.health.convergence import Convergence, compute_convergence
 from swarmtui.health.ports import port_troubles
+from swarmtui.health.stalled_update import stalled_update_trouble
 from swarmtui.health.troubles import (
     Trouble,
     TroubleKind,
@@ -106,7 +107,9 @@ def judge_services(services: Iterable[Service], tasks: Iterable[Task], nodes: Se
     return [judge_service(service, by_service[service.id], nodes) for service in services]
 
 
-def find_troubles(verdicts: Sequence[ServiceVerdict], host: HostReport | None, now: float) -> tuple[Trouble, ...]:
+def find_troubles(
+    verdicts: Sequence[ServiceVerdict], host: HostReport | None, now: float, *, is_swarm: bool = False
+) -> tuple[Trouble, ...]:
     """Return the troubles of all services, worst first. Those of ports and frozen tasks need the `host`."""
     troubles = []
     for verdict in verdicts:
@@ -121,6 +124,8 @@ def find_troubles(verdicts: Sequence[ServiceVerdict], host: HostReport | None, n
         )
         if trouble is not None:
             troubles.append(trouble)
+        if is_swarm and (stall := stalled_update_trouble(verdict.service, verdict.tasks, verdict.nodes, now)):
+            troubles.append(stall)
         if host is not None:
             troubles += port_troubles(host, verdict.service)
     return worst_first(troubles)

@@ -140,6 +140,19 @@ class FakeState:
             self._reconcile(service, tasks)
             self._announce("service", "update", service)
 
+    def stall_update(self, name: str, node: str) -> tuple[Json, Json]:
+        """Begin an update, and let the node die before its new task starts. Return the service and that task."""
+        with self.changed:
+            service = self.find("services", name)
+            service["PreviousSpec"] = copy.deepcopy(service["Spec"])
+            service["Spec"]["TaskTemplate"]["ContainerSpec"]["Image"] = "box:2"
+            service["UpdateStatus"] = {"State": "updating", "StartedAt": now(), "Message": "update in progress"}
+            (lost,) = (task for task in self.tasks_of(name) if task["NodeID"] == self.find("nodes", node)["ID"])
+            self.kill_node(node)
+            lost |= {"Spec": service["Spec"]["TaskTemplate"], "Status": {"State": "assigned", "Timestamp": now()}}
+            self._announce("service", "update", service)
+            return service, lost
+
     def remove_service(self, name: str) -> None:
         with self.changed:
             for task in self.tasks_of(name):

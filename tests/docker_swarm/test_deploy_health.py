@@ -221,3 +221,42 @@ def test_a_container_that_can_be_read_decides_for_both_replicas(container, check
     health.record_inspection(tasks, check_failures)
     assert not health.tasks_to_inspect(ended)
     assert final_mark(health, ended) is mark
+
+
+RETRIED = service_json(RestartPolicy=ON_FAILURE)
+
+
+@pytest.mark.parametrize(
+    ("service", "tasks", "mark"),
+    [
+        (ONE_SHOT, [task("a")], SlotMark.MOVING),
+        (ONE_SHOT, [COMPLETE], SlotMark.RUNNING),
+        (ONE_SHOT, CRASHES[:1], SlotMark.FAILED),
+        (RETRIED, [CRASHES[0], task("next", "ready", "ready")], SlotMark.MOVING),
+        (RETRIED, [CRASHES[0], task("next")], SlotMark.MOVING),
+        (RETRIED, [CRASHES[0], task("next", "complete", "shutdown")], SlotMark.RUNNING),
+        (RETRIED, [*CRASHES, task("next", "ready", "ready")], SlotMark.FAILED),
+        (service_json(RestartPolicy=ON_FAILURE | {"MaxAttempts": 1}), CRASHES[:2], SlotMark.FAILED),
+        (ONE_SHOT, [task("earlier", "shutdown", "shutdown", is_current=False), task("a")], SlotMark.MOVING),
+    ],
+)
+def test_a_migration_is_awaited_until_it_completes_or_will_not_recover(service, tasks, mark):
+    health = DeployedService("web", (), {"earlier"}, is_migration=True)
+    for now in (0, STUCK_S):
+        assert health.observe(verdict(service, tasks), now).mark is mark
+        assert health.is_migrating is (mark is SlotMark.MOVING)
+
+
+def test_neither_an_earlier_run_of_a_migration_nor_its_retry_is_awaited():
+    health = DeployedService("web", (), {"a"}, is_migration=True)
+    assert final_mark(health, verdict(RETRIED, [task("a")])) is SlotMark.RUNNING
+    assert final_mark(health, verdict(RETRIED, [task("retry")]), at=100) is SlotMark.RUNNING
+
+
+@pytest.mark.parametrize(
+    ("service", "tasks"), [(JOB, [task("a", "running", "complete", iteration=1)]), (ONE_SHOT, [UNPLACED])]
+)
+def test_a_job_and_a_migration_without_a_node_still_fail_at_the_timeout(service, tasks):
+    health = DeployedService("web", (), is_migration=True)
+    assert health.observe(verdict(service, tasks), 0).mark is not SlotMark.RUNNING
+    assert not health.is_migrating

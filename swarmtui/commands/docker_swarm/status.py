@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 
 from msgspec.structs import replace
 
@@ -16,9 +16,12 @@ from swarmtui.docker_swarm.errors import NoSwarmLeader
 from swarmtui.docker_swarm.snapshot import Snapshot
 from swarmtui.health.assessment import Quorum
 from swarmtui.health.polled_facts import polled_facts
-from swarmtui.health.problems import Problem, find_problems, leaderless_swarm_problem
+from swarmtui.health.problems import Problem, SwarmFacts, find_problems, leaderless_swarm_problem
 from swarmtui.health.status import ClusterStatus, with_counts
+from swarmtui.health.update_progress import task_generations, update_progress
 from swarmtui.health.verdict import ServiceVerdict, judge_services
+from swarmtui.objects.counting import down_nodes
+from swarmtui.objects.slots.lifecycle import is_running
 from swarmtui.util.natural_order import natural_sort_key
 
 
@@ -26,7 +29,9 @@ async def show(context: Context, arguments: Arguments) -> None:
     try:
         snapshot = await context.swarm.snapshot()
     except NoSwarmLeader as error:
-        problem = leaderless_swarm_problem(str(error), "wait for the election, or start the managers that are down")
+        unlocking = "; ".join(map(str, context.swarm.lock_errors))
+        next_step = unlocking or "wait for the election, or start the managers that are down"
+        problem = leaderless_swarm_problem(str(error), next_step)
         values = status_json(swarm_status(context.swarm, Quorum(0, 0, 0, held=False, known=False)), [problem])
         values["quorum"] |= dict.fromkeys(("voters", "needed", "reachable"))
         note = "Docker lists no nodes or services until a leader is elected"
@@ -34,7 +39,7 @@ async def show(context: Context, arguments: Arguments) -> None:
         if hosts := sorted(context.swarm.info.manager_hosts.values(), key=natural_sort_key):
             lines.append(f"the managers that {context.swarm.context} knows: {', '.join(hosts)}")
         recovery = f"docker --context {context.swarm.context} swarm init --force-new-cluster"
-        text = "\n".join([*lines, problem.next_step, f"only if they are gone for good, use: {recovery}"])
+        text = "\n".join([*lines, problem.next_step, f"only if the managers are gone for good, use: {recovery}"])
     else:
         verdicts = judge_services(snapshot.services, snapshot.tasks, snapshot.nodes)
         status, problems = judge_swarm(context.swarm, snapshot, verdicts)
@@ -42,8 +47,19 @@ async def show(context: Context, arguments: Arguments) -> None:
             replace(problem, next_step=add_docker_flags(problem.next_step, context.swarm.name)) for problem in problems
         ]
         values = status_json(status, problems)
-        text = format_status(status, problems, is_local=False)
+        text = format_status(status, problems, waiting=list(_describe_updates(verdicts)), is_local=False)
     context.out.show(Document({**values, "term": None}, text))
+
+
+def _describe_updates(verdicts: Sequence[ServiceVerdict]) -> Iterator[str]:
+    """Yield a line for each unfinished update, as in `web: updating 1/3`."""
+    for verdict in verdicts:
+        generations = task_generations(verdict)
+        down_ids = down_nodes(verdict.nodes)
+        running_ids = {task.id for task in verdict.tasks if is_running(task) and task.node_id not in down_ids}
+        running = [generation for id, generation in generations.items() if id in running_ids]
+        if progress := update_progress(verdict, running, verdict.convergence.wanted):
+            yield f"{verdict.service.name}: {progress.summary}"
 
 
 def judge_swarm(
@@ -52,4 +68,5 @@ def judge_swarm(
     """Return the status and the problems of the swarm, and of those of its services that have a verdict."""
     services = (verdict.service for verdict in verdicts)
     status = with_counts(status_of_nodes(swarm, snapshot), snapshot.nodes, services, snapshot.tasks)
-    return status, find_problems(polled_facts(status, snapshot.nodes, verdicts, None, snapshot.time))
+    swarm_facts = SwarmFacts(swarm.context, snapshot.quorum.addresses)
+    return status, find_problems(polled_facts(status, snapshot.nodes, verdicts, None, snapshot.time, swarm_facts))

@@ -42,7 +42,8 @@ async def show_services(
     context.out.show(service_listing(services, tables.tasks, tables.nodes, row_format, listeners_by_task(host)))
     if not arguments.get(QUIET):
         names = {service.name for service in services}
-        for trouble in find_troubles(tables.verdicts(), host, context.wall()):
+        is_swarm = context.place.docker is not None
+        for trouble in find_troubles(tables.verdicts(), host, context.wall(), is_swarm=is_swarm):
             if trouble.service in names:
                 context.out.show(Note(str(trouble)))
 

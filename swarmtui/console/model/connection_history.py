@@ -7,8 +7,8 @@ from collections.abc import Iterable, Mapping
 
 import attrs
 
-from swarmtui.console.model.update_progress import Generation
 from swarmtui.console.model.write_rate import GRAPH_SECONDS
+from swarmtui.health.update_progress import Generation
 from swarmtui.wire.host_calls import ConnectionCounts, PortCount
 
 

@@ -14,11 +14,11 @@ from msgspec.structs import replace
 from swarmtui.console.model.record_cache import RecordCache
 from swarmtui.console.model.services import Outages, ServiceRow, ServiceState, TaskRow, service_row, task_rows
 from swarmtui.console.model.slot_failures import slot_failures
-from swarmtui.console.model.update_progress import task_generations, update_progress
 from swarmtui.health.faults import ActiveFault, list_faults
 from swarmtui.health.problems import Replicas
 from swarmtui.health.real_ports import UNKNOWN_LISTENERS, ListenersByTask
 from swarmtui.health.troubles import Trouble, TroubleKind, missing_cause
+from swarmtui.health.update_progress import task_generations, update_progress
 from swarmtui.health.verdict import ServiceVerdict, find_troubles, judge_service
 from swarmtui.objects.causes import brief_error, cause_of, detail_of
 from swarmtui.objects.counting import completed_slot_count, count_replicas, down_nodes
@@ -114,16 +114,17 @@ class _ServiceEntry:
         return self._diagnosed_row(None, math.inf)
 
     def _diagnosed_row(self, host: HostReport | None, now: float) -> ServiceRow:
-        worst = next(iter(find_troubles([self._verdict], host, now)), None)
+        worst = next(iter(find_troubles([self._verdict], host, now, is_swarm=self.context.is_swarm)), None)
         return _add_trouble_to_row(self._base_row, self._verdict, worst, now)
 
     def row(self, host: HostReport | None, now: float) -> ServiceRow:
         if self.context.outages.is_down:
             return attrs.evolve(self._base_row, state=ServiceState.STOPPED, text="stopped with swarmtui down")
         # The cached row ignores the host and the time. So it does not suit a service about which the host may report a
-        # problem, or one in a crash loop, which expires.
+        # problem, one in a crash loop, which expires, or one whose update may stall.
         needs_host = host is not None and bool(self._base_row.ports or host.silent_ports or host.frozen_task_ids)
-        if needs_host or find_crash_loop(self._slots_with_failures, now):
+        may_stall = self.context.is_swarm and self._base_row.update is not None
+        if needs_host or may_stall or find_crash_loop(self._slots_with_failures, now):
             return self._diagnosed_row(host, now)
         return self._row_without_crash_loop
 

@@ -14,7 +14,6 @@ from collections.abc import Collection, Iterable, Mapping
 import attrs
 
 from swarmtui.console.model.slot_failures import SlotFailure
-from swarmtui.console.model.update_progress import Generation, UpdateProgress
 from swarmtui.health.problems import Replicas
 from swarmtui.health.real_ports import (
     UNKNOWN_LISTENERS,
@@ -24,6 +23,7 @@ from swarmtui.health.real_ports import (
     is_slot_port_closed,
 )
 from swarmtui.health.troubles import Trouble
+from swarmtui.health.update_progress import Generation, UpdateProgress
 from swarmtui.objects.addresses import LOOPBACK, first_address, published_address, slot_port, slot_ports
 from swarmtui.objects.causes import brief_error, why_no_node_fits
 from swarmtui.objects.constraints import NODE_LABELS, ZONE_LABEL

@@ -11,7 +11,7 @@ from swarmtui.console.model.cluster_snapshot import ClusterSnapshot, NodeRow
 from swarmtui.console.model.node_condition import Look, NodeCondition
 from swarmtui.console.model.services import Override, TaskRow
 from swarmtui.console.model.task_moves import MOVE_SHOWN_S, MoveReason, TaskMove
-from swarmtui.console.model.update_progress import Generation
+from swarmtui.health.update_progress import Generation
 from swarmtui.objects.states import TaskState
 from swarmtui.util.natural_order import natural_sort_key
 

@@ -12,12 +12,12 @@ from swarmtui.console.model.capabilities import LOCAL_CLUSTER
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
 from swarmtui.console.model.row_filter import row_filter
 from swarmtui.console.model.services import TaskRow
-from swarmtui.console.model.update_progress import Generation
 from swarmtui.console.panes.columns import ColumnLayout, PaneColumn, usage_columns
 from swarmtui.console.panes.list_pane import ListPane
 from swarmtui.console.panes.node_tasks import ENDED, FAILED, STARTING, task_look, why_moved
 from swarmtui.console.panes.sorting import SortValue
 from swarmtui.console.view import View
+from swarmtui.health.update_progress import Generation
 from swarmtui.objects.states import TaskState
 from swarmtui.util.durations import format_age
 

@@ -51,6 +51,7 @@ class SwarmFile:
     project: str  # the project's name
     omitted_services: frozenset[str]  # those that are not in `tables`: processes, and those of inactive profiles
     built_services: frozenset[str]  # those that have a `build`
+    awaited_services: frozenset[str]  # those that another needs to complete
     sources: tuple[ValueSource, ...]  # the secrets and configs that a deploy must store
     conversions: tuple[Conversion, ...]  # where a deploy differs from `docker stack deploy`
     legacy_values: tuple[LegacyValue, ...]  # what swarmtui 0.6 read differently; running services may keep it
@@ -106,6 +107,7 @@ def build_swarm_file(
             project,
             omitted_services=frozenset(services.keys() - tables["services"].keys()),
             built_services=frozenset(key for key, service in services.items() if service.get("build")),
+            awaited_services=frozenset(awaited),
             sources=tuple(translation.sources),
             conversions=tuple(dict.fromkeys(translation.conversions)),
             legacy_values=tuple(translation.legacy_values),

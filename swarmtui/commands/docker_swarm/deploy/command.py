@@ -100,7 +100,7 @@ async def deploy(context: Context, arguments: Arguments) -> None:
 
     known_credentials = {*credentials.find_in_pairs(project.variables), *reader.credentials()}
     watch = StackWatch(context.swarm, stack, context.out, known_credentials, quiet=arguments.get_flag("quiet"))
-    await watch.record_earlier_exits()
+    await watch.record_earlier_tasks()
     context.interrupted = "no service was changed"
     await set_labels(context.swarm, prepared.values.relabelled)
     try:
@@ -113,7 +113,8 @@ async def deploy(context: Context, arguments: Arguments) -> None:
             f"Docker continues the deploy; see: swarmtui --docker {context.swarm.name} stack ps {stack}"
         )
         names = [prepared.plan.full_name(key) for key in prepared.plan.tables["services"]]
-        await watch.wait(names, arguments.get(DEPLOY_TIMEOUT) or DEFAULT_TIMEOUT_S)
+        migrations = set(map(prepared.plan.full_name, project.file.awaited_services))
+        await watch.wait(names, arguments.get(DEPLOY_TIMEOUT) or DEFAULT_TIMEOUT_S, migrations)
 
 
 @contextmanager

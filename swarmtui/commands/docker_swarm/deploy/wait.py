@@ -19,8 +19,10 @@ from swarmtui.docker_swarm.client import DockerSwarm, filters
 from swarmtui.docker_swarm.errors import SwarmError
 from swarmtui.docker_swarm.health_checks import read_check_failures
 from swarmtui.docker_swarm.records import read_task_state
-from swarmtui.health.problems import Problem
+from swarmtui.docker_swarm.snapshot import Snapshot
+from swarmtui.health.problems import Problem, ProblemKind, worst_problems_first
 from swarmtui.health.slot_progress import SlotMark, SlotProgress
+from swarmtui.health.stalled_update import stalled_update_trouble
 from swarmtui.health.swarm_deploy import DeployedService
 from swarmtui.health.verdict import ServiceVerdict
 from swarmtui.objects.slots.crash_loops import RECOVERED_AFTER_S, find_crash_loop
@@ -31,7 +33,7 @@ POLL_S = 0.5
 
 
 class StackWatch:
-    """Waits for a deployed stack. Call `record_earlier_exits` before the deploy, so that old failures are ignored.
+    """Waits for a deployed stack. Call `record_earlier_tasks` before the deploy, so that old failures are ignored.
 
     `credentials` are hidden in the output of a failed task.
     """
@@ -46,20 +48,29 @@ class StackWatch:
         self._quiet = quiet
         self._label_filter = [f"{STACK_LABEL}={stack}"]
         self._earlier_exit_ids: set[str] = set()
+        self._earlier_live_ids: set[str] = set()
+        self._stalled_names: set[str] = set()  # of the services whose stall has been reported
         self._exits = TaskExits(())
         self._states: list[SlotProgress] = []  # of the services, at the last successful poll
         self._verdicts: Sequence[ServiceVerdict] = ()
         self._problems: Sequence[Problem] = ()
         self._outage_error = ""
 
-    async def record_earlier_exits(self) -> None:
+    async def record_earlier_tasks(self) -> None:
         tasks = await self._swarm.get("/tasks", filters(label=self._label_filter))
         self._earlier_exit_ids = {task["ID"] for task in tasks if read_task_state(task["Status"]["State"]).is_terminal}
+        self._earlier_live_ids = {task["ID"] for task in tasks} - self._earlier_exit_ids
         self._exits = TaskExits(self._earlier_exit_ids)
 
-    async def wait(self, names: Collection[str], limit_s: float) -> None:
-        """Wait until the services are healthy, or raise CommandFailed. Raises TryLater if the swarm is unreachable."""
-        services = [DeployedService(name, self._earlier_exit_ids) for name in names]
+    async def wait(self, names: Collection[str], limit_s: float, migrations: Collection[str] = ()) -> None:
+        """Wait until the services are healthy, or raise CommandFailed. Raises TryLater if the swarm is unreachable.
+
+        `migrations` names the services that must complete. It is no failure if only they are unfinished at the limit.
+        """
+        services = [
+            DeployedService(name, self._earlier_exit_ids, self._earlier_live_ids, is_migration=name in migrations)
+            for name in names
+        ]
         with trio.move_on_after(limit_s) as timeout:
             await self._poll_until_settled(services)
         see = f"see: swarmtui stack ps --no-trunc {self._stack}"
@@ -70,6 +81,9 @@ class StackWatch:
             with trio.move_on_at(timeout.deadline):
                 await self._wait_for_recoveries(services)
         failed_names = {state.name for state in unhealthy}
+        if unhealthy and failed_names <= {service.name for service in services if service.is_migrating}:
+            self._report_unfinished_migrations(unhealthy, limit_s)
+            return
         for problem in self._problems:
             if problem.subject not in failed_names:
                 self._out.show(Note(str(problem)))
@@ -81,6 +95,21 @@ class StackWatch:
         if unhealthy:
             raise CommandFailed(f"the deploy of stack {self._stack} failed; {see}")
         self._out.show(Line(describe_stack(self._stack, self._problems), more_fields=result_fields(self._problems)))
+
+    def _report_unfinished_migrations(self, states: Sequence[SlotProgress], limit_s: float) -> None:
+        unfinished = [_unfinished_problem(state, limit_s) for state in states]
+        problems = worst_problems_first([*self._problems, *unfinished])
+        for problem in problems:
+            self._out.show(Note(str(problem)))
+        self._out.show(Line(describe_stack(self._stack, problems), more_fields=result_fields(problems)))
+
+    def _report_new_stalls(self, snapshot: Snapshot) -> None:
+        """Say at once why an update waits. The verdicts cannot tell, because they lack the tasks of lost nodes."""
+        for verdict in self._verdicts:
+            stall = stalled_update_trouble(verdict.service, snapshot.tasks, snapshot.nodes, snapshot.time)
+            if stall and stall.service not in self._stalled_names:
+                self._stalled_names.add(stall.service)
+                self._out.show(Note(str(stall)))
 
     async def _explain_last_exit(self, service_name: str) -> None:
         task = self._exits.last_exit(service_name)
@@ -131,6 +160,7 @@ class StackWatch:
         snapshot, self._verdicts = await poll_stack(self._swarm, self._stack, {service.name for service in services})
         polled_at = trio.current_time()
         self._exits.observe(snapshot.tasks)
+        self._report_new_stalls(snapshot)
         _, self._problems = judge_swarm(self._swarm, snapshot, self._verdicts)
         verdicts = {verdict.service.name: verdict for verdict in self._verdicts}
         has_new_leader = any(node.status.state is NodeState.UNKNOWN for node in snapshot.nodes)
@@ -146,6 +176,11 @@ class StackWatch:
                 service.record_inspection(tasks, await read_check_failures(self._swarm, tasks))
             states.append(service.observe(verdict, polled_at, _last_healthy_at(services)))
         return states
+
+
+def _unfinished_problem(state: SlotProgress, limit_s: float) -> Problem:
+    cause = f"{state.name} is unfinished after {limit_s:g} s ({state.text}), and Docker continues"
+    return Problem(ProblemKind.SERVICE, state.name, "UNFINISHED", cause, f"see: swarmtui service ps {state.name}")
 
 
 def _last_healthy_at(services: Sequence[DeployedService]) -> float:

@@ -1,4 +1,4 @@
-"""Says how far a service's rolling update or rollback is, for the header, the cards and Services."""
+"""Says how far a service's rolling update or rollback is, for the console and `status`."""
 
 from __future__ import annotations
 

@@ -1,0 +1,54 @@
+"""An update whose new task was lost with its node has stalled, and nothing that merely looks like it has."""
+
+from types import SimpleNamespace
+
+import pytest
+
+from swarmtui.objects.quantities import SECOND_NS
+from tests.docker_swarm.fake_state import now
+
+
+@pytest.fixture
+def release(shell, fake_swarm):
+    service, lost = fake_swarm.stall_update("shop_web", "n4")
+    *old, _, replacement = fake_swarm.tasks_of("shop_web")
+    fake_swarm.clock_ahead_s = 40
+    node = fake_swarm.find("nodes", "n4")
+    node["Spec"]["Availability"] = "drain"
+    return SimpleNamespace(service=service, lost=lost, old=old, replacement=replacement, node=node)
+
+
+@pytest.mark.parametrize(("state", "word"), [("updating", "updating"), ("rollback_started", "rolling back")])
+def test_status_has_the_progress_the_stall_and_both_remedies(shell, release, state, word):
+    release.service["UpdateStatus"]["State"] = state
+    text = shell("status").out
+    assert "prod: shop_web UPDATE STALLED" in text
+    assert f"shop_web: {word} 1/4" in text
+    assert "3 tasks have not been replaced; start n4 or" in text
+    assert "spec to roll back to, use: swarmtui --docker prod --write service update --force shop_web" in text
+    assert "has stalled" in shell("service ls").err
+
+
+def replace_old_tasks(release):
+    for task in release.old:
+        task["Spec"] = release.replacement["Spec"]
+
+
+NEIGHBOURS = {
+    "completed": lambda release: release.service["UpdateStatus"].update(State="completed"),
+    "just begun": lambda release: release.service["UpdateStatus"].update(StartedAt=now(35)),
+    "long delay": lambda release: release.service["Spec"].update(UpdateConfig={"Delay": 35 * SECOND_NS}),
+    "no old task": replace_old_tasks,
+    "lost task ran": lambda release: release.lost["Status"].update(State="running"),
+    "lost task is old": lambda release: release.lost.update(Spec=release.old[0]["Spec"]),
+    "node is not down": lambda release: release.node["Status"].update(State="unknown"),
+    "slow pull": lambda release: release.replacement["Status"].update(State="preparing"),
+    "slow stop": lambda release: release.old[0].update(DesiredState="shutdown"),
+    "recent start": lambda release: release.replacement.update(UpdatedAt=now(35)),
+}
+
+
+@pytest.mark.parametrize("difference", NEIGHBOURS)
+def test_an_update_has_stalled_only_if_every_sign_is_there(shell, release, difference):
+    NEIGHBOURS[difference](release)
+    assert "stalled" not in shell("status").out.lower()

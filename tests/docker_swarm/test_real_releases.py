@@ -1,0 +1,68 @@
+"""Deploys to a real swarm whose migration is slow, or whose update loses a node."""
+
+import pytest
+
+from tests.docker_swarm.projects import Project, box
+from tests.docker_swarm.real_swarm import real_swarm, wait_until
+from tests.support.real_engine.container_engine import why_unavailable
+
+pytestmark = pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable())
+
+WEB = box(depends_on={"migrate": {"condition": "service_completed_successfully"}})
+MIGRATION = box("until [ -s /code ]; do sleep 0.2; done; exit $$(cat /code)", {"restart_policy": {"condition": "none"}})
+
+
+def read_until(process, text):
+    assert any(text in line for line in process.stdout)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("code", "ending"), [(0, "stack app is healthy"), (1, "non-zero exit (1)")])
+def test_a_deploy_ends_as_its_slow_migration_does(one_node_swarm, tmp_path, code, ending):
+    project = Project(tmp_path, one_node_swarm)
+    project.write({"web": WEB, "migrate": MIGRATION})
+    with project.deploying() as deploy:
+        read_until(deploy, "waiting for it to complete")
+        (task_id,) = one_node_swarm.running_tasks("app_migrate")
+        one_node_swarm.docker("exec", "--detach", f"app_migrate.1.{task_id}", "sh", "-c", f"echo {code} > /code")
+        assert ending in deploy.stdout.read()
+        assert deploy.wait() == code
+
+
+@pytest.mark.soak
+def test_an_unfinished_migration_is_named_at_the_timeout_and_not_awaited_again(one_node_swarm, tmp_path):
+    project = Project(tmp_path, one_node_swarm)
+    project.write({"web": WEB, "migrate": MIGRATION})
+    assert "not healthy (app_migrate UNFINISHED)" in project.deploy("--timeout", "20s")
+    assert "stack app is healthy" in project.deploy()
+    slow_web = WEB | {"healthcheck": {"test": ["CMD", "true"], "interval": "1h"}}
+    project.write({"web": slow_web, "migrate": MIGRATION | {"environment": ["RELEASE=2"]}})
+    assert "is not healthy after 10 s" in project.deploy("--timeout", "10s", expect=1)
+
+
+@pytest.mark.soak
+@pytest.mark.timeout(400)
+@pytest.mark.parametrize("remedy", ["start", "force"])
+def test_a_deploy_reports_a_stall_and_waits_until_a_remedy_ends_it(tmp_path, remedy):
+    with real_swarm(managers=1, workers=1) as swarm:
+        worker = swarm.nodes[1]
+        project = Project(tmp_path, swarm)
+        swarm.docker("swarm", "update", "--dispatcher-heartbeat", "10s")  # so that the dead node still gets a task
+        swarm.docker("node", "update", "--availability", "pause", "n2")
+        project.write({"web": box(deploy={"replicas": 3})})
+        project.deploy()
+        swarm.docker("node", "update", "--availability", "active", "n2")
+        worker.kill()
+        project.write({"web": box(deploy={"replicas": 3}, environment=["RELEASE=2"])})
+        with project.deploying() as deploy:
+            read_until(deploy, "the update has stalled")
+            status = project.run(*project.options, "status").stdout
+            assert "app_web UPDATE STALLED" in status
+            assert "app_web: updating 1/3" in status
+            if remedy == "start":
+                worker.start()
+            else:
+                project.run(*project.options, "service", "update", "--force", "app_web")
+            output = deploy.stdout.read()
+            assert deploy.wait() == 0, output
+        wait_until(lambda: swarm.inspect("service", "app_web")["UpdateStatus"]["State"] == "completed", "the update")
