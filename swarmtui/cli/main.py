@@ -31,13 +31,23 @@ def main(argv: Sequence[str] | None = None) -> int:
     if sys.__stdin__ is not None and sys.stdin is sys.__stdin__:
         reopen_input(sys.stdin.encoding, sys.stdin.errors or "strict")
     try:
-        parsed = parse(sys.argv[1:] if argv is None else argv)
+        parsed = parse(sys.argv[1:] if argv is None else argv, _advise_answering_context)
     except UsageProblem as error:
         sys.stderr.write(f"swarmtui: {error}\n")
         return USAGE
     except KeyboardInterrupt:
         return INTERRUPTED
     return run_parsed(parsed)
+
+
+def _advise_answering_context(contexts: str, words: Sequence[str]) -> str:
+    if not contexts:
+        return ""
+    import trio
+
+    from swarmtui.commands.docker_swarm.docker_advice import advised_command, find_answering_context
+
+    return advised_command(trio.run(find_answering_context, contexts), words)
 
 
 def run_parsed(parsed: Parsed, when_done: Callable[[], None] | None = None) -> int:

@@ -127,7 +127,7 @@ async def run_captured_on_docker(swarm: DockerSwarm, words: Sequence[str], confi
         )
         await run_on_docker(command, context, arguments)
 
-    answer = await _capture(words, run, lambda: trio.move_on_after(COMMAND_TIMEOUT_S), swarm.name)
+    answer = await _capture(words, run, lambda: trio.move_on_after(COMMAND_TIMEOUT_S), swarm)
     return attrs.evolve(answer, question=unanswered[0]) if unanswered else answer
 
 
@@ -135,11 +135,18 @@ async def _capture(
     words: Sequence[str],
     run: Callable[[Command, Arguments, Output], Awaitable[None]],
     time_limit: Callable[[], AbstractContextManager[trio.CancelScope]],
-    docker: str = "",
+    swarm: DockerSwarm | None = None,
 ) -> Answer:
-    """Parse a command line, call `run` and collect the output. `docker` is the console's `--docker`, if any."""
+    """Parse a command line, call `run` and collect the output. `swarm` is the console's Docker swarm, if any."""
+
+    def advise(_: str, typed_words: Sequence[str]) -> str:
+        from swarmtui.commands.docker_swarm.docker_advice import advised_command
+
+        return advised_command(swarm.context, typed_words) if swarm else ""
+
+    docker = swarm.name if swarm else ""
     try:
-        parsed = parse(words)
+        parsed = parse(words, advise)
     except UsageProblem as error:
         return Answer(2, error=error.worded_for(":"))
     if parsed.help is not None:

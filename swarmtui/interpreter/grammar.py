@@ -8,7 +8,8 @@ imports the command itself only if a parameter has its own `reader`.
 from __future__ import annotations
 
 import shlex
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
+from functools import partial
 from itertools import islice
 from typing import TYPE_CHECKING, Any, NamedTuple
 
@@ -36,6 +37,8 @@ DOCKER_COMMANDS = (
     *(f"{noun} {verb}" for noun in ("service", "node", "stack", "secret", "config") for verb in ("list", "remove")),
 )
 """The commands that work only through `swarmtui docker`."""
+DockerAdvice = Callable[[str, Sequence[str]], str]
+"""Given the value of `--docker` and a command's words, returns the docker command to run, or "" for a local cluster."""
 
 
 class UsageProblem(ExpectedError):
@@ -66,6 +69,7 @@ class Parsed(NamedTuple):
     is_plain: bool = False  # no colours and no cursor movement
     docker: str = ""  # the name of a Docker context
     may_write: bool = False  # --write allows changes to that context's swarm
+    words: tuple[str, ...] = ()  # as typed after the command's name
 
     @property
     def command(self) -> Command | None:
@@ -79,7 +83,7 @@ class Parsed(NamedTuple):
     def arguments(self) -> Arguments:
         from swarmtui.commands.framework.command import Arguments
 
-        return Arguments(self.values)
+        return Arguments(self.values, self.words)
 
 
 def _load_command(name: tuple[str, ...]) -> Command:
@@ -99,13 +103,18 @@ def split_line(line: str) -> list[str]:
     return words
 
 
-def parse(words: Sequence[str]) -> Parsed:
-    """Parse a command line. Raises UsageProblem."""
+def _advise_first_context(contexts: str, words: Sequence[str]) -> str:
+    return shlex.join(["docker", "--context", contexts.partition(",")[0], *words]) if contexts else ""
+
+
+def parse(words: Sequence[str], advise: DockerAdvice = _advise_first_context) -> Parsed:
+    """Parse a command line. Raises UsageProblem. `advise` is called only if the line needs the docker command."""
     try:
         options, words = split_global_options(list(words))
     except ValueError as error:
         raise UsageProblem(str(error)) from None
-    parsed = _parse_command(options, words)._replace(docker=options.get("docker", ""), may_write="write" in options)
+    parsed = _parse_command(options, words, advise)
+    parsed = parsed._replace(docker=options.get("docker", ""), may_write="write" in options)
     if parsed.may_write and not parsed.docker:
         raise UsageProblem("--write needs --docker CONTEXT")
     if parsed.docker and (parsed.cluster is not None or parsed.project):
@@ -113,7 +122,7 @@ def parse(words: Sequence[str]) -> Parsed:
     return parsed
 
 
-def _parse_command(options: Mapping[str, Any], words: list[str]) -> Parsed:
+def _parse_command(options: Mapping[str, Any], words: list[str], advise: DockerAdvice) -> Parsed:
     """Parse the words that follow the global `options`."""
     if "version" in options or words == ["-v"]:  # before a command, -v more likely means verbose
         return Parsed(help=f"{PROGRAM} {__version__}")
@@ -130,8 +139,8 @@ def _parse_command(options: Mapping[str, Any], words: list[str]) -> Parsed:
     if words[:1] == ["help"]:
         help_asked = True
         words = words[1:]
-    docker_program = _docker_program(options.get("docker", ""))
-    command, rest = _find_command(words, docker_program)
+    refer_to_docker = partial(_refer_to_docker, advise, options.get("docker", ""), words)
+    command, rest = _find_command(words, refer_to_docker)
     if command is None:
         shows_help = help_asked or bool(words)
         text = group_help(tuple(words)) if shows_help else None
@@ -141,14 +150,14 @@ def _parse_command(options: Mapping[str, Any], words: list[str]) -> Parsed:
     if "docker" in options:
         command = _with_detach_off(command)
     command = _with_progress_default(with_hidden_options(command), options.get("progress"))
-    parsed = _parse_arguments(_with_docker_advice(command, docker_program), rest, cluster, form)
+    parsed = _parse_arguments(command, rest, cluster, form, refer_to_docker)
     is_plain = (
         "no_ansi" in options
         or options.get("ansi") == "never"
         or options.get("progress") == "plain"
         or bool(parsed.values.get("no_color"))
     )
-    return parsed._replace(project=project, is_plain=is_plain)
+    return parsed._replace(project=project, is_plain=is_plain, words=tuple(rest))
 
 
 def _with_detach_off(command: IndexedCommand) -> IndexedCommand:
@@ -169,20 +178,13 @@ def _with_progress_default(command: IndexedCommand, progress: str | None) -> Ind
     return command._replace(parameters=tuple(parameters))
 
 
-def _docker_program(contexts: str) -> str:
-    """Return how to run docker on the selected cluster. `contexts` is the value of `--docker`, or ""."""
-    first_context = contexts.partition(",")[0]
-    return f"docker --context {first_context}" if contexts else f"{PROGRAM} docker"
+def _refer_to_docker(advise: DockerAdvice, contexts: str, words: Sequence[str], command_name: str) -> str:
+    """Return the advice to run the command with docker. `contexts` is the value of `--docker`, or ""."""
+    line = advise(contexts, words) or f"{PROGRAM} docker {command_name}"
+    return f"use: {line}"
 
 
-def _with_docker_advice(command: IndexedCommand, docker_program: str) -> IndexedCommand:
-    """Give each option that only docker supports the advice to run the same command with docker."""
-    advice = f"use: {docker_program} {command.words}"
-    foreign = {flag: advice if reason == USE_DOCKER_COMMAND else reason for flag, reason in command.foreign.items()}
-    return command._replace(foreign=foreign)
-
-
-def _find_command(words: list[str], docker_program: str) -> tuple[IndexedCommand | None, list[str]]:
+def _find_command(words: list[str], refer_to_docker: Callable[[str], str]) -> tuple[IndexedCommand | None, list[str]]:
     """Split the arguments into the command that they name and the rest. Raises UsageProblem.
 
     The command is None if they name only a group, or nothing. If `--help` follows a group, it is removed from `words`
@@ -205,7 +207,7 @@ def _find_command(words: list[str], docker_program: str) -> tuple[IndexedCommand
         if word not in choices:
             if not prefix and word in COMPOSE_COMMANDS:
                 raise UsageProblem(_unsupported_message(f"{word} command", COMPOSE_COMMANDS[word]))
-            suggestion = _suggest_command(prefix, word, choices, docker_program)
+            suggestion = _suggest_command(prefix, word, choices, refer_to_docker)
             if prefix:
                 raise UsageProblem(f"unknown {' '.join(prefix)} command {word!r}{suggestion}", prefix)
             raise UsageProblem(f"unknown command {word!r}{suggestion}")
@@ -218,12 +220,14 @@ def subcommands(prefix: tuple[str, ...]) -> tuple[str, ...]:
     return tuple(dict.fromkeys(next_words))
 
 
-def _suggest_command(prefix: tuple[str, ...], word: str, choices: Sequence[str], docker_program: str) -> str:
+def _suggest_command(
+    prefix: tuple[str, ...], word: str, choices: Sequence[str], refer_to_docker: Callable[[str], str]
+) -> str:
     """Return advice to append to the error for an unknown command, or ""."""
     if not prefix and word in SYNONYMS:
         return f"; use: {PROGRAM} {SYNONYMS[word]}"
     if (words := " ".join((*prefix, word))) in DOCKER_COMMANDS:
-        return f"; use: {docker_program} {words}"
+        return f"; {refer_to_docker(words)}"
     if not prefix and word in COMPOSE_PROGRAMS:
         return f"; leave that word out, as in: {PROGRAM} up"
     nested_commands = [repr(" ".join(name)) for name in INDEX if word in name[1:]]
@@ -252,7 +256,13 @@ def _suggestion_text(word: str, choices: Sequence[str]) -> str:
     return f"; {suggestion}" if suggestion else ""
 
 
-def _parse_arguments(command: IndexedCommand, words: list[str], cluster: str | None, form: str | None) -> Parsed:
+def _parse_arguments(
+    command: IndexedCommand,
+    words: list[str],
+    cluster: str | None,
+    form: str | None,
+    refer_to_docker: Callable[[str], str],
+) -> Parsed:
     """Parse the words after the command's name.
 
     `cluster` and `form` are the values of `--cluster` and `--format` before the name. Later ones override them.
@@ -277,7 +287,7 @@ def _parse_arguments(command: IndexedCommand, words: list[str], cluster: str | N
     try:
         context = _click_command(command).make_context(command.words, list(words))
     except click.NoSuchOption as error:
-        raise UsageProblem(_unknown_option_message(command, error), command.name) from None
+        raise UsageProblem(_unknown_option_message(command, error, refer_to_docker), command.name) from None
     except click.UsageError as error:
         text = _lower_first(error.format_message())
         if rest_parameter is not None and not program_words and text.startswith("got unexpected"):
@@ -381,9 +391,13 @@ def _unsupported_message(word: str, reason: str) -> str:
     return f"Docker's {word} is not supported: {reason}"
 
 
-def _unknown_option_message(command: IndexedCommand, error: click.NoSuchOption) -> str:
+def _unknown_option_message(
+    command: IndexedCommand, error: click.NoSuchOption, refer_to_docker: Callable[[str], str]
+) -> str:
     if BY_FLAG.get(error.option_name) in DOCKER_OPTIONS:
         return f"{error.option_name} goes before the command: {PROGRAM} --docker CONTEXT [--write] {command.words}"
+    if command.foreign.get(error.option_name) == USE_DOCKER_COMMAND:
+        return _unsupported_message(error.option_name, refer_to_docker(command.words))
     reason = command.foreign.get(error.option_name) or find_alternative(command.words, error.option_name)
     if reason is None:
         problem = f"no such option {error.option_name!r}."  # older versions of click word this differently

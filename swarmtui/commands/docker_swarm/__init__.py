@@ -1,6 +1,7 @@
 """Runs commands on a real Docker swarm (`--docker CONTEXT`).
 
 dispatch                          refuses what cannot run, connects, and calls `Command.on_docker`
+docker_advice                     the docker command to run in place of a refused one
 reader                            presents the swarm to the listing and waiting code of local clusters
 status, inspection, logs, events  the read-only commands that need a handler of their own
 services, nodes, removal          the commands that change the swarm

@@ -8,7 +8,7 @@ from contextlib import AsyncExitStack
 
 import attrs
 
-from swarmtui.commands.docker_swarm.docker_cli import docker_command_line
+from swarmtui.commands.docker_swarm.docker_advice import advised_command, find_answering_context
 from swarmtui.commands.docker_swarm.reader import SwarmReader
 from swarmtui.commands.framework.command import Arguments, Command, Context, Needs, Risk
 from swarmtui.commands.framework.errors import CommandFailed, Reworded
@@ -54,7 +54,7 @@ async def run_on_docker(command: Command, context: Context, arguments: Arguments
     docker_context = attrs.evolve(context, out=_HintingOutput(context.out, target.context))
     try:
         if command.on_docker is None:
-            raise CommandFailed(_unavailable_message(command.words, target.context))
+            raise CommandFailed(await _unavailable_message(command, context, arguments, target.context))
         is_dry_run = bool(arguments.if_declared("dry_run"))
         if command.risk is not Risk.READ and not target.may_write and not is_dry_run:
             raise CommandFailed(
@@ -100,11 +100,14 @@ def add_docker_flags(text: str, name: str) -> str:
     return _HINT.sub(add_flags, text)
 
 
-def _unavailable_message(words: str, name: str) -> str:
+async def _unavailable_message(command: Command, context: Context, arguments: Arguments, name: str) -> str:
+    words = command.words
     text = f"{words} is not available on a Docker swarm"
     if words in DOCKER_CLI_COMMANDS:
-        first_context = name.partition(",")[0]
-        return f"{words} is not available with --docker; use: {docker_command_line(first_context, words)}"
+        swarm = context.connected_swarm
+        context_name = swarm.context if swarm else await find_answering_context(name)
+        advice = advised_command(context_name, (*command.name, *arguments.words))
+        return f"{words} is not available with --docker; use: {advice}"
     if words in NODE_LOCAL_COMMANDS:
         return f"{text}; run docker {words} on the task's node, which you can find with: swarmtui ps"
     return f"{text}; use: swarmtui {ALTERNATIVES[words]}" if words in ALTERNATIVES else text

@@ -11,7 +11,8 @@ import attrs
 
 from swarmtui.commands.docker_swarm.confirmation import confirm, make_effects_callback
 from swarmtui.commands.docker_swarm.deploy.images import find_login
-from swarmtui.commands.docker_swarm.docker_cli import docker_command_line, run_docker
+from swarmtui.commands.docker_swarm.docker_advice import advised_command
+from swarmtui.commands.docker_swarm.docker_cli import run_docker
 from swarmtui.commands.docker_swarm.moves import rollback_warnings
 from swarmtui.commands.docker_swarm.patching import with_labels, write_change
 from swarmtui.commands.docker_swarm.paused_updates import is_paused, resumed_update_warnings
@@ -120,7 +121,7 @@ async def update(context: Context, arguments: Arguments) -> None:
     options = changed_options(arguments)
     if unsupported := [name for name in options if name not in API_OPTIONS | CLI_OPTIONS]:
         flag = _option_flag("args" if unsupported[0] == "command" else unsupported[0])
-        alternative = docker_command_line(context.swarm.context, f"service update {flag}")
+        alternative = advised_command(context.swarm.context, ("service", "update", *arguments.words))
         raise CommandFailed(f"service update {flag} is not available with --docker; use: {alternative}")
     service = await _find_named_service(context, arguments)
     change = with_labels(await _begin_change(context, service), arguments)

@@ -164,6 +164,7 @@ class Arguments(Struct, frozen=True):
     """
 
     values: Mapping[str, Any]
+    words: tuple[str, ...] = ()  # as typed after the command's name, for advice that repeats them
 
     @classmethod
     def of(cls, parameters: Iterable[Parameter], **values: Any) -> Arguments:
