@@ -41,10 +41,12 @@ PROJECT = {
     ),
     "mailer.py": (
         "import os, time\n"
+        "def send_queue():\n"
+        "    host = os.environ['SMTP_HOST']\n"
         "for mail in range(1, 9):\n"
         "    print(f'mail {mail} queued', flush=True)\n"
         "    time.sleep(1)\n"
-        "raise SystemExit(os.getenv('SMTP_HOST', 'SMTP_HOST is not set'))\n"
+        "send_queue()\n"
     ),
 }
 
@@ -101,7 +103,7 @@ async def draw_partition(real: RealCluster) -> None:
 
 async def draw_crash(real: RealCluster) -> None:
     """Draw the console after one program of a Procfile has crashed."""
-    async with console_of(real, (112, 24)) as console:
+    async with console_of(real, (112, 18)) as console:
         await console.until("the crash", lambda picture: any(service.is_below_desired for service in picture.services))
         await console.pilot.pause(2.5)
         screenshot(console.app).save(IMAGES / "console-services.png", optimize=True)

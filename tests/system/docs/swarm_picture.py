@@ -21,10 +21,10 @@ from tests.system.docs.screen_image import screenshot
 BEFORE_S = 20
 PATIENCE_S = 90  # Docker needs about 20 s to notice a dead node and replace its tasks
 PROGRAM = "while :; do echo request $((n=n+1)); sleep 2; done"
+# The services of the guide. Each image is a tag of the test image, which runs PROGRAM.
 SERVICES = {
-    "shop_web": ("web:v2.4", "--replicas=4"),
-    "shop_db": ("db:v1.1", "--constraint=node.hostname==m3"),
-    "metrics_agent": ("agent:v0.9", "--mode=global"),
+    "shop_web": ("shop-web:1", "--replicas=3"),
+    "shop_cache": ("redis:7", "--constraint=node.hostname==m3"),
 }
 
 
@@ -33,7 +33,7 @@ async def draw(real: RealSwarm, swarm: DockerSwarm) -> None:
     async with app.run_test(size=(120, 35)) as pilot:
         await asyncio.sleep(BEFORE_S)
         await asyncio.to_thread(real.nodes[1].kill)
-        await pilot.press("down", "down")
+        await pilot.press("down")
         async with asyncio.timeout(PATIENCE_S):
             while not any(move.settled_at for move in app.state.live_snapshot().moves):
                 await pilot.pause(0.5)
