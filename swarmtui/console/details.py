@@ -83,6 +83,7 @@ def _service_lines(service: ServiceRow, snapshot: ClusterSnapshot, hides_values:
     lines = _format_fields(
         [
             ("state", service.text),
+            *(("note", note.text) for note in snapshot.notes_on(service)),
             ("running", f"{service.running} of {service.wanted} desired, {service.mode}"),
             ("stack", service.stack),
             ("image", service.image),

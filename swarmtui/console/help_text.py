@@ -47,6 +47,7 @@ LEGEND = (
 SERVICE_LEGEND = (
     "SERVICES AND TASKS",
     "  ● running   ◐ starting   ↻ restarting   ■ stopped   ✓ complete",
+    "  ◇ no :3000  it runs, but that port is closed or cannot be reached",
     "  ✗ failed, or crashing: exited three times in a row",
     "  ↻ web.2 exit 1 ×12: it keeps failing, twelve times so far",
     "  ! unhealthy   ▽ stopping   ‖ paused   ✗ lost: died with its node",

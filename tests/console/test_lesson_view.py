@@ -8,7 +8,9 @@ from swarmtui.commands.framework.request_log import RequestLog
 from swarmtui.commands.teaching.node_values import NodeValues
 from swarmtui.console.lesson_view import hide_earlier_votes, show_timers_to_scale
 from swarmtui.console.model.log_cache import LogCache
+from swarmtui.console.model.observations import HostSeen
 from swarmtui.console.panes.client_rows import _values_row
+from swarmtui.wire.host_calls import FaultReport
 from swarmtui.wire.node_calls import LogLine, LogLines
 
 
@@ -26,6 +28,16 @@ def test_a_timers_bar_keeps_its_length_when_a_longer_timer_ends(observed) -> Non
         nodes = (short, attrs.evolve(snapshot.nodes[1], timer=other_timer))
         scaled = show_timers_to_scale(attrs.evolve(snapshot, nodes=nodes), election_timeout_s=3.0)
         assert scaled.nodes[0].timer == (3.0, 6.0)
+
+
+def test_a_stopped_timer_does_not_run_down_between_reports(observed) -> None:
+    def timers_after(seconds: float) -> list:
+        return [node.timer for node in observed.model.snapshot(observed.now + seconds).nodes]
+
+    assert timers_after(0.1) != timers_after(0)
+    stop = FaultReport(1, "pace", "timers stopped", observed.now, None, (), pace=1.0, stops_timers=True)
+    observed.cluster.emit(HostSeen(attrs.evolve(observed.model.host, faults=(stop,))))
+    assert timers_after(0.1) == timers_after(0)
 
 
 def test_only_the_votes_of_an_election_during_the_lesson_are_shown(observed) -> None:

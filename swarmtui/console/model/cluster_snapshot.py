@@ -21,6 +21,7 @@ from swarmtui.explain.facts import Facts
 from swarmtui.health.connectivity import Connectivity
 from swarmtui.health.faults import ActiveFault
 from swarmtui.health.headline import Headline, headline
+from swarmtui.health.notes import HealthNote
 from swarmtui.health.problems import Problem
 from swarmtui.health.quorum import QuorumState
 from swarmtui.objects.records import Node
@@ -132,6 +133,7 @@ class ClusterSnapshot:
     reachable: frozenset[str]  # the voters that the leader reaches; without a leader, all that respond
     connectivity: Connectivity  # the voters that a prediction can count on, and the cut links of all nodes
     problems: tuple[Problem, ...]  # worst first
+    notes: tuple[HealthNote, ...]  # newest first
     has_records: bool  # whether the services and tasks have been received
     services: tuple[ServiceRow, ...]
     tasks: tuple[TaskRow, ...]
@@ -162,6 +164,9 @@ class ClusterSnapshot:
 
     def service(self, name: str) -> ServiceRow | None:
         return next((service for service in self.services if service.name == name), None)
+
+    def notes_on(self, service: ServiceRow) -> list[HealthNote]:
+        return [note for note in self.notes if note.subject == service.name]
 
     def traffic_summary(self, tasks: Iterable[TaskRow]) -> str:
         """Summarise how network faults affect these tasks: `cut`, `+100ms`, `1 of 3 cut` or ""."""

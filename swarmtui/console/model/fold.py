@@ -13,7 +13,7 @@ from swarmtui.console.model import observations, services
 from swarmtui.console.model.capabilities import DOCKER_SWARM, LOCAL_CLUSTER
 from swarmtui.console.model.changes import Changes
 from swarmtui.console.model.cluster_assessment import ClusterAssessment
-from swarmtui.console.model.cluster_snapshot import Banner, ClusterSnapshot
+from swarmtui.console.model.cluster_snapshot import Banner, ClusterSnapshot, ConnectionState
 from swarmtui.console.model.connection_history import ConnectionHistory
 from swarmtui.console.model.costs import Costs
 from swarmtui.console.model.event_buffer import EventBuffer
@@ -35,6 +35,7 @@ from swarmtui.console.model.task_moves import MoveTracker
 from swarmtui.console.model.traffic_marks import traffic_marks
 from swarmtui.console.model.write_rate import WriteRate
 from swarmtui.explain.event_fields import event_subtype, recipient, voters_at_win, winning_votes
+from swarmtui.health.notes import find_notes
 from swarmtui.health.problems import HealthFacts, find_problems
 from swarmtui.health.real_ports import listeners_by_task
 from swarmtui.objects.events import Event, EventKind
@@ -446,6 +447,7 @@ class Model:
             connectivity=assessment.connectivity,
             has_records=self.records.index > 0,
             problems=find_problems(health),
+            notes=find_notes(self.host, now) if connection is ConnectionState.LIVE else (),
             services=service_rows,
             tasks=table.tasks,
             tasks_by_service=table.tasks_by_service,

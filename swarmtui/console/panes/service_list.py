@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import partial
 from operator import attrgetter
 from typing import ClassVar
 
@@ -15,6 +16,7 @@ from swarmtui.console.model.services import ServiceRow, ServiceState
 from swarmtui.console.output_follower import EVERYTHING
 from swarmtui.console.panes.columns import ColumnLayout, PaneColumn, usage_columns
 from swarmtui.console.panes.list_pane import ListPane
+from swarmtui.console.panes.port_notes import NOTE_GLYPH, NOTE_INK, row_text
 from swarmtui.console.panes.program_list import USAGE_FROM_WIDTH, program_header, program_line
 from swarmtui.console.panes.sorting import SortValue
 from swarmtui.console.view import View
@@ -58,11 +60,21 @@ def has_crashed(service: ServiceRow, snapshot: ClusterSnapshot) -> bool:
     return any(task.state in (TaskState.FAILED, TaskState.REJECTED) for task in relevant)
 
 
-def _urgency(service: ServiceRow) -> int:
+def _urgency(service: ServiceRow, snapshot: ClusterSnapshot) -> int:
     """Return the service's priority in a list that is too long for its pane. It is 0 for a healthy one."""
     if service.is_failing:
+        return 3
+    if service.trouble is not None or service.is_below_desired:
         return 2
-    return 1 if service.trouble is not None or service.is_below_desired else 0
+    return 1 if snapshot.notes_on(service) else 0
+
+
+def _state_text(service: ServiceRow, snapshot: ClusterSnapshot) -> str:
+    """Return the service's state and its notes. The notes come first if it is running."""
+    parts = [one_line(service.state_text), row_text(snapshot.notes_on(service))]
+    if service.state is ServiceState.RUNNING:
+        parts.reverse()
+    return " · ".join(filter(None, parts))
 
 
 def _tasks_cell(service: ServiceRow, snapshot: ClusterSnapshot) -> Span:
@@ -184,6 +196,7 @@ class ServiceList(ListPane):
         self._rows: list[ServiceRow | None] = []  # None is the row for all services
         self._crashed_ids: set[str] = set()
         self._is_users_choice = False  # whether the user has selected the row, rather than the console
+        self._is_top_urgent = False  # whether the first page has a problem or a note
         self._layout = ColumnLayout(COLUMNS)
         self._loaded_inputs: object = None
         self._longest_stack = 0
@@ -204,14 +217,24 @@ class ServiceList(ListPane):
     def load(self, view: View) -> int:
         snapshot = view.snapshot
         room = max(0, self.size.height - FRAME_CELLS - self.has_header - self.offers_all)
-        inputs = (snapshot.services, snapshot.usage, self.filter, self.sorting.order, self.offers_all, room)
+        inputs = (
+            snapshot.services,
+            snapshot.notes,
+            snapshot.usage,
+            self.filter,
+            self.sorting.order,
+            self.offers_all,
+            room,
+        )
         if inputs != self._loaded_inputs:
             self._loaded_inputs = inputs
             matching = row_filter(self.filter).select(snapshot.services, _searchable_texts)
             self.services = sorted(matching, key=attrgetter("stack"))
-            if room and any(map(_urgency, self.services[room:])):
-                self.services.sort(key=_urgency, reverse=True)
+            urgency = partial(_urgency, snapshot=snapshot)
+            if room and any(map(urgency, self.services[room:])):
+                self.services.sort(key=urgency, reverse=True)
             self.sorting.sort(self.services, SORT_VALUES, snapshot)
+            self._is_top_urgent = any(map(urgency, self.services[:room]))
             has_all_row = self.offers_all and len(self.services) > 1 and not self.filter
             self._rows = [None, *self.services] if has_all_row else [*self.services]
             if self.chosen_id == EVERYTHING.name and not has_all_row:
@@ -274,7 +297,7 @@ class ServiceList(ListPane):
 
     def _scroll_into_view(self, row: int | None) -> None:
         """Show the problems at the top rather than the selected row, while no key acts on that row."""
-        shows_top = not self.is_current_pane and any(map(_urgency, self.services[: self.window]))
+        shows_top = self._is_top_urgent and not self.is_current_pane
         super()._scroll_into_view(0 if shows_top else row)
 
     def title_detail(self) -> list[Span]:
@@ -307,6 +330,9 @@ class ServiceList(ListPane):
             glyph_width = len("● ") if self._is_table else len(" ● ")
             return pen.skip(glyph_width).write(EVERYTHING.name).line()
         glyph, ink = service_glyph_and_ink(service)
+        if service.state is ServiceState.RUNNING and snapshot.notes_on(service):
+            glyph = NOTE_GLYPH
+            ink = NOTE_INK
         if not self._is_table:
             return program_line(service, snapshot, (glyph, ink), pen, with_usage=self._has_usage)
         pen.write(f"{glyph} ", ink)
@@ -317,9 +343,10 @@ class ServiceList(ListPane):
             stack = service.stack or "–", "title"
         self._write_names(pen, stack, (service.short_name, service_ink(service.ink)))
         self._layout.write_cells(pen, service, snapshot)
+        state = _state_text(service, snapshot)
         if marks := snapshot.traffic_summary(snapshot.tasks_by_service[service.name]):
-            pen.write(marks, "warn").write(" · " if service.text else "", "quiet")
-        return pen.write_padded(self.scrolled_text(one_line(service.state_text)), pen.room, ink).line()
+            pen.write(marks, "warn").write(" · " if state else "", "quiet")
+        return pen.write_padded(self.scrolled_text(state), pen.room, ink).line()
 
     def _write_names(self, pen: Pen, stack: Span, service: Span) -> Pen:
         if self._longest_stack:

@@ -10,6 +10,7 @@ from swarmtui.console.model.cluster_snapshot import ClusterSnapshot, ConnectionS
 from swarmtui.console.model.services import ServiceState
 from swarmtui.console.panes.badge import health_badge, updating_service
 from swarmtui.console.panes.line_widget import LineWidget
+from swarmtui.console.panes.port_notes import NOTE_INK, header_text
 from swarmtui.console.panes.time_bar import history_label
 from swarmtui.console.view import View
 from swarmtui.health.problems import ProblemKind
@@ -42,10 +43,23 @@ class StatusLine(LineWidget):
         trouble = None if self.shows_raft else trouble_badge(view, width)
         pen.write(*trouble or health_badge(snapshot, any_node_responds=view.any_node_responds))
         clauses = _cluster_clauses(snapshot) if self.shows_raft else _service_clauses(snapshot)
+        is_routine = not self.shows_raft or snapshot.quorum.health is QuorumHealth.HEALTHY
+        routine_clauses = clauses if is_routine else []
         if not trouble and snapshot.connection is ConnectionState.LIVE and snapshot.quorum.health.takes_writes:
             clauses = _with_updates(clauses, snapshot, pen.room - line_width(corner))
         clauses = _with_faults(clauses, snapshot, pen.room - line_width(corner))
+        clauses = _with_note(clauses, routine_clauses, snapshot, pen.room - line_width(corner))
         return [header_row(pen.line(), clauses, corner, width)]
+
+
+def _with_note(clauses: list[Clause], routine: list[Clause], snapshot: ClusterSnapshot, room: int) -> list[Clause]:
+    """Add the newest note if it fits. It has priority only over the `routine` clauses, which report no problem."""
+    if not snapshot.notes:
+        return clauses
+    urgent = [clause for clause in clauses if clause not in routine]
+    room -= len("  ") + sum(line_width(clause[0]) + len(" · ") for clause in urgent)
+    text = header_text(snapshot.notes, room)
+    return [*urgent, _clause(text, ink=NOTE_INK), *routine] if text else clauses
 
 
 def _with_updates(clauses: list[Clause], snapshot: ClusterSnapshot, room: int) -> list[Clause]:

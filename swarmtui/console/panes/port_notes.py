@@ -1,0 +1,40 @@
+"""Words the notes on ports for the header and for a service's row."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from swarmtui.console.drawing.ink import one_line, shorten
+from swarmtui.health.notes import HealthNote
+
+NOTE_GLYPH = "◇"
+NOTE_INK = "warn"  # a problem is red, or has a filled badge
+NAME_WIDTH_MAX = 12  # in a header that has no room for the whole note
+FACT_WIDTH_MIN = len("port 65535 closed…")
+
+
+def row_text(notes: Sequence[HealthNote]) -> str:
+    """Return the notes of one service, without its name."""
+    return " · ".join(map(_fact, notes))
+
+
+def brief_text(note: HealthNote) -> str:
+    return f"no :{note.port}"
+
+
+def header_text(notes: Sequence[HealthNote], room: int) -> str:
+    """Return the newest note and a count of the others in at most `room` cells, or "" if they do not fit."""
+    newest = notes[0]
+    others = f", +{len(notes) - 1} more" if len(notes) > 1 else ""
+    whole = one_line(f"{NOTE_GLYPH} {newest.text}{others}")
+    if len(whole) <= room:
+        return whole
+    subject = f"{NOTE_GLYPH} {shorten(one_line(newest.subject), NAME_WIDTH_MAX)}: "
+    fact_room = room - len(subject) - len(others)
+    if fact_room < FACT_WIDTH_MIN:
+        return ""
+    return subject + shorten(_fact(newest), fact_room) + others
+
+
+def _fact(note: HealthNote) -> str:
+    return one_line(note.text.removeprefix(f"{note.subject}: "))
