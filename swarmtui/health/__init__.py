@@ -6,10 +6,13 @@ Callers bring the facts, which they get by polling, from event streams or from a
     assessment     who leads, according to the managers' reports
     quorum         how many managers may still fail
     convergence    how far a service is from its desired state, by the accounts of its slots (`objects.slots`)
+    stalled_update whether an update on a Docker swarm waits for a dead node (`update_progress`: how far one is)
     slot_text      one slot's `slot_progress`, in words
     troubles       what is wrong with a service
     ports          what is wrong with its ports
     port_verdict   whether a task answers, by what the kernel has said about its sockets (`port_history`)
+    port_notebook  which of its ports have closed, whether or not that is a problem
+    port_memory    what both remember of a service's earlier tasks
     real_ports     where the tasks really listen, for display
     obstacles      which failing dependency keeps a service from starting
     verdict        a service's convergence and troubles together, with dead nodes and frozen tasks

@@ -5,9 +5,13 @@
    the main port listens only where its callers cannot reach it       the same as if it were closed
    a caller of the main port has waited for ACCEPT_TIMEOUT_S          not answering
    any closed port has turned a caller away within TURNED_AWAY_S      not answering
+   a main port that opened early is closed, and has turned one away   not answering
 
-Only the last two rules apply to a container that is no server. Unknown facts raise no alarm, and a passing health check
-overrules nothing.
+Only the last three rules apply to a container that is no server. Unknown facts raise no alarm, and a passing health
+check overrules nothing.
+
+Add no rule for a doubtful case: a dead server and a finished breakpoint leave the same facts. Such a case gets a note
+(`port_notebook`), and a row in tests/health/port_cases.txt.
 """
 
 from __future__ import annotations
@@ -58,17 +62,27 @@ def judge_ports(history: TaskHistory) -> PortVerdict:
     )
 
 
-def summarize_ports(history: TaskHistory) -> TaskPorts:
-    """Return what the host tells its clients about the task."""
+def summarize_ports(history: TaskHistory, *, has_listened: bool) -> TaskPorts:
+    """Return what the host tells its clients about the task. `has_listened` is about its program, in any task."""
     if history.is_unknown:
         return TaskPorts(history.task.id, is_known=False)
     ports = (*history.declared, *history.own_ports)
     listeners = tuple(Listener(port.facts.address, port.number) for port in ports if port.facts.address)
     is_in_use = any(port.is_open or port.facts.holder for port in history.declared)
-    closed = None if is_in_use else _describe_unopened(history)
-    is_awaited = history.is_new and not is_in_use
-    is_optional = not is_in_use and not _is_server(history)
-    return TaskPorts(history.task.id, listeners, closed, is_awaited=is_awaited, is_optional=is_optional)
+    is_expected = _is_server(history) or (has_listened and not history.has_open_port)
+    taken = tuple(_describe(history, port) for port in history.declared if port.facts.holder)
+    # A reloader's Unix socket does not show that its program can do without a taken port.
+    has_started = history.has_open_port or history.has_other_listener or (history.may_listen_unseen and not taken)
+    return TaskPorts(
+        history.task.id,
+        listeners,
+        closed=None if is_in_use else _describe_unopened(history),
+        is_awaited=history.is_new and not is_in_use,
+        is_optional=not is_in_use and not is_expected,
+        taken=taken,
+        is_starting=history.is_new and not has_started,
+        has_listened=has_listened,
+    )
 
 
 def _judge_holders(history: TaskHistory) -> PortVerdict:
@@ -88,19 +102,21 @@ def _judge_listeners(history: TaskHistory) -> PortVerdict:
         return NO_ALARM
     if closed_ports := [port for port in main_ports if port.was_reachable]:
         last_closed = max(closed_ports, key=lambda port: port.closed_at)
-        return _UNDECIDED if _may_be_reloading(history, last_closed) else PortVerdict(_describe(history, last_closed))
-    if not _is_server(history) or (history.is_new and not history.follows_silent_task):
+        if _may_be_reloading(history, last_closed.closed_at):
+            return _UNDECIDED
+        return PortVerdict(_describe(history, last_closed))
+    if not _is_server(history) or (history.is_new and history.inherited_alarm is None):
         return NO_ALARM
     return PortVerdict(_describe_unopened(history), is_undecided=history.is_new)
 
 
 def _is_server(history: TaskHistory) -> bool:
     task = history.task
-    if must_listen(task) or history.inherited_port:
+    if must_listen(task) or history.inherited_port or history.inherited_own_port:
         return True
     if history.has_open_port:
         return False
-    return history.program_has_listened or (must_listen_somewhere(task) and not history.may_listen_unseen)
+    return history.has_opened_before or (must_listen_somewhere(task) and not history.may_listen_unseen)
 
 
 def _judge_waiting_callers(history: TaskHistory) -> Iterator[PortVerdict]:
@@ -114,19 +130,34 @@ def _judge_waiting_callers(history: TaskHistory) -> Iterator[PortVerdict]:
 
 def _judge_turned_away(history: TaskHistory) -> Iterator[PortVerdict]:
     for port in history.declared:
-        if port.is_open or port.facts.holder or history.looked_at >= port.turned_away_at + TURNED_AWAY_S:
+        if port.is_listening or port.facts.holder or not _has_turned_away(history, port):
             continue
-        yield _UNDECIDED if _may_be_reloading(history, port) else PortVerdict(turning_away=(_describe(history, port),))
+        if port.is_open and not history.needs_listener(port):
+            continue
+        closed_at = port.listener_lost_at if history.needs_listener(port) else port.closed_at
+        if _may_be_reloading(history, closed_at):
+            yield _UNDECIDED
+        else:
+            yield PortVerdict(turning_away=(_describe(history, port),))
 
 
-def _may_be_reloading(history: TaskHistory, port: PortHistory) -> bool:
-    return port.was_reachable and history.looked_at < port.closed_at + RELOAD_S
+def _has_turned_away(history: TaskHistory, port: PortHistory) -> bool:
+    """Whether the port has turned away a caller that still counts."""
+    if port.was_reachable and not port.is_open and port in history.early_main_ports:
+        return port.turned_away_at > -math.inf
+    return history.looked_at < port.turned_away_at + TURNED_AWAY_S
+
+
+def _may_be_reloading(history: TaskHistory, closed_at: float) -> bool:
+    return closed_at <= history.looked_at < closed_at + RELOAD_S
 
 
 def _describe_unopened(history: TaskHistory) -> SilentPort:
     for port in history.declared:
         if port.facts.address or (port.number == history.inherited_port and history.has_open_port):
             return _describe(history, port)
+    if history.inherited_own_port:
+        return _describe(history, PortHistory(history.inherited_own_port))
     return closed_port(history.task)
 
 

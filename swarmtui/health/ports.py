@@ -135,6 +135,13 @@ def must_listen_somewhere(task: Task) -> bool:
     return task.service_name == SERVER_NAME and bool(slot_port(task.spec, task.slot))
 
 
+def can_use_nat(task: Task) -> bool:
+    """Whether the task is a container that may change its own firewall rules."""
+    options = task.spec.container_spec.engine_options
+    capabilities = {name.upper().removeprefix("CAP_") for name in options.get("HostConfig.CapAdd") or ()}
+    return bool(options.get("HostConfig.Privileged") or capabilities & {"NET_ADMIN", "ALL"})
+
+
 def needs_taken_port(task: Task, port: int, *, listens_elsewhere: bool) -> bool:
     """Whether it is a trouble that another program holds this port. A program may ignore a Procfile's `PORT`."""
     return is_published(task, port) or (port == expected_slot_port(task) and not listens_elsewhere)

@@ -11,7 +11,7 @@ import trio
 
 from swarmtui.agent.frozen_tasks import find_frozen_tasks, is_stopped
 from swarmtui.host.feed import ManagerView
-from swarmtui.host.looks import RECENT_S, Looks
+from swarmtui.host.looks import Looks
 from swarmtui.objects.health import is_paused
 from swarmtui.objects.records import Task
 from swarmtui.objects.slots.lifecycle import is_running
@@ -29,7 +29,6 @@ class FrozenWatch:
         self._view = view
         self._is_node_running = is_node_running
         self._looks = Looks()
-        self._looked_at = -math.inf
         self._frozen_ids: set[str] = set()
         self.undecided_services: set[str] = set()  # those about which the current look may have news
 
@@ -37,7 +36,7 @@ class FrozenWatch:
         await self._looks.run(self._look)
 
     async def refresh(self) -> None:
-        if self._frozen_ids or trio.current_time() >= self._looked_at + LOOK_GAP_S:
+        if self._frozen_ids or trio.current_time() >= self._looks.ended_at + LOOK_GAP_S:
             await self._looks.request().wait()
 
     def frozen_task_ids(self) -> tuple[str, ...]:
@@ -56,13 +55,11 @@ class FrozenWatch:
         # A profiler stops a process briefly, so it takes some time to confirm a new stop.
         newly_stopped = [task for task in stopped if task.id not in self._frozen_ids]
         still_stopped = [task for task in stopped if task.id in self._frozen_ids]
-        is_outdated = trio.current_time() >= self._looked_at + RECENT_S
-        undecided = newly_stopped + containers if is_outdated else newly_stopped
+        undecided = newly_stopped if self._looks.is_recent else newly_stopped + containers
         self.undecided_services = {task.service_name for task in undecided}
         try:
             frozen = await self._find_frozen(containers + newly_stopped)
         finally:
             self.undecided_services = set()
         self._frozen_ids = {task.id for task in frozen + still_stopped}
-        self._looked_at = trio.current_time()
         return math.inf

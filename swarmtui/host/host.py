@@ -120,7 +120,9 @@ class Host:
         self.node_registry.set_dependencies(self.power, self._feed, self._node_client, self._start_supervisor)
         self.task_timers = TaskTimers(lambda: self._feed.newest_view, lambda: self.manifest, self._node_client, events)
         guard = PortGuard(manifest.id, project_directory(directory, manifest), events)
-        self._listeners = ListenerWatch(directory, lambda: self._feed.newest_view, self.power.power_state)
+        self._listeners = ListenerWatch(
+            directory, lambda: self._feed.newest_view, self.power.power_state, self.power.started_at
+        )
         self.ports = PublishedPorts(
             lambda: self._feed.newest_view, self.power.power_state, events, self._network.proxy, guard, self._listeners
         )
@@ -265,6 +267,7 @@ class Host:
             frozen_task_ids=frozen_task_ids,
             task_ports=self._listeners.task_ports(),
             has_outdated_ports=self._listeners.is_outdated,
+            port_notes=self._listeners.notes(frozen_task_ids),
         )
 
     def _journal_facts(self) -> tuple[object, ...]:

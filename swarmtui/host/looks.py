@@ -14,8 +14,13 @@ class Looks:
     def __init__(self) -> None:
         self._requested = trio.Event()
         self._next_done = trio.Event()
+        self.ended_at = -math.inf  # of the last look
         self._reported_at = -math.inf
         self._needed: trio.Event | None = None  # the end of the look that the current series of reports began with
+
+    @property
+    def is_recent(self) -> bool:
+        return trio.current_time() < self.ended_at + RECENT_S
 
     @property
     def is_outdated(self) -> bool:
@@ -45,6 +50,7 @@ class Looks:
                 self._next_done = trio.Event()
                 try:
                     pause_s = await look(is_requested)
+                    self.ended_at = trio.current_time()
                 finally:
                     done.set()
                 with trio.move_on_after(pause_s):

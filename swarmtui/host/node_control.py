@@ -8,6 +8,7 @@ and each change is resent until the node confirms it. Consensus and the dispatch
 
 from __future__ import annotations
 
+import math
 from collections import deque
 from collections.abc import Callable, Iterable, Sequence
 from time import monotonic
@@ -139,6 +140,11 @@ class NodeControl:
         """Return a node's power state, or None if it is not on this machine."""
         name = self._names.get(node_id)
         return None if name is None else self.supervisors[name].power
+
+    def started_at(self, node_id: str) -> float:
+        """Return when a node's process began, on trio's clock, or minus infinity if it has none on this machine."""
+        name = self._names.get(node_id)
+        return -math.inf if name is None else self.supervisors[name].started_at
 
     # ---------------------------------------------------------------------------------------- adding and removing nodes
 

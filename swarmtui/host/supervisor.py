@@ -15,6 +15,7 @@ Operations on one node are idempotent and run one at a time, except that a kill 
 from __future__ import annotations
 
 import json
+import math
 import signal
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
@@ -125,6 +126,10 @@ class NodeSupervisor:
     def has_process(self) -> bool:
         """Whether the node has a process, even one that is about to exit."""
         return self._run is not None
+
+    @property
+    def started_at(self) -> float:
+        return self._run.began if self._run is not None else -math.inf
 
     @property
     def process_name(self) -> ProcessName | None:

@@ -82,3 +82,8 @@ def why_limited_to_one_task(spec: ServiceSpec) -> str:
     if port.address:
         return f'{problem}; use "{port.published_port}:{port.target_port}" without an address'
     return f"{problem}; publish an unprivileged port"
+
+
+def is_forwarded(config: PortConfig) -> bool:
+    """Whether the host process listens on this published port. Otherwise the program or its engine does."""
+    return bool(config.published_port) and config.protocol == "tcp" and not is_bound_directly(config)

@@ -15,6 +15,7 @@ from typing import NamedTuple
 import psutil
 
 from swarmtui.platforms import sock_diag
+from swarmtui.platforms.ip_addresses import unmap_ipv4
 from swarmtui.platforms.listeners import linux_open_files
 from swarmtui.platforms.processes import pids
 from swarmtui.platforms.psutil_errors import UNREADABLE
@@ -127,7 +128,7 @@ def _connections(pid: int, states: Collection[str] = ()) -> list[Ends]:
 
 
 def _unmap_ipv4(address: Address) -> Address:
-    return address[0].removeprefix("::ffff:"), address[1]
+    return unmap_ipv4(address[0]), address[1]
 
 
 def _fd_link(tcp_socket: sock_diag.Socket) -> str:

@@ -5,27 +5,26 @@ from __future__ import annotations
 import os
 from collections.abc import Iterator
 from contextlib import suppress
-from typing import NamedTuple
+from itertools import takewhile
 
 import psutil
 
-from swarmtui.platforms import proc_net
+from swarmtui.platforms import proc_net, sock_diag
+from swarmtui.platforms.ip_addresses import unmap_ipv4
 from swarmtui.platforms.psutil_errors import UNREADABLE
+from swarmtui.platforms.sock_diag import Socket
 
 
-class ListeningPort(NamedTuple):
-    address: str
-    port: int
-    inode: int
-
-
-def linux_listeners() -> Iterator[ListeningPort]:
-    """Yield all listening sockets on Linux, and none elsewhere. Unlike psutil, this skips the many open connections."""
-    for table in proc_net.TABLES:
-        for row in proc_net.read_rows(table):
-            if row[proc_net.STATE] != proc_net.LISTEN:
-                break  # listeners come first
-            yield ListeningPort(*proc_net.parse_address(row[proc_net.LOCAL]), int(row[proc_net.INODE]))
+def linux_listeners() -> list[Socket]:
+    """Return all listening sockets on Linux, and none elsewhere. Unlike psutil, this skips the many connections."""
+    if sock_diag.is_available():
+        with suppress(OSError):
+            return sock_diag.listeners()
+    listeners = []
+    for table in proc_net.TABLES:  # the listeners come first in each
+        rows = takewhile(lambda row: row[proc_net.STATE] == proc_net.LISTEN, proc_net.read_rows(table))
+        listeners += proc_net.parse_sockets(rows)
+    return listeners
 
 
 def find_listener(port: int) -> psutil.Process | None:
@@ -44,17 +43,19 @@ def find_listener(port: int) -> psutil.Process | None:
 
 def bound_addresses(process: psutil.Process, port: int) -> set[str]:
     """Return the addresses at which this process listens on the port. Raises one of UNREADABLE."""
-    sockets = {
-        f"socket:[{listener.inode}]": listener.address for listener in linux_listeners() if listener.port == port
-    }
-    if sockets:
-        addresses = {sockets[name] for name in linux_open_files(process.pid) if name in sockets}
-        if addresses:
+    if listeners := [listener for listener in linux_listeners() if listener.port == port]:
+        inodes = linux_socket_inodes(process.pid)
+        if addresses := {listener.address for listener in listeners if listener.inode in inodes}:
             return addresses
     listening = (
         connection.laddr for connection in process.net_connections("tcp") if connection.status == psutil.CONN_LISTEN
     )
-    return {address.ip for address in listening if address.port == port}
+    return {unmap_ipv4(address.ip) for address in listening if address.port == port}
+
+
+def linux_socket_inodes(pid: int) -> set[int]:
+    names = (name for name in linux_open_files(pid) if name.startswith("socket:["))
+    return {int(name.removeprefix("socket:[").removesuffix("]")) for name in names}
 
 
 def linux_open_files(pid: int) -> Iterator[str]:

@@ -8,6 +8,7 @@ from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from typing import NamedTuple
 
+from swarmtui.platforms.ip_addresses import unmap_ipv4
 from swarmtui.platforms.sock_diag import SENDING_EOF, Address, Socket
 
 # The states, as /proc/net writes them
@@ -38,7 +39,8 @@ class Counters(NamedTuple):
     """Numbers that change when a namespace gains or loses a TCP socket, or gets a caller. They are cheap to read."""
 
     socket_counts: tuple[int, ...]  # of each of the TABLES
-    callers: int  # those that were queued or refused
+    passive_opens: int  # the callers that were queued
+    sent_resets: int  # includes the callers that were refused
 
     @property
     def used_tables(self) -> list[str]:
@@ -57,7 +59,7 @@ def parse_address(column: str) -> Address:
     words, _, port = column.partition(":")
     packed = b"".join(struct.pack("=I", word) for (word,) in struct.iter_unpack(">I", bytes.fromhex(words)))
     family = socket.AF_INET if len(packed) == 4 else socket.AF_INET6
-    return socket.inet_ntop(family, packed).removeprefix("::ffff:"), int(port, 16)
+    return unmap_ipv4(socket.inet_ntop(family, packed)), int(port, 16)
 
 
 def parse_sockets(rows: Iterable[list[str]]) -> list[Socket]:
@@ -83,7 +85,7 @@ def read_counters(pid: int) -> Counters | None:
         return None
     lines = (_read_line(pid, "sockstat", "TCP:"), _read_line(pid, "sockstat6", "TCP6:"))
     counts = tuple(int(words[words.index("inuse") + 1]) if words else 0 for words in lines)
-    return Counters(counts, int(tcp[_PASSIVE_OPENS]) + int(tcp[_SENT_RESETS]))
+    return Counters(counts, int(tcp[_PASSIVE_OPENS]), int(tcp[_SENT_RESETS]))
 
 
 def open_connections(pid: int) -> list[tuple[Address, Address, bool]]:

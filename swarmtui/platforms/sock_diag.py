@@ -16,6 +16,8 @@ from contextlib import suppress
 from functools import cache
 from typing import NamedTuple
 
+from swarmtui.platforms.ip_addresses import unmap_ipv4
+
 Address = tuple[str, int]
 
 AF_NETLINK = 16
@@ -133,6 +135,6 @@ def _parse_socket(body: bytes) -> Socket:
     family, state, ends, unread, unacknowledged, uid, inode = _REPLY.unpack_from(body)
     local_port, remote_port, local, remote = _ENDS.unpack(ends)
     size = 4 if family == socket.AF_INET else 16
-    local, remote = (socket.inet_ntop(family, packed[:size]).removeprefix("::ffff:") for packed in (local, remote))
+    local, remote = (unmap_ipv4(socket.inet_ntop(family, packed[:size])) for packed in (local, remote))
     addresses = (local, local_port), (remote, remote_port)
     return Socket(*addresses, state, uid, inode, unacknowledged, unread)

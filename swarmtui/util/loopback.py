@@ -10,6 +10,7 @@ from collections.abc import Iterable
 
 import trio
 
+from swarmtui.platforms.ip_addresses import unmap_ipv4
 from swarmtui.platforms.send_queue import is_connected
 
 IPV4 = "127.0.0.1"
@@ -71,7 +72,7 @@ def reaches(bound: str) -> bool:
 
 def addresses_to_dial(bound: str) -> tuple[str, ...]:
     """Return the local addresses that may reach a socket bound to this address."""
-    bound = bound.removeprefix("::ffff:")
+    bound = unmap_ipv4(bound)
     return {"0.0.0.0": (IPV4,), "::": ADDRESSES}.get(bound, (bound,))
 
 

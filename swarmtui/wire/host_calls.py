@@ -205,6 +205,9 @@ class TaskPorts:
     is_awaited: bool = False  # whether it is so new that it may still open one
     is_known: bool = True  # whether its sockets can be read
     is_optional: bool = False  # whether nothing shows that it should open one, as with a worker's debug port
+    taken: tuple[SilentPort, ...] = ()  # those on which another program listens, whether or not the task needs them
+    is_starting: bool = False  # whether it is new, and listens on no port or Unix socket yet
+    has_listened: bool = False  # whether it or an earlier task with its command has listened
 
 
 @attrs.frozen

@@ -137,9 +137,6 @@ class FakeMachine:
     def describe_port_holder(self, port: int) -> str:
         return self.holders.get(port, "")
 
-    def find_port_conflict(self, port: int, task_pid: int) -> None:
-        return None
-
     def connect(self, directory: Path) -> AbstractAsyncContextManager[FakeCluster]:
         return self._connected()
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from swarmtui.health.port_history import PortFacts, TaskFacts, TaskHistory
+from swarmtui.health.port_history import Ipv6Listener, PortFacts, TaskFacts, TaskHistory
 from swarmtui.health.port_verdict import judge_ports
 from swarmtui.objects.records import Task, TaskStatus
 from swarmtui.objects.specs import ContainerSpec, PortConfig, TaskSpec
@@ -10,7 +10,7 @@ from swarmtui.objects.states import Runtime, TaskState
 
 OPEN = PortFacts("0.0.0.0", is_reachable=True)
 LOOPBACK = PortFacts("127.0.0.1")
-IN_SESSION = PortFacts(has_connection=True)
+IN_SESSION = PortFacts(connections=1)
 each_runtime = pytest.mark.parametrize("runtime", [Runtime.PROCESS, Runtime.CONTAINER])
 
 
@@ -78,7 +78,7 @@ def test_a_silent_tasks_successor_must_open_the_main_port_that_it_had_from_its_s
     for _ in range(2):
         predecessor = task
         task = start("api")
-        task.inherited_port = predecessor.port_for_successor
+        task.inherited_alarm = predecessor.alarm_for_successor
         assert look(task, 10, {9229: OPEN}) == verdict
     assert look(task, 11, {80: OPEN, 9229: OPEN}) == "fine"
 
@@ -106,8 +106,9 @@ def test_a_busy_server_whose_queue_moves_is_fine():
 
 def test_a_container_on_its_own_loopback_is_named_with_its_address():
     web = start(runtime=Runtime.CONTAINER)
-    assert look(web, 1, {80: LOOPBACK, 9229: OPEN}) == "fine"  # a database does this while it initializes
-    assert look(web, 10, {80: LOOPBACK, 9229: OPEN}) == "80 127.0.0.1"
+    assert look(web, 1, {80: LOOPBACK}) == "fine"  # a database does this while it initializes
+    assert look(web, 10, {80: LOOPBACK}) == "80 127.0.0.1"
+    assert look(web, 11, {80: LOOPBACK, 9229: OPEN}) == "fine"  # either of the two may be the debugger
 
 
 @pytest.mark.parametrize(("name", "port", "facts"), [("web", 9229, {80: OPEN}), ("api", 80, {80: LOOPBACK})])
@@ -155,3 +156,40 @@ def test_a_brief_or_late_port_matters_only_if_a_web_has_no_other(opened_at, clos
     look(line, closed_at, {})
     assert look(line, 300, {}) == verdict
     assert look(line, 301, {}, may_listen_unseen=True) == "fine"
+
+
+def on_ipv6(inode=1, passive_opens=0, sent_resets=0):
+    return {80: PortFacts("::", is_reachable=True, ipv6_listener=Ipv6Listener(inode, passive_opens, sent_resets))}
+
+
+def drop_caller(web, facts_afterwards):
+    web.ports[80].turned_away_at = 20
+    look(web, 20, facts_afterwards)
+    return look(web, 25, facts_afterwards)
+
+
+@pytest.mark.parametrize(
+    ("facts", "verdict"),
+    [
+        pytest.param(on_ipv6(sent_resets=1), "80 ::", id="refused"),
+        pytest.param(on_ipv6(passive_opens=1), "fine", id="accepted and closed"),
+        pytest.param(on_ipv6(passive_opens=1, sent_resets=1), "fine", id="accepted and reset"),
+        pytest.param(on_ipv6(inode=2, sent_resets=1), "fine", id="reloaded"),
+        pytest.param(on_ipv6(), "fine", id="never arrived"),
+        pytest.param({80: PortFacts("::", is_reachable=True)}, "fine", id="no counters"),
+    ],
+)
+def test_a_listener_accepts_only_ipv6_if_the_kernel_has_refused_its_caller(facts, verdict):
+    web = start(runtime=Runtime.CONTAINER)
+    look(web, 1, on_ipv6())
+    assert drop_caller(web, facts) == verdict
+    assert web.ports[80].may_accept
+    assert look(web, 26, on_ipv6(inode=3, sent_resets=1)) == "fine"
+
+
+def test_resets_do_not_count_against_a_listener_that_has_replied_or_dropped_nobody():
+    web = start(runtime=Runtime.CONTAINER)
+    look(web, 1, on_ipv6())
+    assert look(web, 2, on_ipv6(sent_resets=1)) == "fine"
+    web.ports[80].note_served()
+    assert drop_caller(web, on_ipv6(sent_resets=2)) == "fine"

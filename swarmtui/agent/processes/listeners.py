@@ -7,16 +7,18 @@ Sockets are listed per process, because macOS shows the system-wide list only to
 from __future__ import annotations
 
 import os
-import socket
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
+from functools import partial
+from typing import TypeVar
 
 import psutil
 from msgspec import Struct
 
 from swarmtui.agent.launcher.task_labels import read_label
 from swarmtui.agent.launcher.trees import RootProcess, read_mark
-from swarmtui.platforms.listeners import bound_addresses, linux_open_files
+from swarmtui.platforms.ip_addresses import unmap_ipv4
+from swarmtui.platforms.listeners import bound_addresses, linux_socket_inodes
 from swarmtui.platforms.process_table import Process, with_descendants
 from swarmtui.platforms.processes import scan
 from swarmtui.platforms.psutil_errors import UNREADABLE
@@ -28,6 +30,8 @@ ENGINE_CLIENTS = frozenset({"docker", "docker-compose", "com.docker.cli", "podma
 
 _STATES: dict[str, int] = {psutil.CONN_LISTEN: TCP_LISTEN, psutil.CONN_ESTABLISHED: TCP_ESTABLISHED}
 _ANY_INODE = 1  # psutil reports none, but each socket that it lists is open in a process
+
+T = TypeVar("T")
 
 
 class TaskListeners:
@@ -48,18 +52,7 @@ class TaskListeners:
 
     def search(self, port: int) -> set[str]:
         """Return the addresses on which the task listens on `port`, scanning the whole process table."""
-        return self._find_among(self._all_pids(), port)
-
-    def ports(self) -> set[int]:
-        """Return all ports on which the task listens, scanning the whole process table."""
-        return {port for pid in self._all_pids() for port in _listening_ports(pid)}
-
-    def may_listen(self) -> bool:
-        """Whether the task listens on any port or Unix socket, or may do so unseen. Scans the whole process table."""
-        return any(map(_may_listen, self._all_pids()))
-
-    def _all_pids(self) -> list[int]:
-        return _find_members([self._root])[self._root.pid]
+        return self._find_among(_find_members([self._root])[self._root.pid], port)
 
     def _is_in_session(self, pid: int) -> bool:
         try:
@@ -68,10 +61,14 @@ class TaskListeners:
             return False
 
     def _find_among(self, pids: Iterable[int], port: int) -> set[str]:
+        """If a process may listen unseen, assume that it does on all addresses, so that checks can pass."""
         for pid in pids:
-            if addresses := _listening_addresses(pid, port):
+            bound = _read_each([pid], partial(bound_addresses, port=port))
+            if bound is None:
+                bound = list(loopback.ADDRESSES)
+            if bound:
                 self._last_listener = pid
-                return addresses
+                return {address for bound_address in bound for address in loopback.addresses_to_dial(bound_address)}
         return set()
 
 
@@ -93,8 +90,7 @@ def _own_sockets(pids: Iterable[int]) -> OwnSockets:
     for pid in pids:
         with suppress(*UNREADABLE):
             has_engine_client |= psutil.Process(pid).name() in ENGINE_CLIENTS
-            names = (name for name in linux_open_files(pid) if name.startswith("socket:["))
-            inodes.update(int(name.removeprefix("socket:[").removesuffix("]")) for name in names)
+            inodes |= linux_socket_inodes(pid)
     return OwnSockets(frozenset(inodes), has_engine_client)
 
 
@@ -103,26 +99,42 @@ def read_task_sockets(task_pids: Sequence[int]) -> dict[int, list[Socket] | None
 
     This works on every system, but shows no queues. It scans the process table once.
     """
-    return {pid: _read_sockets(members) for pid, members in _find_members(_roots(task_pids)).items()}
+    return {pid: _read_each(members, _tcp_sockets) for pid, members in _find_members(_roots(task_pids)).items()}
 
 
-def _read_sockets(pids: Iterable[int]) -> list[Socket] | None:
-    sockets = []
+def may_listen_unseen(task_pid: int) -> bool:
+    """Whether the task has a named Unix socket, or a process whose sockets are unknown. Scans the process table."""
+    paths = _read_each(_find_members(_roots([task_pid]))[task_pid], _unix_paths)
+    return paths is None or bool(paths)
+
+
+def _read_each(pids: Iterable[int], read: Callable[[psutil.Process], Iterable[T]]) -> list[T] | None:
+    """Return all that `read` finds in the live processes, or None if one of them may have sockets that it misses."""
+    found: list[T] = []
     for pid in pids:
         try:
             process = psutil.Process(pid)
+            if process.status() == psutil.STATUS_ZOMBIE:
+                continue
             if process.name() in ENGINE_CLIENTS:
                 return None
-            connections = process.net_connections("tcp")
+            found += read(process)
         except (psutil.NoSuchProcess, FileNotFoundError, ProcessLookupError):
             continue
-        except UNREADABLE:
+        except UNREADABLE:  # For example, sudo started the process.
             return None
-        for connection in connections:
-            if state := _STATES.get(connection.status):
-                local = (connection.laddr.ip.removeprefix("::ffff:"), connection.laddr.port)
-                sockets.append(Socket(local, ("", 0), state, os.getuid(), _ANY_INODE))
-    return sockets
+    return found
+
+
+def _tcp_sockets(process: psutil.Process) -> Iterable[Socket]:
+    for connection in process.net_connections("tcp"):
+        if state := _STATES.get(connection.status):
+            local = (unmap_ipv4(connection.laddr.ip), connection.laddr.port)
+            yield Socket(local, ("", 0), state, os.getuid(), _ANY_INODE)
+
+
+def _unix_paths(process: psutil.Process) -> list[str]:
+    return [str(connection.laddr) for connection in process.net_connections("unix") if connection.laddr]
 
 
 def _roots(task_pids: Iterable[int]) -> list[RootProcess]:
@@ -145,48 +157,3 @@ def _find_members(roots: Sequence[RootProcess]) -> dict[int, list[int]]:
             members[root.pid].append(process)
     trees = {pid: with_descendants(processes, table) for pid, processes in members.items()}
     return {pid: [process.pid for process in tree if not process.zombie] for pid, tree in trees.items()}
-
-
-def may_listen_anywhere(task_pid: int) -> bool:
-    """Whether the task with this main process may have a listening socket."""
-    return TaskListeners(task_pid, read_mark(task_pid)).may_listen()
-
-
-def _may_listen(pid: int) -> bool:
-    try:
-        process = psutil.Process(pid)
-        if process.status() == psutil.STATUS_ZOMBIE:
-            return False
-        if process.name() in ENGINE_CLIENTS:
-            return True
-        connections = process.net_connections("all")
-    except (psutil.NoSuchProcess, FileNotFoundError, ProcessLookupError):
-        return False
-    except UNREADABLE:
-        return True
-    has_unix_address = any(connection.laddr for connection in connections if connection.family == socket.AF_UNIX)
-    return has_unix_address or any(connection.status == psutil.CONN_LISTEN for connection in connections)
-
-
-def _listening_ports(pid: int) -> list[int]:
-    try:
-        connections = psutil.Process(pid).net_connections("tcp")
-    except UNREADABLE:
-        return []
-    return [connection.laddr.port for connection in connections if connection.status == psutil.CONN_LISTEN]
-
-
-def _listening_addresses(pid: int, port: int) -> set[str]:
-    """Return the addresses on which a process listens. If that is unknown, assume all, so that checks can pass."""
-    try:
-        process = psutil.Process(pid)
-        if process.status() == psutil.STATUS_ZOMBIE:
-            return set()
-        if process.name() in ENGINE_CLIENTS:
-            return set(loopback.ADDRESSES)
-        bound = bound_addresses(process, port)
-    except (psutil.NoSuchProcess, FileNotFoundError, ProcessLookupError):
-        return set()
-    except UNREADABLE:  # For example, sudo started the process.
-        return set(loopback.ADDRESSES)
-    return {address for bound_address in bound for address in loopback.addresses_to_dial(bound_address)}

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from msgspec import Struct
-
 from swarmtui.agent.launcher.trees import read_mark
 from swarmtui.agent.processes.listeners import TaskListeners
 from swarmtui.datadir.host_info import parse_host_directory
@@ -30,19 +28,12 @@ def describe_port_holder(port: int) -> str:
         return ""
 
 
-class PortConflict(Struct, frozen=True):
-    """Another program, which `holder` describes, listens on a task's port."""
-
-    holder: str
-    other_ports: tuple[int, ...]  # those on which the task itself listens
-
-
-def find_port_conflict(port: int, task_pid: int) -> PortConflict | None:
-    """Return None if the port is free, or if its listener may belong to the task with this main process."""
+def describe_other_holder(port: int, task_pid: int) -> str:
+    """Like `describe_port_holder`, but return "" if the listener may belong to the task with this main process."""
     listeners = TaskListeners(task_pid, read_mark(task_pid))
     if listeners.find(port):
-        return None
+        return ""
     holder = describe_port_holder(port)
     if not holder or listeners.search(port):  # the task's daemon, or the task has begun to listen meanwhile
-        return None
-    return PortConflict(holder, tuple(sorted(listeners.ports())))
+        return ""
+    return holder

@@ -11,7 +11,6 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Protocol
 
 if TYPE_CHECKING:
-    from swarmtui.agent.processes.port_holders import PortConflict
     from swarmtui.agent.processes.usage import Usage
     from swarmtui.client.cluster import Cluster
     from swarmtui.client.discovery import FoundCluster
@@ -117,10 +116,6 @@ class Machine(Protocol):
 
     def describe_port_holder(self, port: int) -> str:
         """Describe the process that listens on this port, or return "" if it is unknown."""
-        ...
-
-    def find_port_conflict(self, port: int, task_pid: int) -> PortConflict | None:
-        """Return None if the port is free, or if its listener may belong to the task with this main process."""
         ...
 
     def cluster_at_port(self, port: int) -> Path | None:

@@ -34,7 +34,6 @@ from swarmtui.objects.specs import ServiceSpec
 from swarmtui.util.threads import run_in_thread
 
 if TYPE_CHECKING:
-    from swarmtui.agent.processes.port_holders import PortConflict
     from swarmtui.agent.processes.usage import Usage
     from swarmtui.client.cluster import Cluster
     from swarmtui.commands.interactive.one_off import Program, Project
@@ -224,11 +223,6 @@ class ThisMachine:
         from swarmtui.agent.processes.port_holders import describe_port_holder
 
         return describe_port_holder(port)
-
-    def find_port_conflict(self, port: int, task_pid: int) -> PortConflict | None:
-        from swarmtui.agent.processes.port_holders import find_port_conflict
-
-        return find_port_conflict(port, task_pid)
 
     async def run_program(
         self,

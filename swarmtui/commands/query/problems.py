@@ -11,6 +11,7 @@ import trio
 
 from swarmtui.commands.framework.command import Context
 from swarmtui.health.headline import headline
+from swarmtui.health.notes import HealthNote
 from swarmtui.health.ports import ACCEPT_TIMEOUT_S
 from swarmtui.health.problems import Problem
 from swarmtui.health.status import ClusterStatus
@@ -46,14 +47,19 @@ def _is_undecided(host: HostReport) -> bool:
     return host.has_outdated_ports or bool(set(host.reloading_services) - known_to_fail)
 
 
-def problems_json(problems: Sequence[Problem]) -> dict[str, Any]:
-    """Return the fields that `status` has for the problems."""
-    return {"healthy": not problems, "headline": str(headline(problems)), "problems": msgspec.to_builtins([*problems])}
+def problems_json(problems: Sequence[Problem], notes: Sequence[HealthNote] = ()) -> dict[str, Any]:
+    """Return the fields that `status` has for the problems and the notes."""
+    return {
+        "healthy": not problems,
+        "headline": str(headline(problems)),
+        "problems": msgspec.to_builtins([*problems]),
+        "notes": msgspec.to_builtins([*notes]),
+    }
 
 
-def result_fields(problems: Sequence[Problem]) -> dict[str, Any]:
+def result_fields(problems: Sequence[Problem], notes: Sequence[HealthNote] = ()) -> dict[str, Any]:
     """Return the same for the last line of a command, whose fields are capitalized like Docker's."""
-    return {name.capitalize(): value for name, value in problems_json(problems).items()}
+    return {name.capitalize(): value for name, value in problems_json(problems, notes).items()}
 
 
 def describe_stack(stack: str, problems: Sequence[Problem]) -> str:

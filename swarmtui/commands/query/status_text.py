@@ -11,6 +11,7 @@ import attrs
 from swarmtui.commands.query.problems import problems_json
 from swarmtui.health.faults import ActiveFault, paused_tasks, resume_advice
 from swarmtui.health.headline import headline
+from swarmtui.health.notes import HealthNote
 from swarmtui.health.problems import Problem, ProblemKind
 from swarmtui.health.quorum import QuorumHealth
 from swarmtui.health.status import quorum_from_status
@@ -25,13 +26,13 @@ CLUSTER_KINDS = (ProblemKind.STOPPING, ProblemKind.NODE)
 SERVICE_KINDS = (ProblemKind.SERVICE, ProblemKind.MISSING_TASKS)
 
 
-def status_json(status: ClusterStatus, problems: Sequence[Problem]) -> dict[str, Any]:
+def status_json(status: ClusterStatus, problems: Sequence[Problem], notes: Sequence[HealthNote] = ()) -> dict[str, Any]:
     """Return the JSON object of `status`, whose fields scripts rely on. A healthy service's `trouble` is ""."""
     values: dict[str, Any] = attrs.asdict(status)
     troubles = [problem for problem in problems if problem.kind in (ProblemKind.SERVICE, ProblemKind.PAUSED_TASK)]
     for service in values["services"]:
         service["trouble"] = "; ".join(trouble.cause for trouble in troubles if trouble.subject == service["name"])
-    return values | problems_json(problems)
+    return values | problems_json(problems, notes)
 
 
 def format_status(
@@ -41,6 +42,7 @@ def format_status(
     waiting: Sequence[str] = (),
     faults: Sequence[ActiveFault] = (),
     *,
+    notes: Sequence[HealthNote] = (),
     is_local: bool = True,
 ) -> str:
     """Format `status` as text. Each problem stands beside its subject: the quorum, the nodes, a service or a fault.
@@ -65,6 +67,7 @@ def format_status(
     is_single_manager = is_local and quorum.voters == 1 and quorum.held  # hide Raft details for a single manager
     if is_single_manager:
         lines = [f"{status.name}: {headline(problems)}"]
+    lines += [f"NOTE: {note.text}" for note in notes]
     if status.stale and not has_no_state:
         lines.append("stale: showing the last known state, which may be out of date")
     lines += [f"NOTE: {problem}" for problem in problems if problem.kind in CLUSTER_KINDS]

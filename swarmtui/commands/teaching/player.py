@@ -16,6 +16,7 @@ from swarmtui.commands.framework.request_log import RequestLog, latest_for_a_key
 from swarmtui.commands.teaching.node_values import NodeValues
 from swarmtui.commands.teaching.readings import HOST_TIMEOUT_S, Readings
 from swarmtui.commands.teaching.visitor import Visitor
+from swarmtui.commands.waiting.step_limit import step_limit
 from swarmtui.lessons.lesson import LessonStep, Statement, split_client
 from swarmtui.lessons.needs import describe_needs
 from swarmtui.lessons.variables import (
@@ -94,14 +95,14 @@ class Player:
         try:
             variables = await self._require(step.requires, cluster)
             self._remembered |= {name: variables.get(variable, NONE) for name, variable in step.remember}
-            with cluster.clock.move_on_after(step.within_s):
+            with step_limit(cluster.clock, step.within_s) as limit:
                 await self._run_commands(step, variables, cluster)
                 if step.commands or step.until:
                     await self._wait_for_conditions(step, cluster)
-                return
         except (ClientError, CommandFailed) as error:
             raise CommandFailed(f"{self.activity}: {error}") from None
-        raise CommandFailed(f"timed out after {step.within_s:g} s {self.activity}")
+        if limit.cancelled_caught:
+            raise CommandFailed(f"timed out after {step.within_s:g} s {self.activity}")
 
     async def _run_commands(self, step: LessonStep, variables: Variables, cluster: Cluster) -> None:
         for command in step.run:

@@ -6,7 +6,7 @@ from swarmtui.commands.framework.docker_text import counted
 from swarmtui.commands.framework.output import Line, Note, Output, cluster_line
 from swarmtui.commands.query.problems import result_fields
 from swarmtui.commands.waiting.cluster import HealthOutcome
-from swarmtui.commands.waiting.ending import describe_optional_port, describe_success
+from swarmtui.commands.waiting.ending import describe_ports, describe_success
 from swarmtui.health.problems import Problem, ProblemKind
 from swarmtui.health.status import is_node_ready
 from swarmtui.objects.states import TaskState
@@ -14,8 +14,8 @@ from swarmtui.objects.states import TaskState
 
 def show_result(out: Output, outcome: HealthOutcome, rejected_count: int) -> None:
     """Show each problem as a failure if it fails `up`, and else as a note. `rejected_count` changes were rejected."""
-    for port in outcome.optional_ports:
-        out.show(Note(describe_optional_port(port)))
+    for text in describe_ports(outcome.optional_ports, outcome.notes):
+        out.show(Note(text))
     for problem in outcome.problems:
         if not _is_told_by_failure(problem, outcome):
             out.show(Note(str(problem)))
@@ -44,7 +44,7 @@ def _last_line(outcome: HealthOutcome, rejected_count: int) -> Line:
     if outcome.troubles and unready_count:
         parts.append(f"{unready_count} not ready yet")
     fields = {
-        **result_fields(outcome.problems),
+        **result_fields(outcome.problems, outcome.notes),
         "RejectedChanges": rejected_count,
         "Nodes": len(status.nodes),
         "ReadyNodes": ready_count,

@@ -121,7 +121,7 @@ async def _apply_action(context: Context, arguments: Arguments, action: PowerAct
 
     async def finish() -> None:
         awaited.extend(await restarts.wait())
-        await end_wait(context, awaited)
+        await end_wait(context, awaited, is_restart=action == "restart")
 
     if words:
         has_order = action in ("stop", *_START_ACTIONS)

@@ -15,6 +15,7 @@ from swarmtui.commands.query.quorum_advice import quorum_advice
 from swarmtui.commands.query.status_text import format_status, status_json
 from swarmtui.commands.query.views import TableSnapshot, tables_from_records
 from swarmtui.commands.selection.project import selecting_options
+from swarmtui.health.notes import find_notes
 from swarmtui.health.polled_facts import polled_facts
 from swarmtui.health.problems import find_problems
 from swarmtui.health.verdict import ServiceVerdict
@@ -36,8 +37,9 @@ async def run_status(context: Context, arguments: Arguments) -> None:
     facts = polled_facts(status, tables.nodes, verdicts, host, context.wall())
     problems = find_problems(replace(facts, quorum_advice=advice, is_host_silent=host is None))
     waiting = _describe_waiting_services(tables, verdicts, context.wall()) if status.quorum.held else ()
-    text = format_status(status, problems, advice, waiting, facts.faults) + _upgrade_note(host)
-    context.out.show(Document(status_json(status, problems), with_selection(text, selecting_options(context))))
+    notes = find_notes(host, context.wall())
+    text = format_status(status, problems, advice, waiting, facts.faults, notes=notes) + _upgrade_note(host)
+    context.out.show(Document(status_json(status, problems, notes), with_selection(text, selecting_options(context))))
 
 
 def _upgrade_note(host: HostReport | None) -> str:

@@ -88,7 +88,7 @@ COMMANDS: tuple[Command, ...] = (
                 reader=parse_scale,
             ),
             flag("-d --detach", "Return once the tasks are ready instead of opening the console"),
-            flag("--wait", "Same as --detach"),
+            flag("--wait", "Like --detach, but also give a Procfile's web 10s to listen"),
             flag("-w --watch", "Keep running and restart services when their files change; see watch"),
             flag(
                 "--foreground",

@@ -1,5 +1,6 @@
 """Waits for services, jobs and the cluster to reach a state, and reports progress.
 
 `up` waits through `startup` and `cluster`. `services`, `jobs` and `dependencies` wait for single services, and
-`stop_start` stops and starts them. All of them use `polling.Poller`. `ports` and `ending` are the last part of a wait.
+`stop_start` stops and starts them. All of them use `polling.Poller`. `ports` and `ending` are the last part of a wait,
+which does not count towards a lesson's `step_limit`.
 """

@@ -9,12 +9,14 @@ cluster file count; problems of other services are shown as notes.
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from pathlib import Path
 
 import attrs
 import trio
 from msgspec import Struct
+from msgspec.structs import replace
 
 from swarmtui.client.status import ClusterStatus, NodeStatus
 from swarmtui.commands.framework.command import Context
@@ -23,15 +25,16 @@ from swarmtui.commands.framework.output import Failure, Note, ProgressLine
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.progress.starting import UpProgress, nodes_line, service_line, trouble_line
 from swarmtui.commands.query.port_notes import pending_ports
-from swarmtui.commands.waiting.cluster_poll import ClusterPoll, complete_poll
+from swarmtui.commands.waiting.cluster_poll import ClusterPoll, complete_poll, poll_cluster
 from swarmtui.commands.waiting.dependencies import is_any_service_running, unfinished_one_shots
 from swarmtui.commands.waiting.env_notes import outdated_env_notes
 from swarmtui.commands.waiting.jobs import next_run_text
 from swarmtui.commands.waiting.polling import NewExits, Poller, ReadyTimer
-from swarmtui.commands.waiting.ports import PortWait
+from swarmtui.commands.waiting.ports import PortWait, starting_webs, wait_until_started
 from swarmtui.commands.waiting.startup import OFF, explain_lost_node, fail_if_cluster_stopped, is_retryable
 from swarmtui.commands.waiting.stop_start import start_lost_services
 from swarmtui.datadir.markers.shell_variables import withheld_names
+from swarmtui.health.notes import HealthNote, find_notes
 from swarmtui.health.obstacles import diagnose_unmet
 from swarmtui.health.ports import silent_port_trouble, unbound_port_troubles
 from swarmtui.health.problems import Problem
@@ -65,6 +68,7 @@ class HealthOutcome(Struct, frozen=True):
     lost_nodes: Mapping[str, str]  # the cause and a suggested fix, by the node's name
     troubles: Sequence[Trouble]
     optional_ports: Sequence[SilentPort] = ()  # they are closed, but nothing shows that they should be open
+    notes: Sequence[HealthNote] = ()
 
     @property
     def failures(self) -> tuple[Failure, ...]:
@@ -112,6 +116,10 @@ class _Observation(Struct, frozen=True):
     @property
     def tasks(self) -> list[Task]:
         return [task for state in self.states for task in state.tasks]
+
+    @property
+    def notes(self) -> Sequence[HealthNote]:
+        return find_notes(self.report, self.poll.time)
 
 
 @attrs.define
@@ -172,10 +180,10 @@ class HealthWait:
         crashed = (trouble for trouble in troubles if trouble.kind is not TroubleKind.UNREACHABLE)
         lacking_port = {trouble.service for trouble in crashed if PROGRAM_FINDS_PORT_TAKEN in trouble.text.lower()}
         lacking_port |= troubled & {port.service for port in seen.report.published if port.is_taken}
-        seen_taken = [taken for taken in self._port_wait.taken if taken.port.service in troubled]
+        seen_taken = [taken for taken in self._port_wait.taken if taken.service in troubled]
         for taken in seen_taken:
-            self._context.out.show(Note(silent_port_trouble(taken.port).text))
-        lacking_port -= {taken.port.service for taken in seen_taken}
+            self._context.out.show(Note(silent_port_trouble(taken).text))
+        lacking_port -= {taken.service for taken in seen_taken}
         services = (service for service in seen.poll.tables.services if service.name in lacking_port)
         ports = (port.published_port for service in services for port in service.spec.endpoint_spec.ports)
         for port in ports:
@@ -199,7 +207,24 @@ class HealthWait:
             self._show_progress(seen, ())
             return None
         self.reasons = []
-        return self._end(seen, [trouble for trouble in troubles if trouble.kind not in _RECOVERABLE_KINDS])
+        lasting = [trouble for trouble in troubles if trouble.kind not in _RECOVERABLE_KINDS]
+        if self._options.wait and not lasting:
+            seen = await self._wait_for_web(seen)
+        return self._end(seen, lasting)
+
+    async def _wait_for_web(self, seen: _Observation) -> _Observation:
+        """Give a Procfile's `web` time to listen. `up` has succeeded by now, so what follows is only reported."""
+        webs = starting_webs([state.verdict for state in seen.states], seen.report)
+        if not webs:
+            return seen
+        self._on_progress(math.inf)  # this wait has its own limit
+        try:
+            await wait_until_started(self._context, webs)
+            poll, report = await poll_cluster(self._context)
+        except ExpectedError as error:
+            self._context.out.show(Note(f"web is not known to listen: {error.problem}; see: swarmtui status"))
+            return seen
+        return replace(seen, poll=poll, report=report or seen.report)
 
     async def _observe(self) -> _Observation | None:
         """Read the cluster's state, or return None if it has no leader."""
@@ -239,16 +264,17 @@ class HealthWait:
     def _end_early(self, seen: _Observation, fatal: Sequence[Trouble]) -> HealthOutcome:
         self._show_progress(seen, fatal)
         self._report_port_holders(seen, fatal)
-        return HealthOutcome(seen.poll.status, seen.poll.list_problems(seen.report, fatal), seen.lost_nodes, fatal)
+        problems = seen.poll.list_problems(seen.report, fatal)
+        return HealthOutcome(seen.poll.status, problems, seen.lost_nodes, fatal, notes=seen.notes)
 
     def _end(self, seen: _Observation, lasting: Sequence[Trouble]) -> HealthOutcome:
         self._show_progress(seen, lasting)
         for text in self._final_notes(seen):
             self._context.out.show(Note(text))
         self._report_port_holders(seen, lasting)
-        problems = seen.poll.list_problems(self._port_wait.with_findings(seen.report), lasting)
+        problems = seen.poll.list_problems(seen.report, lasting)
         optional_ports = self._port_wait.optional_ports(problems)
-        return HealthOutcome(seen.poll.status, problems, seen.lost_nodes, lasting, optional_ports)
+        return HealthOutcome(seen.poll.status, problems, seen.lost_nodes, lasting, optional_ports, seen.notes)
 
     async def _start_lost_services(self, states: Sequence[_ServiceState]) -> bool:
         """Start each service once whose node reports only now that its tasks have died. Return whether one started."""
@@ -368,7 +394,7 @@ class HealthWait:
             if status.state is TaskState.COMPLETE and status.error and status.timestamp >= self._began_at:
                 yield f"{task.name} exited: {status.error}"
         yield from (next_run_text(service) for service in tables.services if job_status_of(service).next_at)
-        yield from self._port_wait.notes
+        yield from self._port_wait.harmless_conflicts
         for state in seen.states:
             yield from _notes_on_success(state.verdict, self._began_at, seen.poll.time)
 

@@ -3,17 +3,20 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from contextlib import suppress
 
 from msgspec import Struct
 from msgspec.structs import replace
 
 from swarmtui.commands.framework.command import Context
+from swarmtui.commands.query.problems import LATE_HOST_S
 from swarmtui.commands.query.views import TableSnapshot, fetch, tables_from_records
 from swarmtui.health.polled_facts import polled_facts
 from swarmtui.health.problems import Problem, find_problems
 from swarmtui.health.status import ClusterStatus, with_counts
 from swarmtui.health.troubles import Trouble
 from swarmtui.health.verdict import ServiceVerdict
+from swarmtui.util.errors import ExpectedError
 from swarmtui.wire.host_calls import HostReport
 from swarmtui.wire.node_calls import Records
 
@@ -29,6 +32,14 @@ class ClusterPoll(Struct, frozen=True):
         facts = polled_facts(self.status, self.tables.nodes, self.verdicts, host, self.time)
         troubles = {(trouble.service, trouble.kind): trouble for trouble in (*facts.troubles, *failures)}
         return find_problems(replace(facts, troubles=list(troubles.values()), is_host_silent=host is None))
+
+
+async def poll_cluster(context: Context) -> tuple[ClusterPoll, HostReport | None]:
+    cluster = context.cluster
+    status, records, host = await cluster.status_with_sources()
+    with suppress(ExpectedError):
+        host = host or await cluster.host.report(LATE_HOST_S)
+    return await complete_poll(context, status, records), host
 
 
 async def complete_poll(context: Context, status: ClusterStatus, records: Records | None) -> ClusterPoll:

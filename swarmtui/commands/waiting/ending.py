@@ -7,7 +7,6 @@ with the same `PortWait` and the same words, but within its own polls, because a
 from __future__ import annotations
 
 from collections.abc import Sequence
-from contextlib import suppress
 
 import attrs
 import trio
@@ -16,11 +15,12 @@ from msgspec.structs import replace
 
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Note, WaitProgress
-from swarmtui.commands.query.problems import LATE_HOST_S
-from swarmtui.commands.waiting.cluster_poll import ClusterPoll, complete_poll
+from swarmtui.commands.waiting.cluster_poll import ClusterPoll, poll_cluster
 from swarmtui.commands.waiting.polling import Poller
-from swarmtui.commands.waiting.ports import PortWait
+from swarmtui.commands.waiting.ports import PortWait, starting_webs, wait_until_started
+from swarmtui.commands.waiting.step_limit import outside_step_limit
 from swarmtui.health.headline import headline
+from swarmtui.health.notes import HealthNote, find_notes
 from swarmtui.health.ports import silent_port_trouble
 from swarmtui.health.problems import Problem, ProblemKind
 from swarmtui.util.errors import ExpectedError
@@ -37,15 +37,20 @@ class AwaitedService(Struct, frozen=True):
     last_progress: WaitProgress | None = None
 
 
-async def end_wait(context: Context, services: Sequence[AwaitedService], *, stack: str = "") -> None:
-    """Wait for the services' ports, and name their problems. The deploy of a `stack` also names the cluster's."""
+async def end_wait(
+    context: Context, services: Sequence[AwaitedService], *, stack: str = "", is_restart: bool = False
+) -> None:
+    """Wait for the services' ports, and name their problems. The deploy of a `stack` also names the cluster's.
+
+    A restart also waits for a Procfile's `web` that has listened before.
+    """
     if not services and not stack:
         return
     ending = _Ending(context, services, stack)
     why_unknown = "the command's time is up"
-    with trio.move_on_at(trio.current_effective_deadline() - DEADLINE_MARGIN_S):
+    with outside_step_limit(), trio.move_on_at(trio.current_effective_deadline() - DEADLINE_MARGIN_S):
         try:
-            await ending.wait_and_report()
+            await ending.wait_and_report(is_restart=is_restart)
             return
         except ExpectedError as error:
             why_unknown = error.problem
@@ -61,7 +66,17 @@ def describe_success(success: str, problems: Sequence[Problem], optional_ports: 
     return success
 
 
-def describe_optional_port(port: SilentPort) -> str:
+def describe_ports(optional_ports: Sequence[SilentPort], notes: Sequence[HealthNote]) -> list[str]:
+    """Return one line for each port that is no problem, but does not answer."""
+    lines = {(note.subject, note.port): note.text for note in notes}
+    for port in optional_ports:
+        key = (port.service, port.port)
+        if key not in lines or port.unreachable_address:  # this line also says where it must listen
+            lines[key] = _describe_optional_port(port)
+    return list(lines.values())
+
+
+def _describe_optional_port(port: SilentPort) -> str:
     trouble = silent_port_trouble(port)
     advice = "" if port.unreachable_address else f"; if something should be, {trouble.see}"
     return trouble.text + advice
@@ -76,30 +91,30 @@ class _Ending:
         self._last_progress = {service.name: service.last_progress for service in services if service.last_progress}
         self._port_wait = PortWait(context, only_servers=True)
 
-    async def wait_and_report(self) -> None:
+    async def wait_and_report(self, *, is_restart: bool) -> None:
         async for _ in Poller():
             poll, host = await self._poll()
             if host is None:
                 break
             await self._port_wait.poll(poll.verdicts, host)
             if not self._port_wait.reasons:
-                host = self._port_wait.with_findings(host)
                 break
             self._show_awaited_port()
+        webs = starting_webs(poll.verdicts, host) if host and is_restart else []
+        if known_servers := [web for web in webs if web.has_listened]:
+            await wait_until_started(self._context, known_servers)
+            poll, host = await self._poll()
+        notes = [note for note in find_notes(host, poll.time) if note.subject in self._names]
         problems = poll.list_problems(host)
         if not self._stack:
             problems = [problem for problem in problems if _concerns_services(problem, poll)]
-        self._report(problems)
+        self._report(problems, notes)
 
     async def _poll(self) -> tuple[ClusterPoll, HostReport | None]:
         """Poll the cluster, and leave out the services of other commands."""
-        cluster = self._context.cluster
-        status, records, host = await cluster.status_with_sources()
-        with suppress(ExpectedError):
-            host = host or await cluster.host.report(LATE_HOST_S)
+        poll, host = await poll_cluster(self._context)
         if host is not None:
             host = attrs.evolve(host, reloading_services=tuple(self._names.intersection(host.reloading_services)))
-        poll = await complete_poll(self._context, status, records)
         verdicts = [verdict for verdict in poll.verdicts if verdict.service.name in self._names]
         return replace(poll, verdicts=verdicts), host
 
@@ -110,14 +125,14 @@ class _Ending:
                 self._context.out.show(replace(progress, done=False, text=text))
                 return
 
-    def _report(self, problems: Sequence[Problem]) -> None:
+    def _report(self, problems: Sequence[Problem], notes: Sequence[HealthNote]) -> None:
         out = self._context.out
         optional_ports = self._port_wait.optional_ports(problems)
         doubted_names = {problem.subject for problem in problems} | {port.service for port in optional_ports}
         for name, progress in self._last_progress.items():
             if name not in doubted_names:
                 out.show(progress)
-        for text in (*self._port_wait.notes, *map(describe_optional_port, optional_ports), *map(str, problems)):
+        for text in (*self._port_wait.harmless_conflicts, *describe_ports(optional_ports, notes), *map(str, problems)):
             out.show(Note(text))
         if problems or optional_ports:
             out.show(Note(describe_success(self.success, problems, optional_ports)))

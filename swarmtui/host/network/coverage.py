@@ -12,8 +12,8 @@ from itertools import permutations
 from msgspec import Struct
 
 from swarmtui.host.network.references import refers_to
-from swarmtui.host.ports.targets import is_forwarded
 from swarmtui.objects.addresses import slot_ports
+from swarmtui.objects.fixed_ports import is_forwarded
 from swarmtui.objects.networks import CONTAINER_MODE, network_owner
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import ServiceSpec

@@ -138,11 +138,15 @@ class PortForwarder:
             target = await self._forward_to_any(connection, published, visit)
         finally:
             self.counter.end(visit, is_broken=connection.relay.is_broken)
+        if target is None or not target.task.spec.is_container:
+            return
+        if connection.relay.replied.is_set():
+            self._listeners.note_served(target)
+            return
         # An engine drops a caller in the same way as a program that has nothing to say, so ask the kernel which it was.
-        if target is not None and target.task.spec.is_container and not connection.relay.replied.is_set():
-            self._listeners.note_unanswered([target])
-            if connection.relay.was_hung_up_on:
-                await self._listeners.look_again([target])
+        self._listeners.note_unanswered([target])
+        if connection.relay.was_hung_up_on:
+            await self._listeners.look_again([target])
 
     async def _forward_to_any(
         self, connection: ProxiedConnection, published: PortState, visit: Visit

@@ -14,6 +14,7 @@ import errno
 from collections.abc import Callable
 
 import trio
+from msgspec import Struct
 
 from swarmtui.health.ports import describe_unreachable_address
 from swarmtui.host.events import EventRing
@@ -25,9 +26,10 @@ from swarmtui.host.ports.forwarding import PortForwarder
 from swarmtui.host.ports.holder import is_held_by_leaving_task
 from swarmtui.host.ports.listening.watch import ListenerWatch
 from swarmtui.host.ports.state import PortState
-from swarmtui.host.ports.targets import PortTarget, is_forwarded, killed_tasks, started_tasks
+from swarmtui.host.ports.targets import PortTarget, killed_tasks, started_tasks
 from swarmtui.objects.events import EventKind
 from swarmtui.objects.events.data import PortNotice
+from swarmtui.objects.fixed_ports import is_forwarded
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.specs import PortConfig
 from swarmtui.objects.states import PublishMode
@@ -44,6 +46,13 @@ WAIT_REPORT_AFTER_S = 1.0  # a connection that waits for a slot longer than this
 WAIT_REPORT_INTERVAL_S = 60.0
 LISTEN_RETRY_S = 1.0  # the retry delay when the port is in use
 ACCEPT_RETRY_S = 0.1  # the retry delay when the system is out of file descriptors
+
+
+class _RefusingPort(Struct, frozen=True):
+    """A task's own port that turns callers away."""
+
+    port: int
+    reason: str
 
 
 class PublishedPorts:
@@ -86,24 +95,27 @@ class PublishedPorts:
     def _port_report(self, published: PortState) -> PublishedPort:
         targets = self._forwarder.usable_targets(published)
         trouble = published.wait_reason if published.is_listening else published.listen_error
+        refusing = None if trouble else self._find_refusing_port(targets)
         return PublishedPort(
             published.port,
             published.service.name,
             len(targets),
             published.is_listening,
-            trouble or self._why_turning_away(targets),
+            refusing.reason if refusing else trouble,
             published.bind_errno,
             is_killed=self._is_closed(published),
+            refusing_port=refusing.port if refusing else 0,
         )
 
-    def _why_turning_away(self, targets: list[PortTarget]) -> str:
+    def _find_refusing_port(self, targets: list[PortTarget]) -> _RefusingPort | None:
         for target in targets:
             if silent := self._listeners.why_turning_away(target):
                 if silent.unreachable_address:
-                    return describe_unreachable_address(silent)
+                    return _RefusingPort(silent.port, describe_unreachable_address(silent))
                 hint = ", its $PORT" if silent.port == target.task.status.port else ""
-                return f"connections are closed because nothing listens on port {silent.port} of {silent.task}{hint}"
-        return ""
+                reason = f"connections are closed because nothing listens on port {silent.port} of {silent.task}{hint}"
+                return _RefusingPort(silent.port, reason)
+        return None
 
     def _is_closed(self, published: PortState) -> bool:
         """Whether the port should be closed after a kill, so that the kernel refuses new connections.
@@ -130,7 +142,8 @@ class PublishedPorts:
         """Wake the waiting connections, and emit an event for each port that has begun to turn its callers away."""
         self._proxy.wake()
         for port, published in self._published.items():
-            reason = self._why_turning_away(self._forwarder.usable_targets(published))
+            refusing = self._find_refusing_port(self._forwarder.usable_targets(published))
+            reason = refusing.reason if refusing else ""
             if reason and reason != published.why_turning_away:
                 text = f"{published.service.name}: port {port}: {reason}"
                 self._events.emit(EventKind.HOST, text, about=published.service.id, data=PortNotice(port=port))

@@ -7,7 +7,6 @@ from collections.abc import Callable, Collection, Iterable
 from msgspec import Struct
 
 from swarmtui.objects.compose_containers import is_compose_container
-from swarmtui.objects.fixed_ports import is_bound_directly
 from swarmtui.objects.health import fails_health_check, is_unhealthy
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import PortConfig
@@ -41,11 +40,6 @@ class PortTarget(Struct, frozen=True):
         reach it, because it may need its peers to become healthy.
         """
         return self.is_starting and self.task.replaces_healthy
-
-
-def is_forwarded(config: PortConfig) -> bool:
-    """Whether the host process listens on this published port. Otherwise the program or its engine does."""
-    return bool(config.published_port) and config.protocol == "tcp" and not is_bound_directly(config)
 
 
 def select_targets(tasks: Iterable[Task], config: PortConfig) -> list[PortTarget]:

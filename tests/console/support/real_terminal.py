@@ -14,6 +14,7 @@ from contextlib import contextmanager, suppress
 
 import psutil
 import pyte
+import pytest
 
 from tests.support.waiting import wait_for
 from tests.system.cluster.real_cluster import PATIENCE_S, RealCluster, is_alive
@@ -25,6 +26,7 @@ class RealTerminal:
     def __init__(self, descriptor: int, pid: int, columns: int, rows: int) -> None:
         self.pid = pid
         self.bytes_read = 0
+        self.forbidden_texts: tuple[str, ...] = ()  # no screen that is read may show one of these
         self._descriptor = descriptor
         self._screen = pyte.Screen(columns, rows)
         self._stream = pyte.ByteStream(self._screen)
@@ -35,7 +37,10 @@ class RealTerminal:
             while select.select([self._descriptor], [], [], 0.02)[0] and (data := os.read(self._descriptor, 65536)):
                 self.bytes_read += len(data)
                 self._stream.feed(data)
-        return "\n".join(self._screen.display)
+        screen = "\n".join(self._screen.display)
+        if any(text in screen for text in self.forbidden_texts):
+            pytest.fail(f"the screen shows one of {self.forbidden_texts}:\n{screen}")
+        return screen
 
     def modes(self) -> tuple[object, ...]:
         """Return the terminal's settings, such as echo, and the modes that the output so far has switched on."""

@@ -137,8 +137,8 @@ def _patch_scans(patch: pytest.MonkeyPatch) -> None:
     _replace(patch, frozen_tasks, "is_stopped", lambda pid, **_: False)
     _replace(patch, sock_diag, "connections", list)
     _replace(patch, listeners, "find_own_sockets", _find_own_sockets)
-    _replace(patch, port_holders, "find_port_conflict", _find_port_conflict)
-    _replace(patch, listeners, "may_listen_anywhere", _may_listen_anywhere)
+    _replace(patch, port_holders, "describe_other_holder", _describe_other_holder)
+    _replace(patch, listeners, "may_listen_unseen", lambda task_pid: False)
     patch.setattr(psutil, "process_iter", lambda *_: iter(()))
 
 
@@ -153,16 +153,9 @@ def _find_own_sockets(task_pids) -> dict[int, listeners.OwnSockets]:
     return {pid: listeners.OwnSockets(frozenset([pid])) for pid in task_pids}
 
 
-def _find_port_conflict(port: int, task_pid: int) -> port_holders.PortConflict | None:
-    holders = DIALLER.get().holders()
-    if port not in holders or holders[port].pid == task_pid:
-        return None
-    other_ports = tuple(number for number, process in holders.items() if process.pid == task_pid)
-    return port_holders.PortConflict(holders[port].name, other_ports)
-
-
-def _may_listen_anywhere(task_pid: int) -> bool:
-    return any(process.pid == task_pid for process in DIALLER.get().holders().values())
+def _describe_other_holder(port: int, task_pid: int) -> str:
+    holder = DIALLER.get().holders().get(port)
+    return "" if holder is None or holder.pid == task_pid else holder.name
 
 
 def _patch_tls(patch: pytest.MonkeyPatch) -> None:

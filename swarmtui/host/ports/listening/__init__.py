@@ -6,5 +6,5 @@ container_sockets   reads the sockets of a container
 port_facts          sums up the sockets of one port
 last_resort         test connections, for a task whose sockets cannot be read
 
-`health.port_history` holds the facts, and `health.port_verdict` judges them.
+`health.port_memory` turns the facts into a verdict and notes.
 """

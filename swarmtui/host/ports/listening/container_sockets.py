@@ -13,10 +13,11 @@ from contextlib import aclosing, suppress
 from pathlib import Path
 
 import trio
+from msgspec.structs import replace
 
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 from swarmtui.engine.leftovers import node_engines
-from swarmtui.health.port_history import TaskFacts
+from swarmtui.health.port_history import Ipv6Listener, TaskFacts
 from swarmtui.host.ports.listening.port_facts import sum_up_port
 from swarmtui.platforms import proc_net
 from swarmtui.platforms.containers import container_of_process
@@ -91,7 +92,9 @@ class ContainerSockets:
             self._pid = 0  # it has stopped, and `docker restart` gives it another process
             self._counters = None
             return TaskFacts()
-        self._facts = self._sum_up(await run_in_thread(proc_net.read_sockets, self._pid, counters.used_tables))
+        sockets = await run_in_thread(proc_net.read_sockets, self._pid, counters.used_tables)
+        # Count again, so that a caller that was refused just before a listener opened is not held against it.
+        self._facts = self._sum_up(sockets, proc_net.read_counters(self._pid))
         self._counters = counters
         self._read_at = now
         return self._facts
@@ -112,8 +115,20 @@ class ContainerSockets:
         self._read_at = trio.current_time()
         return self._sum_up(proc_net.parse_sockets(map(str.split, text.splitlines())))
 
-    def _sum_up(self, sockets: Sequence[Socket]) -> TaskFacts:
-        return TaskFacts({port: sum_up_port(port, sockets, _can_engine_reach) for port in self._ports})
+    def _sum_up(self, sockets: Sequence[Socket], counters: proc_net.Counters | None = None) -> TaskFacts:
+        listeners = [socket for socket in sockets if socket.is_listening and _can_engine_reach(socket.address)]
+        ports = {}
+        for port in self._ports:
+            ipv6_listener = _find_ipv6_listener(port, listeners, counters) if counters else None
+            ports[port] = replace(sum_up_port(port, sockets, _can_engine_reach), ipv6_listener=ipv6_listener)
+        return TaskFacts(ports, has_other_listener=any(listener.port not in ports for listener in listeners))
+
+
+def _find_ipv6_listener(port: int, listeners: Sequence[Socket], counters: proc_net.Counters) -> Ipv6Listener | None:
+    at_port = [listener for listener in listeners if listener.port == port]
+    if {listener.address for listener in at_port} != {"::"}:
+        return None
+    return Ipv6Listener(max(listener.inode for listener in at_port), counters.passive_opens, counters.sent_resets)
 
 
 def _can_engine_reach(address: str) -> bool:

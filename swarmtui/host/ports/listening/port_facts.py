@@ -20,6 +20,6 @@ def sum_up_port(port: int, sockets: Iterable[Socket], is_reachable: Callable[[st
     return PortFacts(
         address=min((listener.address for listener in reachable or listeners), default=""),
         is_reachable=bool(reachable),
-        has_connection=any(is_reachable(socket.address) for socket in accepted),
+        connections=sum(is_reachable(socket.address) for socket in accepted),
         waiting_callers=frozenset(socket.remote for socket in connections if has_queue and not socket.inode),
     )

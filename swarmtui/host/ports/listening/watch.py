@@ -7,6 +7,7 @@ the engine's exec is slow, so it is made only when something waits for the answe
 from __future__ import annotations
 
 import math
+import time
 from collections.abc import Callable, Container, Iterable
 from functools import partial
 from pathlib import Path
@@ -15,7 +16,8 @@ import trio
 from msgspec import Struct, field
 
 from swarmtui.health.port_history import TaskFacts, TaskHistory
-from swarmtui.health.port_verdict import NO_ALARM, PortVerdict, judge_ports, summarize_ports
+from swarmtui.health.port_memory import PortMemory, TaskJudge
+from swarmtui.health.port_verdict import NO_ALARM
 from swarmtui.health.ports import declared_ports, must_listen
 from swarmtui.host.feed import ManagerView
 from swarmtui.host.looks import RECENT_S, Looks
@@ -23,47 +25,47 @@ from swarmtui.host.ports.listening import last_resort
 from swarmtui.host.ports.listening.container_sockets import ContainerSockets
 from swarmtui.host.ports.listening.process_sockets import ProcessSockets
 from swarmtui.host.ports.targets import PortTarget, is_running_but_not_healthy, is_usable
+from swarmtui.objects.addresses import slot_port
 from swarmtui.objects.health import is_paused
 from swarmtui.objects.records import Task
 from swarmtui.objects.slots.lifecycle import is_running
 from swarmtui.platforms import sock_diag
 from swarmtui.util.notifier import Notifier
 from swarmtui.util.threads import run_in_thread
-from swarmtui.wire.host_calls import Power, SilentPort, TaskPorts
+from swarmtui.wire.host_calls import PortNote, Power, SilentPort, TaskPorts
 
 LOOK_INTERVAL_S = 2.0
 PORTABLE_LOOK_INTERVAL_S = 10.0  # without `sock_diag`, each look scans all processes
 NEW_CONTAINER_INTERVAL_S = 0.1  # until it listens
 TASK_BATCH_S = 0.02  # changes of tasks within this time are handled together
-
-_Program = tuple[object, ...]  # what a task's successors have in common with it, unless their command or ports change
+REPORTED_AGE_MAX_S = 5.0  # of a container's tables in a report, while its counters show no change
+EXEC_NOTE_S = 30.0  # a note starts no exec, so nothing would show that its port is back. It expires instead.
 
 
 class _Watched(Struct):
-    history: TaskHistory
+    judge: TaskJudge
+    reported_at: float  # when its node last reported its state, on trio's clock
     looks: Looks
     container: ContainerSockets | None = None
     scope: trio.CancelScope = field(default_factory=trio.CancelScope)  # of a container's looks
-    verdict: PortVerdict = NO_ALARM
-    summary: TaskPorts | None = None
     is_doubted: bool = False  # a caller was dropped or held, and no look has followed yet
     test: trio.CancelScope | None = None  # of the last resort, once it has begun; cancelled when it is over
 
     @property
-    def program(self) -> _Program:
-        task = self.history.task
-        return task.service_id, task.spec.container_spec.args, task.ports
+    def history(self) -> TaskHistory:
+        return self.judge.history
+
+    @property
+    def notes(self) -> tuple[PortNote, ...]:
+        has_expired = self.needs_exec and trio.current_time() >= self.history.looked_at + EXEC_NOTE_S
+        return () if has_expired else self.judge.notes
 
     @property
     def is_settled(self) -> bool:
         """Whether nothing is wrong, and it is not expected to open a port."""
-        is_awaited = is_running(self.history.task) and (self.summary is None or self.summary.is_awaited)
+        is_awaited = is_running(self.history.task) and (self.judge.summary is None or self.judge.summary.is_awaited)
         may_have_turned_away = any(port.turned_away_at > self.history.looked_at for port in self.history.declared)
-        return self.verdict == NO_ALARM and not is_awaited and not may_have_turned_away
-
-    @property
-    def is_recent(self) -> bool:
-        return trio.current_time() < self.history.looked_at + RECENT_S
+        return self.judge.verdict == NO_ALARM and not is_awaited and not may_have_turned_away
 
     @property
     def needs_exec(self) -> bool:
@@ -75,12 +77,22 @@ class _Watched(Struct):
 
 
 class ListenerWatch:
-    """`directory` is the cluster's. `view` returns the known tasks, and `power` a node's state."""
+    """`directory` is the cluster's. `view` returns the known tasks, and `power` a node's state.
 
-    def __init__(self, directory: Path, view: Callable[[], ManagerView], power: Callable[[str], Power | None]) -> None:
+    `node_started_at` returns when a node's present process began, on trio's clock.
+    """
+
+    def __init__(
+        self,
+        directory: Path,
+        view: Callable[[], ManagerView],
+        power: Callable[[str], Power | None],
+        node_started_at: Callable[[str], float] = lambda node_id: -math.inf,
+    ) -> None:
         self._directory = directory
         self._view = view
         self._power = power
+        self._node_started_at = node_started_at
         self._nursery: trio.Nursery | None = None
         self._on_verdict: Callable[[], None] = lambda: None
         self._watched: dict[str, _Watched] = {}  # by task ID
@@ -88,9 +100,7 @@ class ListenerWatch:
         self._has_new_records = True
         self._processes = ProcessSockets()
         self._process_looks = Looks()
-        self._programs_that_listened: set[_Program] = set()
-        # The port that the next task of each must open, or 0 for any. It includes those that have no task at present.
-        self._silent_programs: dict[_Program, int] = {}
+        self._memories: dict[str, PortMemory] = {}  # by service ID
 
     # ------------------------------------------------------------------------------------------------------------ tasks
 
@@ -123,28 +133,41 @@ class ListenerWatch:
             ended = self._watched.pop(task_id)
             ended.scope.cancel()
             ended.end_test()
+            ended.judge.notebook.close_all(trio.current_time(), time.time())
+        self._update_memories()
         for task in tasks.values():
-            if task.id in self._watched:
-                self._watched[task.id].history.update(task, trio.current_time())
+            if watched := self._watched.get(task.id):
+                if task.status.timestamp != watched.history.task.status.timestamp:
+                    watched.reported_at = _reported_at(task)
+                watched.history.update(task, trio.current_time())
             elif declared_ports(task):
                 self._watched[task.id] = self._begin_watching(task, self._nursery)
 
+    def _update_memories(self) -> None:
+        for service_id, memory in list(self._memories.items()):
+            service = self._view().services.get(service_id)
+            if service is None or not (service.spec.endpoint_spec.ports or slot_port(service.spec.task_template, 1)):
+                del self._memories[service_id]
+            elif service.stopped:
+                memory.note_stopped()
+
     def _begin_watching(self, task: Task, nursery: trio.Nursery) -> _Watched:
-        history = TaskHistory(task, trio.current_time())
+        memory = self._memories.setdefault(task.service_id, PortMemory())
+        judge = memory.begin_task(task, trio.current_time(), time.time())
         if task.spec.is_container:
-            container = ContainerSockets(self._directory, task.status.container_id, list(history.ports))
-            watched = _Watched(history, Looks(), container)
+            container = ContainerSockets(self._directory, task.status.container_id, declared_ports(task))
+            watched = _Watched(judge, _reported_at(task), Looks(), container)
             nursery.start_soon(self._follow_container, watched, container)
         else:
-            watched = _Watched(history, self._process_looks)
+            watched = _Watched(judge, _reported_at(task), self._process_looks)
             self._process_looks.request()
-        history.follows_silent_task = watched.program in self._silent_programs
-        history.inherited_port = self._silent_programs.get(watched.program, 0)
         return watched
 
     def _is_active(self, watched: _Watched) -> bool:
         """Whether the task can answer. If the user has paused it, or its node is down, that is the problem."""
         task = watched.history.task
+        if watched.reported_at < self._node_started_at(task.node_id):
+            return False  # it died with its node, but its record says so only once there is a quorum
         return is_usable(self._power(task.node_id)) and not is_paused(task)
 
     # ------------------------------------------------------------------------------------------------------------ looks
@@ -164,7 +187,9 @@ class ListenerWatch:
             await watched.looks.run(partial(self._look_at_container, watched, container))
 
     async def _look_at_container(self, watched: _Watched, container: ContainerSockets, is_requested: bool) -> float:
-        age_max_s = RECENT_S if watched.is_doubted or not watched.is_settled else math.inf
+        age_max_s = REPORTED_AGE_MAX_S if is_requested else math.inf
+        if watched.is_doubted or not watched.is_settled or watched.judge.notebook.has_outage:
+            age_max_s = RECENT_S
         facts = await container.read(may_exec=is_requested, age_max_s=age_max_s)
         if container.is_unreadable:
             facts = self._use_last_resort(watched)
@@ -172,7 +197,7 @@ class ListenerWatch:
             self._observe(watched, facts)
         if container.needs_exec:
             return math.inf
-        is_awaited = is_running(watched.history.task) and watched.summary and watched.summary.is_awaited
+        is_awaited = is_running(watched.history.task) and watched.judge.summary and watched.judge.summary.is_awaited
         return NEW_CONTAINER_INTERVAL_S if is_awaited else LOOK_INTERVAL_S
 
     def _use_last_resort(self, watched: _Watched) -> TaskFacts | None:
@@ -189,25 +214,10 @@ class ListenerWatch:
         return TaskFacts() if watched.test and not watched.test.cancel_called else None
 
     def _observe(self, watched: _Watched, facts: TaskFacts | None) -> None:
-        history = watched.history
-        history.observe(facts, trio.current_time())
         watched.is_doubted = False
-        if any(port.is_open for port in history.declared):
-            self._programs_that_listened.add(watched.program)
-        history.program_has_listened = watched.program in self._programs_that_listened
-        self._judge(watched)
-
-    def _judge(self, watched: _Watched) -> None:
-        is_judged = self._is_active(watched) and watched.history.task.id in self._watched
-        verdict = judge_ports(watched.history) if is_judged else NO_ALARM
-        if verdict.silent and not verdict.silent.holder:
-            self._silent_programs[watched.program] = watched.history.port_for_successor
-        elif is_judged and is_running(watched.history.task):
-            self._silent_programs.pop(watched.program, None)
-        summary = summarize_ports(watched.history)
-        if verdict != watched.verdict or summary != watched.summary:
-            watched.verdict = verdict
-            watched.summary = summary
+        if watched.history.task.id not in self._watched:  # it has ended during the look
+            return
+        if watched.judge.observe(facts, trio.current_time(), time.time(), is_active=self._is_active(watched)):
             self._on_verdict()
 
     # ------------------------------------------------------------------------------------------------------- the report
@@ -227,25 +237,31 @@ class ListenerWatch:
         return filter(self._is_active, self._watched.values())
 
     def task_ports(self) -> tuple[TaskPorts, ...]:
-        return tuple(watched.summary for watched in self._watched.values() if watched.summary)
+        return tuple(watched.judge.summary for watched in self._watched.values() if watched.judge.summary)
 
     def silent_ports(self, frozen_ids: Container[str] = ()) -> tuple[SilentPort, ...]:
         """Return the first port of each service that does not answer, unless the task is known to be frozen."""
         by_service: dict[str, SilentPort] = {}
         for watched in self._active():
-            silent = watched.verdict.silent
+            silent = watched.judge.verdict.silent
             if silent and watched.history.task.id not in frozen_ids:
                 by_service.setdefault(silent.service, silent)
         return tuple(by_service.values())
 
+    def notes(self, frozen_ids: Container[str] = ()) -> tuple[PortNote, ...]:
+        unfrozen = (watched for watched in self._active() if watched.history.task.id not in frozen_ids)
+        return tuple(note for watched in unfrozen for note in watched.notes)
+
     def undecided_services(self) -> set[str]:
         """Name the services of which it will soon be known whether they answer."""
-        undecided = (watched for watched in self._active() if watched.verdict.is_undecided or _is_outdated(watched))
+        undecided = (
+            watched for watched in self._active() if watched.judge.verdict.is_undecided or _is_outdated(watched)
+        )
         return {watched.history.task.service_name for watched in undecided}
 
     def why_turning_away(self, target: PortTarget) -> SilentPort | None:
         watched = self._watched.get(target.task.id)
-        ports = watched.verdict.turning_away if watched else ()
+        ports = watched.judge.verdict.turning_away if watched and self._is_active(watched) else ()
         return next((silent for silent in ports if silent.port == target.program_port), None)
 
     # ------------------------------------------------------------------------------------------------------- forwarding
@@ -264,9 +280,17 @@ class ListenerWatch:
         if has_looked:
             await self.look_again(unready)
         for watched in map(self._find, unready):
-            if watched and not watched.is_recent:
+            if watched and not watched.looks.is_recent:
                 watched.looks.request()
-        return [target for target in targets if self._is_ready(target, has_looked=has_looked)]
+        ready = [target for target in targets if self._is_ready(target, has_looked=has_looked)]
+        return ready or list(filter(self._may_forward_by_nat, targets))
+
+    def _may_forward_by_nat(self, target: PortTarget) -> bool:
+        watched = self._find(target)
+        memory = self._memories.get(target.task.service_id)
+        if watched is None or memory is None or memory.has_listened_on(target.program_port):
+            return False
+        return watched.judge.may_forward_by_nat
 
     def _is_ready(self, target: PortTarget, *, has_looked: bool = False) -> bool:
         """A closed port of a process refuses a connection, which does no harm. An engine accepts and then drops it."""
@@ -280,13 +304,13 @@ class ListenerWatch:
             return True
         port = watched.history.ports[target.program_port]
         if port.was_reachable:
-            return port.is_listening and (has_looked or not watched.is_doubted)
-        return port.is_listening or _has_passed_check(task)
+            return port.may_accept and (has_looked or not watched.is_doubted)
+        return port.may_accept or _has_passed_check(task)
 
     def is_known_closed(self, target: PortTarget) -> bool:
         """Whether the target is a container that had no listener on its port at the last look."""
         watched = self._find(target) if target.task.spec.is_container else None
-        if watched is None or watched.summary is None or watched.history.is_unknown:
+        if watched is None or watched.judge.summary is None or watched.history.is_unknown:
             return False
         return not watched.history.ports[target.program_port].is_listening
 
@@ -299,7 +323,13 @@ class ListenerWatch:
         if watched := self._find(target):
             port = watched.history.ports[target.program_port]
             port.replies_without_listener = not port.was_reachable
+            port.note_served()
             watched.looks.request()
+
+    def note_served(self, target: PortTarget) -> None:
+        """Record that a connection has ended on which the port had replied."""
+        if watched := self._find(target):
+            watched.history.ports[target.program_port].note_served()
 
     def note_unanswered(self, targets: Iterable[PortTarget]) -> None:
         """Record that a caller got nothing from these targets. The next look tells whether it was turned away."""
@@ -333,9 +363,14 @@ def _is_outdated(watched: _Watched) -> bool:
         return True
     if watched.is_settled:
         return False
-    if watched.summary is None and watched.history.follows_silent_task:
+    if watched.judge.summary is None and watched.history.inherited_alarm:
         return True
-    return watched.needs_exec and not watched.is_recent
+    return watched.needs_exec and not watched.looks.is_recent
+
+
+def _reported_at(task: Task) -> float:
+    """Convert the time of a new status to trio's clock, so that a later jump of the wall clock does not matter."""
+    return trio.current_time() - (time.time() - task.status.timestamp)
 
 
 def _has_program(task: Task) -> bool:

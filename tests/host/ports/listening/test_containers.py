@@ -2,18 +2,19 @@
 
 from contextlib import asynccontextmanager
 
+import attrs
 import pytest
 import trio
 
 from swarmtui.engine.leftovers import ENGINE_NAME
-from swarmtui.health import port_history, port_verdict
+from swarmtui.health import port_history, port_memory, port_notebook, port_verdict
 from swarmtui.host.ports import forwarding
-from swarmtui.host.ports.listening import container_sockets, last_resort
+from swarmtui.host.ports.listening import container_sockets, last_resort, watch
 from swarmtui.objects.records import Task, TaskStatus
 from swarmtui.objects.specs import PortConfig
 from swarmtui.objects.states import TaskState
 from tests.host.published import COMPOSE, named, published_service
-from tests.support.ports import free_port
+from tests.support.ports import free_port, needs_ipv6
 from tests.support.real_engine.container_engine import IMAGE
 
 pytestmark = [pytest.mark.slow, pytest.mark.cluster]
@@ -33,11 +34,13 @@ def each_source(request, monkeypatch):
 class Container:
     """A task of `web` that listens on nothing until it is told to."""
 
-    def __init__(self, engine, web, slot, *, state=TaskState.RUNNING, health="", local_port=0, name="api"):
+    def __init__(
+        self, engine, web, slot, *, state=TaskState.RUNNING, health="", local_port=0, name="api", flags=(), spec=COMPOSE
+    ):
         self._engine = engine
         self._slot = slot
         port = free_port()
-        started = engine.docker("run", "-d", "-p", f"127.0.0.1:{port}:80", IMAGE, "sleep", "600")
+        started = engine.docker("run", "-d", *flags, "-p", f"127.0.0.1:{port}:80", IMAGE, "sleep", "600")
         self._id = started.stdout.decode().strip()
         port = local_port or port
         web.view.tasks[f"t{slot}"] = Task(
@@ -46,7 +49,7 @@ class Container:
             service_name=name,
             slot=slot,
             node_id="N1",
-            spec=COMPOSE,
+            spec=spec,
             ports=(PortConfig(web.port, 80),),
             status=TaskStatus(state, port=port, ports=(PortConfig(port, 80),), container_id=self._id, health=health),
         )
@@ -154,6 +157,44 @@ async def test_a_port_that_replies_without_a_listener_counts_as_open(engine, tmp
         assert await web.get() == b"behind NAT"
         monkeypatch.setattr(forwarding, "TARGET_TIMEOUT_S", 3600)
         assert await web.get() == b"behind NAT"
+
+
+async def test_the_first_caller_of_a_gateway_does_not_wait(engine, tmp_path, monkeypatch):
+    monkeypatch.setattr(forwarding, "TARGET_TIMEOUT_S", 3600)
+    monkeypatch.setattr(port_memory, "LISTEN_TIMEOUT_S", 0)
+    program = attrs.evolve(COMPOSE.container_spec, engine_options={"HostConfig.CapAdd": ["CAP_NET_ADMIN"]})
+    spec = attrs.evolve(COMPOSE, container_spec=program)
+    async with service_on(engine, tmp_path) as web:
+        await web.task(1, named(b"behind NAT"))
+        Container(engine, web, 1, local_port=web.view.tasks.pop("t1").status.port, spec=spec).run("httpd -p 8080")
+        with trio.fail_after(PATIENCE_S):
+            assert await web.get() == b"behind NAT"
+
+
+@needs_ipv6
+async def test_a_listener_that_accepts_only_ipv6_is_reported(engine, tmp_path, monkeypatch):
+    monkeypatch.setattr(port_verdict, "RELOAD_S", 0)
+    async with service_on(engine, tmp_path) as web:
+        container = Container(engine, web, 1, flags=["--sysctl=net.ipv6.bindv6only=1"])
+        container.run("httpd -p [::]:80")
+        with trio.fail_after(PATIENCE_S):
+            while "listens only on [::]:80" not in web.published(web.port).trouble:
+                assert await web.get() == b""
+                await web.listeners.refresh()
+        container.run("httpd -p 0.0.0.0:80")
+        assert (await web.get(b"GET / HTTP/1.0\r\n\r\n")).startswith(b"HTTP")
+        await report_until(web, lambda: not web.published(web.port).trouble)
+
+
+async def test_a_note_expires_if_only_an_exec_could_confirm_it(engine, tmp_path, monkeypatch, no_time_to_listen):
+    hide_processes(monkeypatch)
+    monkeypatch.setattr(port_notebook, "RELOAD_S", 0)
+    async with service_on(engine, tmp_path) as web:
+        Container(engine, web, 1).run("httpd -p 127.0.0.1:80")
+        await report_until(web, web.listeners.notes)
+        assert web.listeners.notes()[0].unreachable_address == "127.0.0.1"
+        monkeypatch.setattr(watch, "EXEC_NOTE_S", 0)
+        assert not web.listeners.notes()
 
 
 @pytest.fixture

@@ -1,5 +1,6 @@
 """The facts about a real process's ports, read from the kernel and in the portable way."""
 
+import itertools
 import socket
 import subprocess
 from contextlib import contextmanager
@@ -7,7 +8,7 @@ from contextlib import contextmanager
 import pytest
 
 from swarmtui.health.port_history import PortFacts, TaskHistory
-from swarmtui.host.ports.listening.process_sockets import ProcessSockets
+from swarmtui.host.ports.listening.process_sockets import SEARCH_INTERVAL_S, ProcessSockets
 from swarmtui.objects.records import Task, TaskStatus
 from swarmtui.objects.specs import ContainerSpec, PortConfig, TaskSpec
 from swarmtui.objects.states import TaskState
@@ -46,10 +47,12 @@ def task_with(*sockets, published=0, procfile_port=0):
         )
         history = TaskHistory(task, 0)
         reader = ProcessSockets()
+        times = itertools.count(step=SEARCH_INTERVAL_S)
 
         def look():
-            (facts,) = reader.read([history], 0)
-            history.observe(facts, 0)
+            now = next(times)
+            (facts,) = reader.read([history], now)
+            history.observe(facts, now)
             return {number: port.facts for number, port in history.ports.items() if port.facts != PortFacts()}
 
         yield look
@@ -66,7 +69,7 @@ def test_a_debuggers_session_is_seen_without_its_listener(each_source, listener)
     with socket.create_connection(("127.0.0.1", port)), listener.accept()[0] as session:
         listener.close()
         with task_with(session, published=port) as look:
-            assert look() == {port: PortFacts(has_connection=True)}
+            assert look() == {port: PortFacts(connections=1)}
 
 
 @needs_sock_diag
@@ -81,11 +84,19 @@ def test_a_caller_waits_until_it_is_accepted_even_if_it_has_given_up(listener):
         assert not look()[port].waiting_callers
 
 
-@needs_sock_diag
-def test_another_programs_listener_is_not_the_tasks(listener):
+def test_another_programs_listener_is_not_the_tasks(each_source, listener):
     _, port = listener.getsockname()
     with task_with(published=port) as look:
         assert look()[port].holder
         assert not look()[port].is_reachable
         listener.close()
         assert look() == {}
+
+
+def test_a_line_that_serves_its_assigned_port_is_seen_to_open_another(each_source, listener):
+    _, port = listener.getsockname()
+    with socket.socket() as second, task_with(listener, second, procfile_port=port) as look:
+        assert look().keys() == {port}
+        second.bind(("127.0.0.1", 0))
+        second.listen()
+        assert look().keys() == {port, second.getsockname()[1]}

@@ -7,6 +7,7 @@ from tests.system.cluster.teaching.student import Student
 
 pytestmark = pytest.mark.cluster
 
+PORT_ALARMS = ("NOT ANSWERING", "nothing is listening")  # each running task of the tour listens
 CLAIMS = {
     r"(n\d) won the election": ["{0} leads", "✗ n1 .*killed"],
     "n5 still votes": ["drained"],
@@ -21,6 +22,7 @@ CLAIMS = {
 @pytest.mark.slow
 def test_the_tour_starts_by_itself_and_continues_by_hand(cluster):
     with on_terminal(cluster, "demo", 80, 24) as terminal:
+        terminal.forbidden_texts = PORT_ALARMS
         terminal.type("", "take over")
         terminal.type("", "put colour=blue: acknowledged")
         terminal.type("K", "PgDn")
@@ -34,6 +36,7 @@ def test_the_tour_starts_by_itself_and_continues_by_hand(cluster):
 @pytest.mark.timeout(400)
 def test_a_looping_tour_plays_twice(cluster):
     with on_terminal(cluster, "demo --loop", 80, 24) as terminal:
+        terminal.forbidden_texts = PORT_ALARMS
         for place in [*(f"step {number}/" for number in range(1, 12)), "No acknowledged write was lost"] * 2:
             terminal.type("", place)
         terminal.type("q", "deleted the tour's cluster")

@@ -21,6 +21,7 @@ OTHER_PORT = 5173
 ASSIGNED_PORT = -1  # stands for each task's own `$PORT`
 BIND_ATTEMPTS = 5  # a second apart, as gunicorn makes them
 SETTLED_S = 40.0
+CHECK_INTERVAL_S = 0.2
 CONSOLE_START_S = 1.0
 CONSOLE_DELAY_S = 3.0  # longer than an open console's pause between two polls of the host
 
@@ -96,10 +97,22 @@ class Observer:
 
     @asynccontextmanager
     async def watching_console(self) -> AsyncIterator[None]:
-        """Keep one console open. Otherwise each check opens its own."""
-        async with open_console(self._world) as self._console_headline:
+        """Keep one console open, and check each of its states. Otherwise each check opens its own."""
+        async with open_console(self._world) as self._console_headline, trio.open_nursery() as nursery:
+            nursery.start_soon(self._forbid_false_alarms, self._console_headline)
             yield
+            nursery.cancel_scope.cancel()
         self._console_headline = None
+
+    async def _forbid_false_alarms(self, headline: Callable[[], str]) -> None:
+        all_listen_since = trio.current_time()
+        while True:
+            if not all(map(self._is_listening, self._world.running(self._service))):
+                all_listen_since = trio.current_time()
+            elif trio.current_time() > all_listen_since + CONSOLE_DELAY_S:
+                assert "NOT ANSWERING" not in headline(), "every running task listens"
+                assert not self._world.hosts[self._world.cluster_directory].host.report().silent_ports
+            await trio.sleep(CHECK_INTERVAL_S)
 
     async def _read_console(self) -> str:
         if self._console_headline is not None:

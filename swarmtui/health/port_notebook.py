@@ -1,0 +1,100 @@
+"""Finds the ports of a task that have closed, or that listen only where their callers cannot reach them.
+
+One rule serves all tasks, whatever their names and the order of their ports. It covers the declared ports, and those
+below the ephemeral range that a Procfile's line chose itself and kept. `notes` words the result for users.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from msgspec import Struct
+
+from swarmtui.health.port_history import EPHEMERAL_PORT_MIN, OWN_PORT_STAYS_S, PortHistory, TaskHistory
+from swarmtui.health.ports import RELOAD_S
+from swarmtui.objects.slots.lifecycle import is_running
+from swarmtui.wire.host_calls import PortNote
+
+
+class _Outage(Struct, frozen=True):
+    since: float  # in monotonic seconds
+    since_epoch: float
+    unreachable_address: str = ""  # "" if there is no listener
+
+
+class PortNotebook:
+    """The ports that have had a listener, in the task of `history` or an earlier one.
+
+    Each `now` is in monotonic seconds, and each `wall` is the same moment in seconds since the epoch.
+    """
+
+    def __init__(self, history: TaskHistory) -> None:
+        self._history = history
+        self._declared = {port.number for port in history.declared}
+        self._outages: dict[int, _Outage | None] = {}  # by port; None while it listens
+
+    def inherit(self, earlier: PortNotebook, now: float, wall: float) -> None:
+        """Take over the ports that are still declared, and those that the line chose in the same slot."""
+        is_same_slot = earlier._history.task.name == self._history.task.name
+        for number, outage in earlier._outages.items():
+            if number in self._declared or (is_same_slot and number not in earlier._declared):
+                self._outages[number] = outage
+        self.close_all(now, wall)
+
+    def close_all(self, now: float, wall: float) -> None:
+        for number in self._outages:
+            self._record_outage(number, _Outage(now, wall))
+
+    def has_listened_on(self, number: int) -> bool:
+        return number in self._outages
+
+    @property
+    def has_outage(self) -> bool:
+        return any(self._outages.values())
+
+    def update(self, wall: float) -> None:
+        """Record the history's last look."""
+        history = self._history
+        for port in history.declared:
+            if port.facts.address or port.facts.connections:
+                self._outages.setdefault(port.number, None)
+        for port in self._new_own_ports():
+            if history.looked_at >= port.listening_since + OWN_PORT_STAYS_S:
+                for number in self._replaced_by(port):
+                    del self._outages[number]
+                self._outages[port.number] = None
+        for port in map(self._port, self._outages):
+            if port.is_listening:
+                self._outages[port.number] = None
+            else:
+                self._record_outage(port.number, _Outage(history.looked_at, wall, port.facts.address))
+
+    def notes(self) -> Iterator[PortNote]:
+        history = self._history
+        task = history.task
+        if history.is_new or history.is_unknown or task.job_iteration or not is_running(task):
+            return
+        replaced = {number for port in self._new_own_ports() for number in self._replaced_by(port)}
+        for number, outage in self._outages.items():
+            if outage and number not in replaced and history.looked_at >= outage.since + RELOAD_S:
+                connections = self._port(number).facts.connections
+                yield PortNote(task.service_name, number, outage.since_epoch, outage.unreachable_address, connections)
+
+    def _port(self, number: int) -> PortHistory:
+        return self._history.ports.get(number) or PortHistory(number)
+
+    def _record_outage(self, number: int, outage: _Outage) -> None:
+        current = self._outages[number]
+        if current is None or current.unreachable_address != outage.unreachable_address:
+            self._outages[number] = outage
+
+    def _new_own_ports(self) -> list[PortHistory]:
+        listening = (port for port in self._history.own_ports if port.is_listening)
+        return [port for port in listening if port.number < EPHEMERAL_PORT_MIN and port.number not in self._outages]
+
+    def _replaced_by(self, new_port: PortHistory) -> list[int]:
+        """Return the line's own ports that were closed when it opened the new one, to which it has probably moved."""
+        closed = (
+            number for number, outage in self._outages.items() if outage and outage.since <= new_port.listening_since
+        )
+        return [number for number in closed if number not in self._declared]
