@@ -19,6 +19,7 @@ from swarmtui.console.model.swarm_assessment import SwarmAssessment
 from swarmtui.console.swarm_app import SwarmApp
 from swarmtui.console.terminal.screen_files import screen_text
 from swarmtui.docker_swarm.client import DockerSwarm
+from swarmtui.health import stalled_update
 from swarmtui.objects.records import Node, NodeStatus
 from swarmtui.objects.specs import NodeSpec
 from swarmtui.objects.states import NodeState
@@ -432,3 +433,18 @@ def test_a_console_a_recording_and_logs_outlast_each_real_manager(tmp_path):
     assert "instead of n1" in events
     for name in ("n1", "n2", "n3"):
         assert re.search(f"manager {name} is unreachable.*manager {name} is reachable", events, re.DOTALL), events
+
+
+@pytest.mark.slow
+def test_an_update_stalls_by_time_alone_and_a_rejoined_manager_counts_once(console, fake_swarm, monkeypatch):
+    async def scene(screen):
+        fake_swarm.stall_update("shop_web", "n4")
+        assert "STALLED" not in await screen.shows("n4 is down", "updating 1/4")
+        monkeypatch.setattr(stalled_update, "STALLED_AFTER_S", 0)
+        await screen.shows("UPDATE STALLED", "the update has stalled")
+        with fake_swarm.changed:
+            address = fake_swarm.find("nodes", "n3")["ManagerStatus"]["Addr"]
+            fake_swarm.add_node("n3", "manager")["ManagerStatus"]["Addr"] = address
+        await screen.shows("3 of 4")
+
+    console(scene)
