@@ -269,6 +269,20 @@ def test_S34_disturbed_installation_leaves_no_gap(disturb, seed):
         assert script.core("n3").applied == script.core("n1").applied >= 6
 
 
+def test_a_transfer_that_pauses_during_a_compaction_needs_no_second_snapshot():
+    for steps in range(TRANSFER_STEPS):
+        script = transfer_under_way(steps)
+        outgoing = script.core("n1").progress["n3"].outgoing
+        if outgoing is None:
+            break
+        script.run("drop n3>n1")  # a reply that is on its way could end the transfer
+        for command in ("cut n1>n3 n3>n1", "live 0.6", "snapshot n1", "live 0.3", "uncut n1>n3 n3>n1", "live 1.0"):
+            script.run(command)
+        assert script.core("n3").snapshot == outgoing.mark != script.core("n1").snapshot
+        assert script.machines["n3"].state() == script.machines["n1"].state()
+    assert steps >= 3 * len(STEPS), "it has paused at each chunk"
+
+
 def no_gap(script: Script) -> None:
     core, disk = script.core("n3"), script.disks["n3"]
     snapshot = core.snapshot.index if core.snapshot is not None else 0
