@@ -124,3 +124,12 @@ def test_two_choices_that_arrive_together_close_a_menu_once():
         assert isinstance(app.screen, LabScreen)
 
     drive(Script(), user)
+
+
+def test_the_leaders_card_counts_a_vote_that_arrives_after_the_majority():
+    async def user(app, pilot):
+        await pilot.press(*["pagedown"] * 7)
+        assert screen_text(app).count("voted n5") == 3
+        assert "won 4 of 5 votes" in screen_text(app)
+
+    drive(find_script("figure-8", Path()), user, size=(140, 36))
