@@ -68,6 +68,7 @@ MAIN_SCREEN_ACTIONS = frozenset(
         "dev_key", "custom_key", "submit", "pace", "partition", "show_pane", "show_details", "toggle_hold", "filter",
         "show_output", "show_all", "command", "escape", "step_to_event", "to_landmark", "go_to_time", "set_marker",
         "record", "sort", "text_key", "help", "leave", "theme", "explain", "election", "replay_election",
+        "replay_change", "turn_story",
     }
 )  # fmt: skip
 
@@ -94,6 +95,8 @@ class ConsoleApp(ShareableApp):
             if key.key != "tab"
         ),
         *(Binding(key, KEY_BY_ID[id].action, show=False, priority=True) for key, id in ALIASES.items()),
+        Binding("pagedown,right,down", "turn_story(1)", show=False, priority=True),
+        Binding("pageup,left,up", "turn_story(-1)", show=False, priority=True),
         Binding("ctrl+c", "interrupt", "quit", show=False, priority=True),
         Binding("ctrl+l", "redraw", show=False, priority=True),
         Binding("0", "show_pane(0)", "the nodes", id="pane.nodes", show=False, priority=True),
@@ -147,7 +150,6 @@ class ConsoleApp(ShareableApp):
         )
         self.main_screen.key_bar.custom_keys = self.custom_keys
         self.main_screen.key_hint = self.key_hint
-        state.election_player.key_hint = self.key_hint
         for pane in self.main_screen.panes.values():
             pane.key_hint = self.key_hint
         for number, custom in enumerate(self.custom_keys):
@@ -179,7 +181,7 @@ class ConsoleApp(ShareableApp):
         self.call_after_refresh(self.state.backend.start, self.state.observe)
         self.set_timer(FIRST_FRAME_S, self._on_first_frame)
         if self._paint_interval_s is not None:
-            self.set_interval(self._paint_interval_s, self._painter.on_timer)
+            self._painter.start(self._paint_interval_s)
 
     def on_ready(self) -> None:
         if self._key_problems:
@@ -263,6 +265,8 @@ class ConsoleApp(ShareableApp):
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
         if action in MAIN_SCREEN_ACTIONS and (self.screen is not self.main_screen or isinstance(self.focused, Input)):
             return False  # an open dialog or the input line gets the key instead
+        if action == "turn_story":
+            return self.state.story_player.frame is not None
         if action == "interrupt":  # ctrl+c also cancels the input line, answers its own dialog and copies
             is_typing = self.main_screen.command_line.display
             return not (is_typing or isinstance(self.screen, StopOrLeave) or self.screen.get_selected_text())
@@ -309,6 +313,7 @@ class ConsoleApp(ShareableApp):
     # ------------------------------------------------------------------------------------------------------- view
 
     def action_show_pane(self, number: int) -> None:
+        self.state.story_player.close()
         self.paint()  # the pane's selection must be based on current data
         self.main_screen.show_pane(number)
 
@@ -322,6 +327,7 @@ class ConsoleApp(ShareableApp):
             return
         if more or target != self.main_screen.selected_output or (target,) != self.state.output_follower.targets:
             self.open_output(target, *more)  # otherwise keep the position that the user has paged to
+        self.state.story_player.close()
         self.main_screen.enter_output()
 
     def open_output(self, target: KeyTarget, *more: KeyTarget) -> None:
@@ -417,6 +423,13 @@ class ConsoleApp(ShareableApp):
     def action_replay_election(self) -> None:
         self._history_keys.replay_election()
 
+    def action_replay_change(self) -> None:
+        self._history_keys.replay_change()
+
+    def action_turn_story(self, steps: int) -> None:
+        self.state.story_player.turn(steps)
+        self.paint()
+
     def action_go_to_time(self) -> None:
         self._history_keys.prompt_for_time()
 
@@ -432,6 +445,7 @@ class ConsoleApp(ShareableApp):
         self._input_line.open_for_command(text)
 
     def action_filter(self) -> None:
+        self.state.story_player.close()
         self._input_line.open_for_filter()
 
     def on_descendant_focus(self) -> None:

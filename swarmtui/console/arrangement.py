@@ -45,9 +45,6 @@ TALL_WHAT_HAPPENED_ROWS = 7
 AMPLE_SPARE_ROWS = 2 * WHAT_HAPPENED_ROWS  # the narrow layout adds its larger extras only with more spare rows
 WIDE_LOWER_ROWS_MIN = WHAT_HAPPENED_ROWS + LOWER_PANE_ROWS + WRITES_ONLY_CHART_ROWS  # below the wide layout's log
 
-REPLAY_ROWS_MIN = 9
-REPLAY_ROWS_MAX = 16
-
 Regions = dict[int, Region]
 
 
@@ -76,7 +73,6 @@ class PaneNeeds:
     services: int | None
     program_list_width: int
     notice: int
-    is_replaying_election: bool = False  # whether an election is being played again
     task_rows: int = 0  # how many rows the cards can use for tasks, beyond the greatest height in `nodes`
     has_connections: bool = False  # whether the chart has a row for connections to published ports
 
@@ -86,8 +82,6 @@ def arrange(needs: PaneNeeds) -> Regions:
     area = Region(0, 0, needs.width, needs.height)
     if needs.is_full:
         return {NODES if needs.is_at_nodes else needs.active: area}
-    if needs.is_replaying_election:
-        return _arrange_election_replay(needs, area)
     if needs.layout is ScreenLayout.RAFT:
         is_roomy = _rows_below_log(needs) >= WIDE_LOWER_ROWS_MIN
         arrange_raft = _arrange_wide_raft if needs.width >= WIDE and is_roomy else _arrange_narrow_raft
@@ -233,19 +227,6 @@ def _arrange_wide_raft(needs: PaneNeeds, area: Region) -> Regions:
     regions |= stack_panes(area, [(WRITES, chart_rows), (WHAT_HAPPENED, banner_rows), (lower, area.height)])[0]
     if needs.services is not None or needs.active == SERVICES:
         regions[WHAT_HAPPENED], regions[SERVICES] = regions[WHAT_HAPPENED].split_vertical(area.width // 2)
-    return regions
-
-
-def _arrange_election_replay(needs: PaneNeeds, area: Region) -> Regions:
-    """Place the steps of an election right below the cards that they are about, and the log if there is room."""
-    node_rows = max(NODE_LINE_ROWS, min(needs.nodes[-1], area.height - WHAT_HAPPENED_ROWS_MIN))
-    log_rows = needs.managers + TABLE_EDGES
-    rows_above_log = area.height - node_rows - log_rows
-    has_room_for_log = rows_above_log >= REPLAY_ROWS_MIN
-    banner_rows = min(rows_above_log, REPLAY_ROWS_MAX) if has_room_for_log else area.height
-    if node_rows < needs.nodes[0]:  # too few rows for the cards or the table
-        node_rows = NODE_LINE_ROWS
-    regions, _ = stack_panes(area, [(NODES, node_rows), (WHAT_HAPPENED, banner_rows), (RAFT, area.height)])
     return regions
 
 

@@ -38,6 +38,7 @@ from swarmtui.console.panes.output_view import OutputView
 from swarmtui.console.panes.program_list import program_list_width
 from swarmtui.console.panes.service_list import ServiceList
 from swarmtui.console.panes.status_line import StatusLine, trouble_badge
+from swarmtui.console.panes.story_pane import StoryPane
 from swarmtui.console.panes.task_list import TaskList
 from swarmtui.console.panes.time_bar import TimeBar, frame_title
 from swarmtui.console.panes.too_small import HEIGHT_MIN, WIDTH_MIN, TooSmall
@@ -127,7 +128,8 @@ class ClusterScreen(Screen[None]):
             WRITES: self.writes,
             WHAT_HAPPENED: self.what_happened,
         }
-        self._body = _Body(*self._all_panes.values(), id="panes")
+        self.story_pane = StoryPane(id="story")
+        self._body = _Body(*self._all_panes.values(), self.story_pane, id="panes")
 
     def compose(self) -> ComposeResult:
         yield from (self.status, self._body, self.too_small, self.key_bar, self.time_bar, self.menu, self.command_line)
@@ -137,6 +139,12 @@ class ClusterScreen(Screen[None]):
     def show(self, view: View) -> None:
         """Pass the view to every widget. Each one repaints only its changed lines."""
         self._view = view
+        self.story_pane.display = view.story is not None
+        if view.story is not None:  # the other panes are covered, and must not lose a selection to the past
+            self._hints.stop_suggesting_replay()
+            self.show_only((self.status, self.story_pane, self.too_small, self.menu), view)
+            self._update_time_bar(view)
+            return
         snapshot = view.snapshot
         self.set_class(snapshot.connection is ConnectionState.STALE, "-stale")
         current_pane = self.current_pane
@@ -261,7 +269,7 @@ class ClusterScreen(Screen[None]):
 
         `next_focus` is a pane that is about to get the focus, which it can take only once it is shown.
         """
-        if self._view is None:
+        if self._view is None or self._view.story is not None:
             return
         current_pane = self.current_pane if next_focus is None else next_focus
         needs = self._layout_needs(self._view, is_at_nodes=current_pane is self.nodes)
@@ -295,27 +303,25 @@ class ClusterScreen(Screen[None]):
         screen = self.app.size
         width, height = self._body.size if self._body.size else (screen.width, screen.height - 2)
         has_notice = self.pane_layout is not ScreenLayout.RAFT or snapshot.has_warnings
-        is_replaying_election = view.election_replay is not None  # then the cards and "What happened" must be visible
         self.nodes.screen_height = screen.height
-        self.nodes.is_full = self.is_full and not is_replaying_election
+        self.nodes.is_full = self.is_full
         node_heights, task_rows = self.nodes.heights(snapshot, width)
         return PaneNeeds(
-            layout=ScreenLayout.RAFT if is_replaying_election else self.pane_layout,
+            layout=self.pane_layout,
             width=width,
             height=height,
-            active=RAFT if is_replaying_election else self._open_order.latest,
+            active=self._open_order.latest,
             lower=self._open_order.lower,
-            is_full=self.is_full and not is_replaying_election,
+            is_full=self.is_full,
             nodes=node_heights,
             task_rows=task_rows,
             has_connections=snapshot.has_connections,
             shows_nodes=len(snapshot.nodes) > 1 and self.status.shows_raft,
             is_at_nodes=is_at_nodes,
             managers=len(snapshot.managers),
-            lists_entries=self.log_grid.shows_list and not is_replaying_election,
-            services=None if self.hides_services or is_replaying_election else len(snapshot.services),
+            lists_entries=self.log_grid.shows_list,
+            services=None if self.hides_services else len(snapshot.services),
             program_list_width=program_list_width(snapshot, width),
-            is_replaying_election=is_replaying_election,
             notice=self.what_happened.notice_height(view, width) if has_notice else 0,
         )
 
@@ -440,6 +446,8 @@ class ClusterScreen(Screen[None]):
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
         if action in MOVE_ACTIONS and isinstance(self.focused, Input):
             return False  # the input line gets the key instead
+        if action in MOVE_ACTIONS and self.story_pane.display:
+            return False  # the selection is not visible
         return super().check_action(action, parameters)
 
     def action_move(self, rows: int) -> None:

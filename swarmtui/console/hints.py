@@ -18,9 +18,10 @@ class Hints:
     def __init__(self) -> None:
         self._replay_until: float | None = None
 
+    def stop_suggesting_replay(self) -> None:
+        self._replay_until = 0.0
+
     def hint(self, view: View, target: KeyTarget | None, keys: KeyHints) -> Line:
-        if view.election_replay is not None:
-            self._replay_until = 0.0  # the user has found the key
         if view.held_at is None and self._suggests_replay(view.snapshot):
             return _sentence(" Too fast? Press ", keys.shown["time.election"], " to watch the election again, slowly.")
         if not view.watch and _is_untouched_leader(target, view.snapshot):

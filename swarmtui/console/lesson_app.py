@@ -195,7 +195,7 @@ class LessonApp(ConsoleApp):
     def paint(self) -> None:
         super().paint()
         view = self.main_screen.status.view
-        if self.screen_stack and self.panel.keys.is_mounted and view is not None:
+        if self.screen_stack and self.panel.keys.is_mounted and view is not None and view.story is None:
             picture = self._earlier_picture
             self.panel.show(view, picture.client if picture else self.panel.client_picture())
             self.message_pane.show(view)
@@ -294,7 +294,9 @@ class LessonApp(ConsoleApp):
     def action_turn_page(self, pages: int) -> None:
         course = self.course
         panel = self.panel
-        if self.state.held_view is not None:  # the lesson is hidden while the view is held, so go live first
+        if self.state.story_player.frame is not None:
+            self.action_turn_story(pages)
+        elif self.state.held_view is not None:  # the lesson is hidden while the view is held, so go live first
             self.action_toggle_hold()
         elif pages < 0 or not course.is_at_newest:
             course.browse(pages)

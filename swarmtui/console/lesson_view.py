@@ -26,6 +26,7 @@ from swarmtui.console.arrangement import (
 from swarmtui.console.layouts import RAFT, TASKS, ScreenLayout
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot, CurrentLeader
 from swarmtui.console.model.node_condition import NodeCondition
+from swarmtui.console.panes.message_pane import LANE_ROWS_MIN
 from swarmtui.console.view import View
 from swarmtui.lessons.lesson import MessageTopic
 
@@ -80,10 +81,16 @@ def arrange_lesson(needs: PaneNeeds, *, shows_what_happened: bool, topic: Messag
 
 
 def _arrange_messages(needs: PaneNeeds, topic: MessageTopic) -> Regions:
-    """Place the messages below the log. On a low screen, an entry's go beside the log, and others take its place."""
+    """Place the messages between the cards and the log, or below the log if there is no room for lanes.
+
+    On a low screen, an entry's go beside the log, and others take its place.
+    """
     log_rows = needs.managers + TABLE_EDGES
     area = Region(0, 0, needs.width, needs.height)
-    if needs.height >= needs.nodes[-1] + log_rows + MESSAGE_ROWS:
+    lane_rows = needs.height - needs.nodes[-1] - log_rows
+    if lane_rows >= LANE_ROWS_MIN:
+        return stack_panes(area, [(NODES, needs.nodes[-1]), (MESSAGES, lane_rows), (RAFT, log_rows)])[0]
+    if lane_rows >= MESSAGE_ROWS:
         return stack_panes(area, [(NODES, needs.nodes[-1]), (RAFT, log_rows), (MESSAGES, needs.height)])[0]
     node_rows = min(needs.nodes[-1] - ARROW_ROWS, needs.height - max(log_rows, MESSAGE_ROWS))
     regions, area = stack_panes(area, [(NODES, max(needs.nodes[0], node_rows))])

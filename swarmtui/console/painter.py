@@ -8,12 +8,15 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
+from textual.timer import Timer
+
 from swarmtui.client.recording_file import RecordingError
 from swarmtui.console.actions.context import KeyContext
 from swarmtui.console.history.recorder import log_tail_requests
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot, ConnectionState
 from swarmtui.console.panes.line_widget import LineWidget
 
+FRAME_INTERVAL_S = 1 / 24  # while a story's messages move
 MODAL_TICKS = 10  # ticks between repaints while a dialog is open
 FLOOD = 50  # above this many observations per tick, repaint only once every FLOOD_TICKS ticks
 FLOOD_TICKS = 5
@@ -41,12 +44,17 @@ class Painter:
         self._state = context.state
         self._choose_default_output = choose_default_output
         self._paints_every_tick = paints_every_tick
+        self._frame_timer: Timer | None = None
         self._ticks = 0
         self._flooded_ticks = 0
         self._input_tick = 0  # of the last key or click
         self._timer_tick = 0  # when an election timer was last seen to move
         self._log_ends_tick = 0  # when the ends of the logs were last requested
         self._painted_time_key: object = None  # the `_time_key` of the last full repaint, if the cluster was steady
+
+    def start(self, interval_s: float) -> None:
+        self._app.set_interval(interval_s, self.on_timer)
+        self._frame_timer = self._app.set_interval(FRAME_INTERVAL_S, self._paint_story, pause=True)
 
     def on_input(self) -> None:
         self._input_tick = self._ticks
@@ -73,7 +81,7 @@ class Painter:
             return
         self._state.drain_buffer()
         self._state.travel.tick()
-        self._state.election_player.tick()
+        self._state.story_player.tick()
         self._ticks += 1
         self._painted_time_key = None
         self._flush_recording()
@@ -87,8 +95,20 @@ class Painter:
         self._state.output_follower.update(view.snapshot)
         self._screen.show(view)
         self._request_shown_entries()
+        if view.story is not None and view.story.progress < 1 and self._frame_timer is not None:
+            self._frame_timer.resume()
         if view.held_at is None and is_steady(view.snapshot):
             self._painted_time_key = time_key
+
+    def _paint_story(self) -> None:
+        """Draw the next frame of a moving message. Once it has arrived, the usual ticks are enough."""
+        assert self._frame_timer is not None
+        frame = self._state.story_player.frame
+        if frame is None or frame.progress >= 1 or not self._is_screen_ready or self._app.screen.is_modal:
+            self._frame_timer.pause()
+            return
+        self._state.story_player.tick()
+        self._screen.show(self._context.view())
 
     @property
     def _is_screen_ready(self) -> bool:

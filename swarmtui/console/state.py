@@ -8,7 +8,6 @@ from pathlib import Path
 from swarmtui.console.backend import Backend
 from swarmtui.console.clock import Clock
 from swarmtui.console.drawing.ink import needs_ascii
-from swarmtui.console.election_player import ElectionPlayer
 from swarmtui.console.feed import Buffer
 from swarmtui.console.history.recorder import Recorder
 from swarmtui.console.history.travel import Travel
@@ -18,6 +17,8 @@ from swarmtui.console.model.dirty_flags import DirtyFlags
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.observations import LogSeen, Observation
 from swarmtui.console.output_follower import OutputFollower
+from swarmtui.console.stories.own_changes import OwnChanges
+from swarmtui.console.story_player import StoryPlayer
 from swarmtui.console.view import HeldView, View, output_until
 from swarmtui.objects.manifest import Manifest
 
@@ -52,7 +53,8 @@ class ConsoleState:
         self.dirty = DirtyFlags()
         self.output_follower = OutputFollower(backend, self.model.output)
         self.travel = Travel(self.model, self.now, utc=utc)
-        self.election_player = ElectionPlayer(self.now)
+        self.story_player = StoryPlayer(self.now)
+        self.own_changes = OwnChanges()
         self.recorder = Recorder(self.model)
         self.pending_commands: set[Invocation] = set()  # commands that are running or awaiting confirmation
         self.running_lines: list[str] = []  # the command lines of those that are running, the newest last
@@ -65,6 +67,7 @@ class ConsoleState:
     def drain_buffer(self) -> None:
         """Pass the buffered observations to the model, the timeline, the recorder and the dirty flags."""
         self.buffer.drain(self.model, self.travel.timeline.add, self.recorder.add, self.dirty.add)
+        self.own_changes.update(self.model, self.now())
 
     def observe(self, observation: Observation) -> None:
         """Buffer an observation until the next tick. This is the backend's sink."""
@@ -118,7 +121,8 @@ class ConsoleState:
             utc=self.utc,
             echo=echo,
             echo_ink=ink,
-            election_replay=self.election_player.election_replay,
+            story=self.story_player.frame,
+            own_change=self.own_changes.made_by(snapshot.now),
         )
 
     def live_snapshot(self) -> ClusterSnapshot:

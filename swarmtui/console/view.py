@@ -8,10 +8,11 @@ from collections.abc import Sequence
 import attrs
 
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
-from swarmtui.console.model.election_steps import ElectionStep
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.log_cache import LogCache
 from swarmtui.console.model.output_buffer import OutputBuffer
+from swarmtui.console.stories.own_changes import OwnChange
+from swarmtui.console.stories.story import StoryFrame
 from swarmtui.objects.events import Event
 from swarmtui.util.durations import clock_text
 from swarmtui.wire.node_calls import LogLines
@@ -35,18 +36,6 @@ class TimeView:
     speed: float | None = None
     is_playing: bool = False
     has_more: bool = False
-
-
-@attrs.frozen
-class ElectionReplay:
-    """An election that is played again. The view shows the moment of the step at `position`."""
-
-    steps: Sequence[ElectionStep]
-    position: int
-
-    @property
-    def step(self) -> ElectionStep:
-        return self.steps[self.position]
 
 
 @attrs.frozen
@@ -74,7 +63,8 @@ class View:
     utc: bool = False
     echo: str = ""
     echo_ink: str = "echo"
-    election_replay: ElectionReplay | None = None
+    story: StoryFrame | None = None  # set while a story plays
+    own_change: OwnChange | None = None  # the last change or fault that was made in this console
     is_earlier_page: bool = False  # whether this is the picture of a lesson's page that has been turned
 
     def format_time(self, moment: float, *, milliseconds: bool = False) -> str:

@@ -38,7 +38,7 @@ def why_not_replaced(old_task: Task, facts: Facts) -> str:
     node = facts.nodes.get(old_task.node_id)
     failed = [task for task in slot if task.spec_version > old_task.spec_version and has_failed(task)]
     if slot[-1].id != old_task.id:
-        why = _why_waiting(slot[-1], slot, facts)
+        why = why_waiting(slot[-1], slot, facts)
         if not why or not failed or slot[-1].status.state.is_terminal:
             return why
         count = "1 replacement has" if len(failed) == 1 else f"{len(failed)} replacements have"
@@ -56,7 +56,7 @@ def why_not_replaced(old_task: Task, facts: Facts) -> str:
     ):
         return _describe_node_timeout(node.name, facts)
     if failed:
-        return _why_waiting(failed[-1], slot, facts)
+        return why_waiting(failed[-1], slot, facts)
     return "the leader has not replaced it yet"
 
 
@@ -75,7 +75,7 @@ def _describe_node_timeout(name: str, facts: Facts) -> str:
     return f"{name} is marked down after {timeout_s:g} s of silence"
 
 
-def _why_waiting(task: Task, slot: Sequence[Task], facts: Facts) -> str:
+def why_waiting(task: Task, slot: Sequence[Task], facts: Facts) -> str:
     """Return why the newest task in a slot is not running, or "" if it is."""
     state = task.status.state
     if state is TaskState.RUNNING:
@@ -143,7 +143,7 @@ def _describe_status(task: Task, slot: Sequence[Task], facts: Facts) -> tuple[st
     if status.state is TaskState.RUNNING:
         return f"{name} has been running on {node_name} since {changed_at}{error}.", rules.PLACEMENT
     rule = rules.DESIRED_STATE if facts.leader else rules.MAJORITY
-    return f"{name} is not running yet: {_why_waiting(task, slot, facts)}.", rule
+    return f"{name} is not running yet: {why_waiting(task, slot, facts)}.", rule
 
 
 def _quote_decision(task: Task, facts: Facts) -> str:

@@ -88,6 +88,13 @@ def decode_transactions(data: bytes) -> tuple[float, list[bytes]]:
     return time, _split_array(array)
 
 
+def count_transactions(data: bytes) -> int:
+    """Return the number of transactions in an entry. Raises MalformedObject."""
+    if data[:1] == _OLD_FORMAT:
+        return len(_decode_format_1(data)[1])
+    return _read_count(_split_entry(data)[1])
+
+
 def _split_entry(data: bytes) -> tuple[float, memoryview]:
     """Split a log entry into its timestamp and its encoded transactions. Raises MalformedObject for a bad header."""
     if len(data) < _ENTRY_HEAD.size:

@@ -200,6 +200,7 @@ class LogLine:
     counted_index: int = 0  # the index whose replication committed this entry; 0 if unknown
     counted_term: int = 0
     without_effect: bool = False  # it was a duplicate, or its condition did not hold
+    writes: int = 1  # how many transactions share the entry
 
 
 @attrs.frozen

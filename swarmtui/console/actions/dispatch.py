@@ -145,7 +145,7 @@ class CommandDispatcher:
             if will_wait:
                 self._app.notify("waiting for a leader…", title=invocation.line, timeout=WAITING_SECONDS)
             with self._running(invocation):
-                answer = await self._run(invocation, typed)
+                answer = await self._run_as_own_change(invocation, typed)
             if will_wait:
                 self._app.clear_notifications()
         except Exception as error:  # a bug must be reported without crashing the console
@@ -181,6 +181,19 @@ class CommandDispatcher:
             return False
         prediction = predict(invocation, self._state.model, snapshot)
         return prediction is not None and prediction.changes_cluster
+
+    async def _run_as_own_change(self, invocation: Invocation, typed: bool) -> Answer:
+        """Run the command, and look out for its entry or fault, which can then be replayed."""
+        from swarmtui.console.actions.risk import own_command  # keeps start-up fast
+
+        state = self._state
+        command = own_command(invocation, state.model, state.now()) if state.model.capabilities.shows_raft else None
+        if command is None:
+            return await self._run(invocation, typed)
+        state.own_changes.begin(command)
+        answer = await self._run(invocation, typed)
+        state.own_changes.end(command, state.now(), answer.lines)
+        return answer
 
     async def _run(self, invocation: Invocation, typed: bool) -> Answer:
         """Run the command. Interactive commands get their own process, and so does `up`, whose builds print output."""

@@ -1,4 +1,4 @@
-"""Handles the history keys: hold (freeze) the view, step through events, go to a time, set a marker and record."""
+"""Handles the history keys: hold (freeze) the view, move it, play a story, set a marker and record."""
 
 from __future__ import annotations
 
@@ -9,11 +9,14 @@ from functools import partial
 from pathlib import Path
 
 from swarmtui.client.recording_file import RecordingError
+from swarmtui.console.actions import story_choice
 from swarmtui.console.actions.context import KeyContext
 from swarmtui.console.history.journals import prepend_journals
 from swarmtui.console.history.travel import NoSuchMoment
-from swarmtui.console.model.election_steps import election_steps, undecided_term
 from swarmtui.console.model.observations import EventSeen
+from swarmtui.console.stories.catalogue import NoStory
+from swarmtui.console.stories.story import Story
+from swarmtui.console.story_player import is_in_history
 from swarmtui.console.terminal.screen_files import unused_paths
 
 # The prompt characters.
@@ -51,21 +54,32 @@ class HistoryKeys:
         self._move_view(partial(self._state.travel.jump_to_landmark, direction))
 
     def replay_election(self) -> None:
-        """Play the last election up to the moment shown or, while one is playing, start it over."""
+        self._replay(story_choice.last_election)
+
+    def replay_change(self) -> None:
+        self._replay(story_choice.selection_or_last_change)
+
+    def _replay(self, choose_story: Callable[[KeyContext], Story]) -> None:
+        """Play a story from its beginning, in place of any that is playing."""
         self._state.drain_buffer()
-        player = self._state.election_player
+        self._state.story_player.close()
         held = self._state.held_view
-        if player.election_replay is not None:
-            self._move_view(player.restart)
-            return
-        term = undecided_term(self._context.view().events) if held is None else 0
-        if term:
-            advice = self._context.hint("view.election", "; {} draws its election")
-            self._app.notify(f"term {term} has no winner yet{advice}")
-        elif steps := election_steps(self._context.view().events):
-            self._move_view(partial(player.play, self._state.travel, steps, None if held is None else held.moment))
-        else:
-            self._app.notify("the events up to this time include no election with a winner")
+        self._move_view(partial(self._play, choose_story, None if held is None else held.moment))
+
+    def _play(self, choose_story: Callable[[KeyContext], Story], returns_to: float | None) -> None:
+        """Raises NoStory, or NoSuchMoment if the story needs the nodes' journals."""
+        travel = self._state.travel
+        if returns_to is None:  # the view may have been held while the journals were read
+            travel.held = None
+        story = choose_story(self._context)
+        if not is_in_history(story, travel):
+            if self._is_reading_journals:
+                travel.hold()
+                raise NoSuchMoment("that is older than the history")
+            if not story.leader:  # an election cannot be shown without the nodes' roles
+                advice = self._context.hint("view.election", "; {} draws the last election")
+                raise NoStory(f"that is older than the history{advice}")
+        self._state.story_player.play(travel, story, returns_to)
 
     def prompt_for_time(self) -> None:
         repeat_hint = f"; enter: {self._last_typed}" if self._last_typed else ""
@@ -110,6 +124,8 @@ class HistoryKeys:
             self._app.run_worker(self._read_journals(), group="journals")
         try:
             move()
+        except NoStory as error:
+            self._app.notify(str(error))
         except NoSuchMoment as error:
             self._waiting_move = move if self._is_reading_journals else None
             self._app.notify("reading the nodes' journals …" if self._is_reading_journals else str(error))

@@ -8,7 +8,7 @@ from swarmtui.console.explaining import explain_subject, list_subjects
 from swarmtui.console.modals.election import ElectionPage
 from swarmtui.console.modals.text import TextPage
 from swarmtui.console.modals.why import WhyPage
-from swarmtui.console.panes.election_rows import elections_in
+from swarmtui.console.stories.election_messages import elections_in
 
 DETAIL_LINES = 10  # output lines on a task's detail page
 

@@ -20,6 +20,7 @@ from swarmtui.console.keys.commands import Invocation, KeyTarget
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot, NodeRow
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.node_condition import NodeCondition
+from swarmtui.console.stories.own_changes import OwnCommand
 from swarmtui.health.assessment import Quorum
 from swarmtui.health.partitions import sorted_pairs
 from swarmtui.health.status import ClusterStatus, NodeStatus
@@ -72,6 +73,25 @@ def predict(invocation: Invocation, model: Model, snapshot: ClusterSnapshot) -> 
                 roles[word] = name
     may_ask = command.effect is not None and not parsed.arguments.get(YES)
     return RiskPrediction(command, predict_effect(command, view, parsed.arguments), roles, may_ask)
+
+
+def own_command(invocation: Invocation, model: Model, now: float) -> OwnCommand | None:
+    """Describe a command that is about to run, so that its effect can be found. Return None if it changes nothing."""
+    try:
+        parsed = parse(invocation.words)
+    except UsageProblem:
+        return None
+    if parsed.command is None or parsed.help is not None or parsed.command.risk is Risk.READ:
+        return None
+    log_ends = {name: log.last for name, log in model.log.nodes.items()}
+    if parsed.name == ("kv", "delete"):
+        key = parsed.arguments.get_texts("keys")[0]
+        return OwnCommand("delete", f"delete {key}", now, log_ends, key)
+    if parsed.name in (("kv", "put"), ("kv", "cas"), ("offer",)):
+        key = parsed.arguments.get_text("key")
+        value = parsed.arguments.get_text("value")
+        return OwnCommand("write", f"put {key} = {value}", now, log_ends, key, value)
+    return OwnCommand(parsed.name[-1], " ".join(invocation.words), now, log_ends)
 
 
 def resolve_log_targets(words: Sequence[str], model: Model, snapshot: ClusterSnapshot) -> list[KeyTarget]:

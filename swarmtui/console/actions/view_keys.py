@@ -33,11 +33,13 @@ def save_screenshot(context: KeyContext, name: str) -> None:
 
 
 def handle_escape(context: KeyContext) -> None:
-    """Close the first of: notification, selection, search, filter, output, full screen, pane, banner."""
+    """Close the first of: notification, story, selection, search, filter, output, full screen, pane, banner."""
     pane = context.screen.current_list
     screen = context.screen
     if has_notifications(context.app):
         context.app.clear_notifications()
+    elif context.state.story_player.frame is not None:
+        context.state.story_player.close()
     elif pane.selection_start is not None:
         pane.selection_start = None
     elif pane.search:

@@ -3,5 +3,5 @@
 `ink` has the primitives and `styles` gives each ink (named style) its colours. `frame` draws a border with titles,
 `node_card` one node, `cluster` a row of cards with their links and partitions, `log_boxes` the replicated log and
 `write_graph` the write rate, and `connection_graph` the users' connections. `bars` draws the header and the row of
-keys. `caption` draws the captions and client requests of the lab and the lessons.
+keys. `caption` draws the captions and client requests of the lab and the lessons, and `sequence_diagram` messages.
 """

@@ -37,6 +37,12 @@ def place_cards(sides: Sequence[int], width: int) -> tuple[int, list[int]]:
     return card_width, columns
 
 
+def card_middles(sides: Sequence[Sequence[str]], width: int) -> dict[str, int]:
+    """Return the column of the middle of each card, given the nodes' names on each side of a partition."""
+    card_width, columns = place_cards([len(side) for side in sides], width)
+    return {name: column + card_width // 2 for name, column in zip(chain(*sides), columns, strict=True)}
+
+
 def cluster_rows(sides: Sides, width: int, task_rows: int = 0, captions: Sequence[str] = ()) -> list[Line]:
     """Draw the cards, and below each side of a partition its links, or its caption if it has no links."""
     card_width, columns = place_cards([len(side) for side in sides], width)

@@ -21,6 +21,7 @@ Line = tuple[Span, ...]
 TERM_INKS = 6
 PLAIN = ""
 CHANGED = "changed"
+DIMMED_INK = "dimmed:"  # prefix for a paler form of an ink that has no background
 LITERAL_INK = "style:"  # prefix for a literal Rich style, such as a colour in task output
 
 
@@ -173,7 +174,7 @@ ASCII_GLYPHS = str.maketrans(
         "⏎": "<", "◂": "<", "┤": "|", **dict.fromkeys("╭╮╰╯┴┖┸┚", "+"), **dict.fromkeys("┏┓┗┛┃", "#"),
         **dict.fromkeys("╔╗╚╝║", "*"), "═": "*", "╌": ".", "╎": ":", "◃": "<", "×": "x", "±": "~", "▁": "_", "▂": ".",
         "▃": ":", "▄": ":", "▅": "|", "▆": "|", "▽": "_", "◎": "o", "▼": "v", "┳": "#",
-        "░": "o", "▓": "n",
+        "░": "o", "▓": "n", "┼": "+", "›": ">", "▶": ">", "◀": "<", "▷": "-", "◁": "<",
     }
 )  # fmt: skip
 """The ASCII replacement for each glyph. Every replacement is one cell wide, like the glyph."""

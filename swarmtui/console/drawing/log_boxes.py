@@ -43,6 +43,7 @@ class Box:
     term: int = 0
     is_changed: bool = False
     is_pale: bool = False
+    is_own: bool = False  # the user's own change is filled even where the rows touch
 
 
 @attrs.frozen
@@ -105,7 +106,8 @@ def log_boxes(indexes: Sequence[int], rows: Sequence[BoxRow], width: int, *, spa
                 pen.write(CHANGE_MARK, CHANGED)
             else:
                 pen.skip()
-            pen.write(*box_span(box, cell_width - 1, is_faded=row.is_faded, is_solid=spaced and not box.is_pale))
+            is_solid = box.is_own or (spaced and not box.is_pale)
+            pen.write(*box_span(box, cell_width - 1, is_faded=row.is_faded, is_solid=is_solid))
         if spaced and len(lines) > 1:
             lines.append((("╳" * pen.column, "error"),) if row.is_behind_wall else ())
         lines.append(pen.skip(2).write_spans(row.note).line())

@@ -11,7 +11,7 @@ import attrs
 from rich.style import Style
 from textual.color import Color
 
-from swarmtui.console.drawing.ink import CHANGED, LITERAL_INK, TERM_INKS
+from swarmtui.console.drawing.ink import CHANGED, DIMMED_INK, LITERAL_INK, TERM_INKS
 from swarmtui.console.model.service_colours import SERVICE_INKS
 
 # The opacities of a Raft term's or a service's colour.
@@ -20,6 +20,7 @@ TINT_STRENGTH = 0.16
 DIM_STRENGTH = 0.5
 FADED_STRENGTH = 0.8
 GLOBAL_TASK_STRENGTH = 0.7
+DIMMED_STRENGTH = 0.62
 
 # xterm's 256 colours include a cube with six levels each of red, green and blue, and a ramp of greys.
 CUBE_LEVELS = (0, 95, 135, 175, 215, 255)
@@ -97,7 +98,11 @@ INKS: Mapping[str, Ink] = {
 def resolve_style(name: str, variables: Mapping[str, str], *, has_256_colours: bool = False) -> Style:
     if name.startswith(LITERAL_INK):
         return Style.parse(name.removeprefix(LITERAL_INK))
-    ink = INKS[name]
+    if name.startswith(DIMMED_INK):
+        full = INKS[name.removeprefix(DIMMED_INK) or "title"]
+        ink = Ink(full.text or "foreground", strength=DIMMED_STRENGTH)
+    else:
+        ink = INKS[name]
 
     def colour(variable: str, strength: float) -> Color:
         mixed = Color.parse(variables["background"]).blend(Color.parse(variables[variable]), strength)

@@ -17,7 +17,7 @@ from swarmtui.console.history.chunk import Chunk
 from swarmtui.console.history.reorder_buffer import LATE_MAX_S, ReorderBuffer, TimedObservation
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.node_condition import NodeCondition
-from swarmtui.console.model.observations import EventSeen, Observation, OpeningSeen, OutputSeen
+from swarmtui.console.model.observations import EventSeen, MarkSeen, Observation, OpeningSeen, OutputSeen
 from swarmtui.console.model.row_filter import row_filter
 from swarmtui.objects.events import Event, EventKind
 from swarmtui.objects.events.data import RaftRole, new_role
@@ -204,6 +204,24 @@ class Timeline:
                 cursor.event = observation.event if observed_at == moment else cursor.model.events.events[-1]
         landmark_events = [landmark.event for landmark in self.landmarks if landmark.moment == moment]
         return cursor.model, landmark_events[-1] if landmark_events else cursor.event
+
+    def marks_since(self, term: int, index: int) -> list[MarkSeen]:
+        """Return the marks of `term`, from the one in which its leader first has the entry at `index`.
+
+        Return none if the timeline does not reach back to before that.
+        """
+        newest_first: list[MarkSeen] = []
+        count = 0  # of the marks up to the leader's oldest that has the entry
+        for chunk in reversed(self._chunks):
+            for _, seen in reversed(chunk.observations()):
+                if not isinstance(seen, MarkSeen) or seen.mark.term != term:
+                    continue
+                newest_first.append(seen)
+                if seen.mark.raft_role == RaftRole.LEADER and seen.mark.last >= index:
+                    count = len(newest_first)
+                elif count and seen.node == newest_first[count - 1].node:
+                    return newest_first[:count][::-1]
+        return []
 
     def next_event(self, moment: float, direction: int, words: str = "") -> float | None:
         """Return the moment of the next (1) or previous (-1) event that matches the filter `words`."""

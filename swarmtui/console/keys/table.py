@@ -1,8 +1,8 @@
 """Lists the built-in keys of the main screen. Its bindings, the key bar and the help are generated from this table.
 Dialogs, lessons and the replay bind further keys of their own.
 
-Lower-case keys only affect the view, and upper-case keys (and `u`) change the cluster. A key means the same in every
-pane, except `s`, whose action depends on the selection, as in k9s.
+Lower-case keys and `I` only affect the view. The other upper-case keys and `u` change the cluster. A key means the same
+in every pane, except `s`, whose action depends on the selection, as in k9s.
 """
 
 from __future__ import annotations
@@ -140,6 +140,7 @@ TEXT_KEYS: tuple[Key, ...] = (
 )
 TIME_KEYS: tuple[Key, ...] = (
     Key("time.election", "i", "i", "replay_election", "replay", "play the last election again, slowly"),
+    Key("time.change", "I", "I", "replay_change", "replay", "play the selected entry or row, or your last change"),
     Key("time.back", "left_square_bracket", "[  ]", "step_to_event(-1)", "", "previous or next event"),
     Key("time.on", "right_square_bracket", "", "step_to_event(1)", "", ""),
     Key(
@@ -229,7 +230,7 @@ def unavailable_actions(capabilities: Capabilities) -> frozenset[str]:
         ids += ("target.kill", "target.stop", "target.pause", "node.partition")
         ids += ("fault.undo", "fault.heal", "pace.slower", "pace.faster")
     if not capabilities.shows_raft:
-        ids += ("view.why", "view.election", "time.election", "pane.raft")
+        ids += ("view.why", "view.election", "time.election", "time.change", "pane.raft")
     if not capabilities.is_local:
         ids += ("service.deploy", "service.attach", "service.browse")
     return frozenset(KEY_BY_ID[id].action for id in ids)

@@ -13,11 +13,12 @@ from textual.binding import Binding, BindingType
 from textual.events import Mount, Resize
 
 from swarmtui.console.drawing.ink import Line, to_ascii
+from swarmtui.console.drawing.sequence_diagram import sequence_diagram, text_width
 from swarmtui.console.drawing.styles import resolve_style
 from swarmtui.console.modals.text import PageKey, TextPage
 from swarmtui.console.modals.why import FRAME
-from swarmtui.console.panes.election_rows import election_rows, fold_pre_votes, participants
-from swarmtui.console.panes.sequence_diagram import DiagramRow, sequence_diagram, text_width
+from swarmtui.console.model.exchange import Exchange
+from swarmtui.console.stories.election_messages import election_exchanges, fold_pre_votes, participants
 from swarmtui.console.view import View
 from swarmtui.objects.events import Event
 
@@ -86,14 +87,14 @@ class ElectionPage(TextPage):
 def election_lines(events: Sequence[Event], width: int) -> list[Line]:
     """Draw the diagram with a column of times. A reason that does not fit continues on the next lines."""
     names = participants(events)
-    timed_rows = fold_pre_votes(election_rows(events, names))
+    timed_rows = fold_pre_votes(election_exchanges(events, names))
     room = max(TEXT_WIDTH_MIN, text_width(names, width - TIME_WIDTH))
     times = ["seconds"]
     rows = []
     for time, row in timed_rows[-ROWS_MAX:]:
         first, *rest = textwrap.wrap(f"{row.text} {row.detail}", room) or [""]
         rows.append(attrs.evolve(row, text=first[: len(row.text)], detail=first[len(row.text) + 1 :]))
-        rows += [DiagramRow("", "", "", more) for more in rest]
+        rows += [Exchange(detail=more) for more in rest]
         times += [f"{time - events[0].time:.3f}", *[""] * len(rest)]
     diagram = sequence_diagram(names, rows, width - TIME_WIDTH)
     lines: list[Line] = [

@@ -44,6 +44,7 @@ class NodeLog:
     uncommitted: set[int] = attrs.field(factory=set)
     last_fetched: int = 0  # the highest index fetched
     commits: dict[int, Commit] = attrs.field(factory=dict)  # for the entries that this node committed as leader
+    write_counts: dict[int, int] = attrs.field(factory=dict)  # for the entries that hold several writes
     follows: bool = True  # whether another node leads, and so may overwrite this log
 
     def copy(self) -> NodeLog:
@@ -52,6 +53,7 @@ class NodeLog:
             lines=dict(self.lines),
             uncommitted=set(self.uncommitted),
             commits=dict(self.commits),
+            write_counts=dict(self.write_counts),
             without_effect=set(self.without_effect),
         )
 
@@ -61,6 +63,7 @@ class NodeLog:
             self.lines.pop(index, None)
             self.without_effect.discard(index)
             self.commits.pop(index, None)
+            self.write_counts.pop(index, None)
             self.uncommitted.discard(index)
             self.last_fetched = min(self.last_fetched, index - 1)
 
@@ -184,6 +187,8 @@ class LogCache:
                 log.without_effect.add(line.index)
             else:
                 log.without_effect.discard(line.index)
+            if line.writes > 1:
+                log.write_counts[line.index] = line.writes
             if line.holders:
                 log.commits[line.index] = tuple(map(sys.intern, line.holders)), line.counted_index, line.counted_term
             log.last_fetched = max(log.last_fetched, line.index)
@@ -205,6 +210,7 @@ class LogCache:
                 del log.lines[index]
                 log.without_effect.discard(index)
                 log.commits.pop(index, None)
+                log.write_counts.pop(index, None)
                 log.uncommitted.discard(index)
 
     @property

@@ -23,6 +23,7 @@ from swarmtui.objects.states import Availability
 
 ARROWS = "↑ ↓"
 NAME_WIDTH_MAX = 14
+FRESH_CHANGE_S = 60.0  # for this long, the key that replays a change comes before those for the selection
 
 
 def _keys_with_ids(*ids: str) -> tuple[Key, ...]:
@@ -56,6 +57,7 @@ SEARCH_KEYS = _keys_with_ids("text.next", "text.previous")
 ALWAYS = _keys_with_ids("app.command", "app.help", "app.leave")
 EXPLAIN = KEY_BY_ID["view.why"]
 REPLAY = KEY_BY_ID["time.election"]
+REPLAY_CHANGE = KEY_BY_ID["time.change"]
 DRAIN = KEY_BY_ID["node.drain"]
 DEPLOY = KEY_BY_ID["service.deploy"]
 
@@ -124,9 +126,13 @@ class KeyBar(LineWidget):
             yield self._key_hint(DEPLOY, "" if view.snapshot.gone_reason else "start the cluster", view)
             return
         replay = self._key_hint(REPLAY, REPLAY.bar if self.offers_replay else "", view)
+        own = view.own_change
+        replay_change = self._key_hint(REPLAY_CHANGE, f"replay {own.verb}" if own else "", view)
+        if own is not None and own.fault is None and view.now - own.made_at < FRESH_CHANGE_S:
+            yield replay_change
         yield from ((custom.shown, custom.label) for custom in self.custom_keys if custom.built_in is None)
         if self.is_output or target is None:
-            yield replay
+            yield from (replay, replay_change)
             if self.offers_way_back:
                 yield "esc", "back"
             if self.has_rows:
@@ -144,7 +150,7 @@ class KeyBar(LineWidget):
         is_target_named = False
         for key in (*_target_keys(target, view), REPLAY, *ANY_TARGET_KEYS):
             if key is REPLAY:
-                yield replay
+                yield from (replay, replay_change)
                 continue
             if key is EXPLAIN and self.shows_raft:
                 continue  # it is shown at the right edge

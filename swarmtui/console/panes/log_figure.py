@@ -14,11 +14,21 @@ from itertools import chain, pairwise
 import attrs
 
 from swarmtui.console.drawing.frame import padded
-from swarmtui.console.drawing.ink import Line, Pen, Span, last_digits, one_line, shorten, term_ink
-from swarmtui.console.drawing.log_boxes import ELISION, Box, BoxRow, EntryState, box_width, index_width, log_boxes
+from swarmtui.console.drawing.ink import CHANGED, Line, Pen, Span, last_digits, one_line, shorten, term_ink
+from swarmtui.console.drawing.log_boxes import (
+    CHANGE_MARK,
+    ELISION,
+    Box,
+    BoxRow,
+    EntryState,
+    box_width,
+    index_width,
+    log_boxes,
+)
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot, NodeRow
 from swarmtui.console.model.log_cache import Cell, LogCache, LogRow
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
+from swarmtui.console.stories.own_changes import OwnChange
 from swarmtui.console.view import View
 from swarmtui.objects.older_wording import without_condition
 
@@ -72,11 +82,16 @@ def log_figure(view: View, width: int, height: int, previous_end: int = 0) -> Lo
     room = boxes_width - label_width - NOTE_WIDTH
     if text_width:
         room -= TEXT_GAP
-    indexes_to_fetch = shown_indexes(log_cache, managers, end, room, cell_width)
+    own = view.own_change if view.own_change is not None and view.own_change.index else None
+    indexes_to_fetch = shown_indexes(log_cache, managers, end, room, cell_width, own.index if own else 0)
     indexes = indexes_to_fetch
     if view.held_at is not None:  # the view may be of a recording, which cannot fetch the older entries that it lacks
         indexes = [index for index in indexes_to_fetch if index > end - NEWEST_MIN or _is_reported(log_cache, index)]
     columns = _pale_where_uneventful([_boxes_at_index(log_cache, snapshot, index) for index in indexes])
+    if own is not None and own.index in indexes:
+        position = indexes.index(own.index)
+        columns[position] = [_marked_if_own(box, own) for box in columns[position]]
+    own_line = _describe_own(own, columns)
     rows: list[BoxRow] = []
     for side in snapshot.sides:  # in the same order as the cards
         is_behind_wall = bool(rows)  # a wall is drawn above the first row of each further side
@@ -90,14 +105,30 @@ def log_figure(view: View, width: int, height: int, previous_end: int = 0) -> Lo
     if not text_width:
         if conflict := _describe_conflicts(log_cache, snapshot, width - FOOTER_LABEL_WIDTH, NEWEST_ROWS_MIN):
             return LogFigure(indexes_to_fetch, indexes, rows, lines, conflict[-1], "conflict")
+        if own_line:
+            return LogFigure(indexes_to_fetch, indexes, rows, lines, own_line, "yours")
         newest = _describe_newest_entries(log_cache, snapshot, end, width - FOOTER_LABEL_WIDTH, 1)
         return LogFigure(indexes_to_fetch, indexes, rows, lines, newest[0] if newest else ())
     text_lines = _describe_conflicts(log_cache, snapshot, text_width - 1, height - NEWEST_ROWS_MIN)
+    if own_line:
+        text_lines.insert(0, (("yours: ", "quiet"), *own_line))
     text_lines.append((("newest entries", "quiet"),))
     text_lines += _describe_newest_entries(log_cache, snapshot, end, text_width - 1, height - len(text_lines))
     lines += [()] * (len(text_lines) - len(lines))
     beside = [(*padded(line, boxes_width), *text) for line, text in zip(lines, text_lines, strict=False)]
     return LogFigure(indexes_to_fetch, indexes, rows, beside + lines[len(text_lines) :], ())
+
+
+def _marked_if_own(box: Box, own: OwnChange) -> Box:
+    is_own = box.entry is not EntryState.CONFLICTING if not own.term else box.term == own.term
+    return Box(box.entry, box.term, is_changed=True, is_own=True) if box.term and is_own else box
+
+
+def _describe_own(own: OwnChange | None, columns: Sequence[list[Box]]) -> Line:
+    """Describe the user's last change, if one of its boxes is drawn."""
+    if own is None or not any(box.is_own for column in columns for box in column):
+        return ()
+    return (f"{CHANGE_MARK}{own.index} ", CHANGED), (one_line(own.text), "strong")
 
 
 def _text_width(width: int) -> int:
@@ -109,7 +140,9 @@ def _text_width(width: int) -> int:
     return 0
 
 
-def shown_indexes(log_cache: LogCache, managers: Sequence[NodeRow], end: int, width: int, cell_width: int) -> list[int]:
+def shown_indexes(
+    log_cache: LogCache, managers: Sequence[NodeRow], end: int, width: int, cell_width: int, own_index: int = 0
+) -> list[int]:
     """Choose the most informative indexes that fit in `width`, in ascending order."""
     first = max(1, log_cache.first_index)
     known_logs = (log_cache.nodes[node.name] for node in managers if node.name in log_cache.nodes)
@@ -130,7 +163,7 @@ def shown_indexes(log_cache: LogCache, managers: Sequence[NodeRow], end: int, wi
         return len(indexes) * cell_width + elisions * len(ELISION) <= width
 
     shown: set[int] = set()
-    for group in chain([range(end - NEWEST_MIN + 1, end + 1)], landmarks, context):
+    for group in chain([range(end - NEWEST_MIN + 1, end + 1), [own_index]], landmarks, context):
         extended = shown.union(index for index in group if first <= index <= end)
         if fits(extended):
             shown = extended

@@ -14,8 +14,18 @@ from typing import ClassVar
 import attrs
 
 from swarmtui.console.drawing.frame import FRAME_CELLS, PADDED_FRAME_CELLS
-from swarmtui.console.drawing.ink import Line, Pen, Span, fit_to_width, last_digits, line_width, one_line, term_ink
-from swarmtui.console.drawing.log_boxes import index_width, legend, legend_of_signs
+from swarmtui.console.drawing.ink import (
+    CHANGED,
+    Line,
+    Pen,
+    Span,
+    fit_to_width,
+    last_digits,
+    line_width,
+    one_line,
+    term_ink,
+)
+from swarmtui.console.drawing.log_boxes import CHANGE_MARK, index_width, legend, legend_of_signs
 from swarmtui.console.model.log_cache import Cell, LogCache, LogRow
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.row_filter import row_filter
@@ -94,7 +104,8 @@ class LogGrid(StreamPane):
         self._responding = tuple(node.name for node in snapshot.managers if node.condition.is_responding)
         nodes = [(node.name, node.condition, node.cut_off) for node in snapshot.managers]
         leader = snapshot.leadership.name
-        inputs = (view.log, view.log.version, nodes, snapshot.sides, snapshot.quorum, leader, width, height)
+        log_state = view.log, view.log.version, view.own_change
+        inputs = (log_state, nodes, snapshot.sides, snapshot.quorum, leader, width, height)
         if self._figure is None or self._figure[0] != inputs:
             previous_end = max(self._figure_indexes, default=0)
             self._figure = inputs, log_figure(view, width - PADDED_FRAME_CELLS, height - FRAME_CELLS, previous_end)
@@ -275,7 +286,10 @@ class LogGrid(StreamPane):
         if row is None:
             return ()
         widths = self._column_widths(width)
-        return log_line(row, widths, self.shift, self.cursor_marker(position), is_match=bool(self.filter))
+        own = None if self.view is None else self.view.own_change
+        is_own = own is not None and own.index == row.index and (own.term == row.term or row_key(row)[1] == own.term)
+        pointer = (CHANGE_MARK, CHANGED) if is_own and position != self.chosen_row else self.cursor_marker(position)
+        return log_line(row, widths, self.shift, pointer, is_match=bool(self.filter) or is_own)
 
 
 def _split_legend(figure: LogFigure, top_width: int) -> tuple[list[Span], list[Span]]:

@@ -114,11 +114,7 @@ class NodeStrip(FramedPane, can_focus=True):
         return self.chosen_task if self.is_current_pane else ""
 
     def _is_highlighted(self, node: NodeRow) -> bool:
-        """Whether the node is selected or, while an election is played again, acts in the step shown."""
-        election_replay = None if self.view is None else self.view.election_replay
-        return (
-            node.name == self._highlighted_name if election_replay is None else node.name in election_replay.step.nodes
-        )
+        return node.name == self._highlighted_name
 
     def draw(self, view: View, width: int, height: int) -> list[Line]:
         snapshot = view.snapshot

@@ -4,9 +4,11 @@ from __future__ import annotations
 
 from itertools import groupby
 
+from swarmtui.console.drawing.bars import key_row
 from swarmtui.console.drawing.ink import Line, Pen, Span, one_line, to_ascii
 from swarmtui.console.model.event_buffer import event_text
 from swarmtui.console.panes.line_widget import LineWidget
+from swarmtui.console.stories.story import StoryFrame
 from swarmtui.console.view import TimeView, View
 from swarmtui.objects.events import EventKind
 from swarmtui.util.durations import clock_text
@@ -29,8 +31,32 @@ class TimeBar(LineWidget):
     def draw(self, view: View, width: int, height: int) -> list[Line]:
         if view.time is None:
             return []
+        if view.story is not None:
+            return [story_phases(view.story, width), story_keys(view.story, view.time, width)]
         keys = keys_line(view.time, width, is_swarm=not view.snapshot.capabilities.shows_raft)
         return [keys, draw_timeline(view.time, width, utc=view.utc)]
+
+
+def story_phases(frame: StoryFrame, width: int) -> Line:
+    """Draw the parts of a story in a row, with the current one highlighted. The first ones give way to it."""
+    phases = [step.phase for step in frame.story.steps]
+    *past, current = (phase for phase, _ in groupby(phases[: frame.position + 1]))
+    _, *coming = (phase for phase, _ in groupby(phases[frame.position :]))
+    while past and len(" › ".join([*past, current])) + len("    › …") > width:
+        del past[0]
+    pen = Pen(width).skip()
+    for phase in past:
+        pen.write(phase).write(" › ", "quiet")
+    pen.write(f" {current} ", "held-fill")
+    for phase in coming:
+        pen.write(f" › {phase}", "quiet")
+    return pen.line()
+
+
+def story_keys(frame: StoryFrame, time: TimeView, width: int) -> Line:
+    keys = [("PgDn", "close" if frame.is_last else "next"), ("PgUp", "back")]
+    keys.append(("space", "live") if time.speed is None else ("esc", "close"))
+    return key_row(keys, [("‖", "waiting for you") if frame.is_held else ("▸", "playing")], width)
 
 
 def keys_line(time: TimeView, width: int, *, is_swarm: bool) -> Line:
@@ -93,8 +119,9 @@ def history_label(view: View, time: TimeView) -> Span:
 
 def frame_title(view: View) -> str:
     """Return the title of the screen's frame, which describes the last event up to the moment shown."""
-    if (election_replay := view.election_replay) is not None:
-        return one_line(f"Election in slow motion, step {election_replay.position + 1} of {len(election_replay.steps)}")
+    if view.story is not None:
+        title = one_line(view.story.story.title)
+        return to_ascii(title) if view.ascii else title
     event = None if view.time is None else view.time.event
     if event is None:
         return ""

@@ -10,7 +10,6 @@ from swarmtui.console.drawing.ink import Line, Pen, Span, line_width, one_line, 
 from swarmtui.console.model.cluster_snapshot import Banner, ClusterSnapshot, ConnectionState
 from swarmtui.console.model.services import ServiceRow
 from swarmtui.console.model.task_places import first_few
-from swarmtui.console.panes.election_replay_rows import election_replay_rows
 from swarmtui.console.panes.framed_pane import FramedPane
 from swarmtui.console.view import View
 from swarmtui.health.faults import ActiveFault
@@ -45,12 +44,6 @@ class WhatHappenedPane(FramedPane):
         self._dismissed_since = 0.0
 
     def draw(self, view: View, width: int, height: int) -> list[Line]:
-        if view.election_replay is not None:
-            managers = [node.name for node in view.snapshot.managers]
-            if height < FRAMED_ROWS_MIN:
-                return election_replay_rows(view.election_replay, managers, width, height)
-            rows = election_replay_rows(view.election_replay, managers, width - FRAME_CELLS, height - FRAME_CELLS)
-            return self.draw_framed(rows, (width, height), "What happened")
         if height < FRAMED_ROWS_MIN:
             return self.rows(view, width, height, is_notice=True)
         hint = _wrap_hint(self.hint, width - FRAME_CELLS)

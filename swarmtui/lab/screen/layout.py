@@ -8,7 +8,7 @@ from swarmtui.console.drawing.bars import Clause, header_row
 from swarmtui.console.drawing.caption import client_row
 from swarmtui.console.drawing.frame import FRAME_CELLS
 from swarmtui.console.drawing.ink import Line, Pen, one_line, shorten, term_ink
-from swarmtui.console.panes.sequence_diagram import LANE_WIDTH_MIN
+from swarmtui.console.drawing.sequence_diagram import LANE_WIDTH_MIN
 from swarmtui.lab.run import LabRun
 from swarmtui.lab.screen.cards import draw_cards
 from swarmtui.lab.screen.guide import draw_guide

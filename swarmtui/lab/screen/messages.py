@@ -8,7 +8,8 @@ import attrs
 
 from swarmtui.console.drawing.frame import FRAME_CELLS
 from swarmtui.console.drawing.ink import PLAIN, Line, term_ink
-from swarmtui.console.panes.sequence_diagram import DiagramRow, sequence_diagram
+from swarmtui.console.drawing.sequence_diagram import sequence_diagram
+from swarmtui.console.model.exchange import Arrow, Delivery, Exchange, event_at, messages
 from swarmtui.lab.client import LabRequest, RequestOutcome
 from swarmtui.lab.narration import LabEvent, LabEventKind, name_and_fields, summary
 from swarmtui.lab.screen.view import Block, LabView
@@ -44,7 +45,7 @@ def draw_messages(view: LabView, width: int, height: int) -> Block:
     rows = _past_event_rows(view, inner_width, rows_max - len(numbers))
     actions = [""] * len(rows) + [f"click_message({number})" for number in numbers]
     rows += [_in_flight_row(in_flight[number], inner_width, is_selected=number == selected) for number in numbers]
-    rows += [DiagramRow("", "", "")] * (rows_max - len(rows))
+    rows += [Exchange()] * (rows_max - len(rows))
     heading, *lines = sequence_diagram(list(run.cluster.nodes), rows, inner_width)
     block = Block(width).add(heading)
     for row_number, line in enumerate([*lines, *fields]):
@@ -53,12 +54,12 @@ def draw_messages(view: LabView, width: int, height: int) -> Block:
     return block.in_frame(height, "Messages", footer=footer)
 
 
-def _past_event_rows(view: LabView, width: int, count: int) -> list[DiagramRow]:
+def _past_event_rows(view: LabView, width: int, count: int) -> list[Exchange]:
     """Return rows for the newest events. Events of earlier moves are dim, or hidden when paging through a scene."""
     played = view.run.played
     highlight_start = view.highlight_start
     first = highlight_start if view.is_paging and view.result_before_switch is None else 0
-    rows: list[DiagramRow] = []  # newest first
+    rows: list[Exchange] = []  # newest first
     for position in reversed(range(first, len(played))):
         for event in reversed(played[position].events):
             if len(rows) == count:
@@ -68,32 +69,31 @@ def _past_event_rows(view: LabView, width: int, count: int) -> list[DiagramRow]:
     return rows[::-1]
 
 
-def _event_row(event: LabEvent, width: int) -> DiagramRow:
+def _event_row(event: LabEvent, width: int) -> Exchange:
     message = event.message
     if message is None:
         glyph, ink = EVENT_STYLES[event.kind]
-        return DiagramRow(event.node, "", event.text, ink=ink, glyph=glyph)
-    row = _message_row(message, width)
+        return event_at(event.node, event.text, ink=ink, glyph=glyph)
     if event.kind is LabEventKind.LOST:
+        row = _message_row(message, width, Delivery.LOST)
         cause = f"({event.text})" if row.detail else ""
-        return attrs.evolve(row, text=f"lost: {row.text}", detail=cause, ink="quiet", lost=True)
-    return row
+        return attrs.evolve(row, text=f"lost: {row.text}", detail=cause, ink="quiet")
+    return _message_row(message, width, Delivery.ARRIVED)
 
 
-def _message_row(message: AnyMessage, width: int) -> DiagramRow:
+def _message_row(message: AnyMessage, width: int, delivery: Delivery) -> Exchange:
     """Return a message's row. A wide pane shows its fields, named as in the Raft paper. A narrow one summarises it."""
     if width >= FIELDS_FROM_WIDTH:
         name, fields = name_and_fields(message)
     else:
         name = summary(message)
         fields = ""
-    return DiagramRow(
-        message.source, message.target, name, " ".join(fields.split()[:DIAGRAM_FIELDS]), term_ink(message.term)
-    )
+    arrow = Arrow(message.source, message.target, delivery)
+    return messages(name, [arrow], term_ink(message.term), " ".join(fields.split()[:DIAGRAM_FIELDS]))
 
 
-def _in_flight_row(message: AnyMessage, width: int, *, is_selected: bool) -> DiagramRow:
-    row = attrs.evolve(_message_row(message, width), ink="strong", in_flight=True)
+def _in_flight_row(message: AnyMessage, width: int, *, is_selected: bool) -> Exchange:
+    row = attrs.evolve(_message_row(message, width, Delivery.UNKNOWN), ink="strong")
     return attrs.evolve(row, text=f"▸ {row.text}", ink="title-focus") if is_selected else row
 
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from swarmtui.objects.codec import MalformedObject
+from swarmtui.objects.transactions import count_transactions
 from swarmtui.raft.configuration import InvalidConfiguration, decode_configuration
 from swarmtui.raft.core import RaftCore
 from swarmtui.raft.entries import Entry, EntryKind
@@ -31,10 +33,18 @@ def log_lines(core: RaftCore, store: Store, first: int, last: int, commit: int) 
             entry.index <= commit,
             *_commit_holders_index_and_term(core, entry.index),
             without_effect=entry.index in without_effect,
+            writes=_write_count(entry),
         )
         for entry in entries
     )
     return LogLines(lines, first_in_memory, last_in_memory, commit)
+
+
+def _write_count(entry: Entry) -> int:
+    try:
+        return count_transactions(entry.data) if entry.kind is EntryKind.TRANSACTIONS else 1
+    except MalformedObject:
+        return 1
 
 
 def _commit_holders_index_and_term(core: RaftCore, index: int) -> tuple[tuple[str, ...], int, int]:

@@ -11,10 +11,11 @@ import pytest
 from swarmtui.console.history.timeline import Timeline
 from swarmtui.console.model.banner_history import ROWS_MAX
 from swarmtui.console.model.cluster_snapshot import Banner, ClusterSnapshot
+from swarmtui.console.model.exchange import Delivery
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.incident import SAME_STEP_S
 from swarmtui.console.model.observations import EventSeen, MarkSeen
-from swarmtui.console.panes.election_rows import election_rows, elections_in
+from swarmtui.console.stories.election_messages import election_exchanges, elections_in
 from tests.console.support.simulated_run import LATE_S_MAX, SimulatedRun
 
 QUICK_RUNS, SOAK_RUNS, SOAK_BATCH = 12, 3000, 100
@@ -126,14 +127,16 @@ def check_terms(run: SimulatedRun, snapshot: ClusterSnapshot, moment: float) -> 
 
 def check_diagrams(run: SimulatedRun) -> None:
     events = [seen.event for _, seen in run.stream if isinstance(seen, EventSeen)]
-    rows = [row for election in elections_in(events).values() for _, row in election_rows(election)]
-    arrows = [row for row in rows if row.target and row.ink != "follower"]
-    arrived = Counter((row.source, row.target, row.text) for row in arrows if not (row.lost or row.in_flight))
-    assert not arrived - run.received
-    not_lost = Counter((row.source, row.target, row.text) for row in arrows if not row.lost)
-    for row in arrows:
-        if row.lost and row.text != "vote granted":  # a voter may repeat a grant without reporting it again
-            assert run.received[row.source, row.target, row.text] <= not_lost[row.source, row.target, row.text]
+    rows = [row for election in elections_in(events).values() for _, row in election_exchanges(election)]
+    arrows = [(arrow, row.text) for row in rows for arrow in row.arrows if row.ink != "follower"]
+    counts = {delivery: Counter() for delivery in Delivery}
+    for arrow, text in arrows:
+        counts[arrow.delivery][arrow.source, arrow.target, text] += 1
+    assert not counts[Delivery.ARRIVED] - run.received
+    not_lost = counts[Delivery.ARRIVED] + counts[Delivery.UNKNOWN]
+    for source, target, text in counts[Delivery.LOST]:
+        if text != "vote granted":  # a voter may repeat a grant without reporting it again
+            assert run.received[source, target, text] <= not_lost[source, target, text]
 
 
 def check_runs(seeds: range) -> None:

@@ -9,8 +9,9 @@ import pytest
 
 from swarmtui.client.recording_file import RecordingReader
 from swarmtui.console.modals.election import election_lines
-from swarmtui.console.panes.election_rows import election_rows, elections_in, fold_pre_votes, participants
+from swarmtui.console.model.exchange import Arrow, Delivery
 from swarmtui.console.replay_app import ReplayApp
+from swarmtui.console.stories.election_messages import election_exchanges, elections_in, fold_pre_votes, participants
 from swarmtui.console.terminal.screen_files import screen_text
 from swarmtui.objects.events import Event
 from swarmtui.raft.effects import Role
@@ -22,7 +23,11 @@ BEHIND = Why("log-behind", my_last=41, my_term=6, its_last=39, its_term=5)
 
 
 def arrows(events):
-    return [(row.source, row.target, row.text) for _, row in election_rows(events) if row.target]
+    return [(arrow.source, arrow.target, row.text) for _, row in election_exchanges(events) for arrow in row.arrows]
+
+
+def arrows_from(source, events):
+    return [arrow for _, row in election_exchanges(events) for arrow in row.arrows if arrow.source == source]
 
 
 def test_only_reported_answers_get_arrows_and_an_unanswered_request_is_dashed():
@@ -30,19 +35,19 @@ def test_only_reported_answers_get_arrows_and_an_unanswered_request_is_dashed():
     assert elections_in(reversed(events)) == {7: events}
     assert participants(events) == list(VOTERS)
     assert arrows(events) == [("n5", "n1", "RequestVote"), ("n5", "n4", "RequestVote"), ("n4", "n5", "vote granted")]
-    assert [row.target for _, row in election_rows(events) if row.in_flight and row.source == "n5"] == ["n1"]
+    assert arrows_from("n5", events) == [Arrow("n5", "n1", Delivery.UNKNOWN), Arrow("n5", "n4")]
 
 
 def test_a_request_is_drawn_before_the_new_term_that_it_causes():
     newer = Why("newer-term/candidate", seen=7, of="n5", mine=6)
     events = [became("n4", Role.FOLLOWER, newer), narrated("n4", "vote granted", to="n5")]
-    assert [row.text for _, row in election_rows(events)] == ["RequestVote", "n4 moves to term 7", "vote granted"]
+    assert [row.text for _, row in election_exchanges(events)] == ["RequestVote", "n4 moves to term 7", "vote granted"]
 
 
 def test_a_leader_is_drawn_before_a_follower_that_reported_it_sooner():
     heard = attrs.evolve(became("n4", Role.FOLLOWER, Why("leader-heard", leader="n5")), time=1.006)
     won = attrs.evolve(became("n5", Role.LEADER), time=1.007)
-    rows = [(time, row.text) for time, row in election_rows([heard, won])]
+    rows = [(time, row.text) for time, row in election_exchanges([heard, won])]
     assert rows == [(1.006, "n5 becomes leader"), (1.006, "n4 hears from leader n5")]
 
 
@@ -51,8 +56,8 @@ def test_a_closed_port_is_drawn_only_if_it_started_the_election():
     noticed = became("n4", Role.FOLLOWER, closed)
     after_timer = [noticed, became("n5", Role.PRE_CANDIDATE)]
     hurried = [noticed, became("n5", Role.PRE_CANDIDATE, closed)]
-    assert [row.source for _, row in election_rows(after_timer)] == ["n5"]
-    assert [row.source for _, row in election_rows(hurried)] == ["n4", "n5"]
+    assert [row.nodes[0] for _, row in election_exchanges(after_timer)] == ["n5"]
+    assert [row.nodes[0] for _, row in election_exchanges(hurried)] == ["n4", "n5"]
 
 
 def test_a_refusal_is_drawn_once_whichever_end_reports_it():
@@ -63,8 +68,8 @@ def test_a_refusal_is_drawn_once_whichever_end_reports_it():
 
 def answer_style(events) -> str:
     (election,) = elections_in(events).values()
-    (answer,) = (row for _, row in election_rows(election) if (row.source, row.target) == ("n4", "n2"))
-    return "lost" if answer.lost else "unknown" if answer.in_flight else "arrived"
+    (answer,) = arrows_from("n4", election)
+    return answer.delivery.name.lower()
 
 
 @pytest.mark.parametrize(
@@ -157,8 +162,8 @@ def test_similar_pre_votes_share_a_row_and_repetitions_are_counted():
         narrated("n3", "pre-vote granted", to="n2"),
         narrated("n4", "pre-vote refused", BEHIND, to="n2"),
     ]
-    rows = [row for _, row in fold_pre_votes(election_rows(attempt * 3))]
-    assert [(row.text, 1 + len(row.more), row.detail[-2:]) for row in rows] == [
+    rows = [row for _, row in fold_pre_votes(election_exchanges(attempt * 3))]
+    assert [(row.text, len(row.arrows or row.nodes), row.detail[-2:]) for row in rows] == [
         ("n2 starts a pre-vote:", 1, "×3"),
         ("PreVote", 3, "×3"),
         ("pre-vote granted", 2, "×3"),

@@ -1,13 +1,12 @@
 """A lesson draws the messages that the nodes reported, and no others."""
 
-import time
-
 import pytest
 
 from swarmtui.client.cluster import connect_to
+from swarmtui.console.model.exchange import Delivery
 from swarmtui.console.model.observations import LogSeen
-from swarmtui.console.panes.message_pane import message_rows
-from swarmtui.console.view import View
+from swarmtui.console.stories.lesson_messages import page_exchanges
+from swarmtui.console.stories.reports import Reports
 from swarmtui.lessons.lesson import Messages, MessageTopic
 from swarmtui.wire.node_calls import LogRange
 from tests.console.support.virtual_console import VirtualConsole, watching
@@ -19,12 +18,11 @@ pytestmark = pytest.mark.slow
 def arrows(console: VirtualConsole, messages: Messages, room: int = 20) -> dict[str, set[tuple[str, str]]]:
     """Return the arrows by their text. A question mark follows the text of the dashed ones."""
     model = console.model
-    view = View(console.snapshot, model.log, model.events.events, model.output, time.time())
-    _, rows = message_rows(messages, view, room)
-    drawn = {f"{row.text}?": set(row.unanswered) for row in rows if row.unanswered}
+    _, rows = page_exchanges(messages, Reports(console.snapshot, model.log, model.events.events), room)
+    drawn = {}
     for row in rows:
-        if row.target:
-            drawn[f"{row.text}?" if row.in_flight else row.text] = {(row.source, row.target), *row.more}
+        for source, target, delivery in row.arrows:
+            drawn.setdefault(row.text if delivery is Delivery.ARRIVED else f"{row.text}?", set()).add((source, target))
     return drawn
 
 
@@ -39,7 +37,11 @@ async def test_no_message_is_drawn_as_arrived_at_a_manager_that_is_cut_off(world
         for name in world.nodes:
             console.take(LogSeen(name, await cluster.ask(name, LogRange(1, index))))
         entry = Messages(MessageTopic.ENTRY, str(index))
-        assert arrows(console, entry) == {"AppendEntries": {("n1", "n2")}, "stored": {("n2", "n1")}}
+        assert arrows(console, entry) == {
+            "AppendEntries": {("n1", "n2")},
+            "stored": {("n2", "n1")},
+            "committed": {("n1", "n2")},
+        }
 
         await world.must("kill n1")
         await console.until("a pre-vote", lambda snapshot: snapshot.node("n2").condition.name == "PRE_CANDIDATE")

@@ -7,9 +7,10 @@ import trio
 
 from swarmtui.console.history.timeline import Timeline
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
-from swarmtui.console.model.election_steps import Act, election_steps
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.panes.node_cards import build_card
+from swarmtui.console.stories.election_steps import summarise_election
+from swarmtui.console.stories.story import Phase
 from swarmtui.health.quorum import QuorumHealth
 from tests.console.support.virtual_console import VirtualConsole, watching
 from tests.system.virtual.world import World, simulated
@@ -152,17 +153,17 @@ async def test_a_replay_shows_the_timer_run_out_and_agrees_with_the_cards(world:
     for moment, observation in console.observed:
         timeline.add(observation, moment)
     timeline.flush()
-    steps = election_steps(console.model.events.events)
-    pictures = {step: timeline.state_at(step.moment)[0].snapshot(step.moment) for step in steps}
-    wait = steps[2]
-    assert wait.act is Act.WAIT
-    assert pictures[wait].node(wait.nodes[0]).timer[0] < 0.05
-    win = steps[-2]
-    winner = pictures[win].node(win.nodes[0])
+    election = summarise_election(console.model.events.events)
+    wait = election.steps[2]
+    win = election.steps[-1]
+    waiting, won = (timeline.state_at(step.moment)[0].snapshot(step.moment) for step in (wait, win))
+    assert wait.phase is Phase.TIMEOUT
+    assert waiting.node(wait.exchanges[0].nodes[0]).timer[0] < 0.05
+    winner = won.node(election.win.node)
     assert winner.condition is NodeCondition.LEADER
-    assert winner.votes == set(re.findall(r"n\d", win.text))
-    assert pictures[win].quorum.health is QuorumHealth.MAY_FAIL
-    linked = {node.name for node in pictures[win].nodes if build_card(node, pictures[win]).link_label}
+    assert winner.votes == set(re.findall(r"n\d", election.steps[-2].text))
+    assert won.quorum.health is QuorumHealth.MAY_FAIL
+    linked = {node.name for node in won.nodes if build_card(node, won).link_label}
     assert linked == winner.votes - {winner.name}
     before_win = timeline.state_at(win.moment - 1e-5)[0].snapshot(win.moment)
     assert build_card(before_win.node(winner.name), before_win).note == ("votes sent", "")

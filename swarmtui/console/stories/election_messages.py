@@ -1,4 +1,4 @@
-"""Turns the events of real elections into rows of a sequence diagram.
+"""Turns the events of real elections into exchanges.
 
 Nodes report decisions, not messages. A request is drawn as arrived only if its answer was reported. A candidate asks
 every voter, so its other requests are drawn as sent. An answer is drawn as arrived only if the candidate reported it:
@@ -13,8 +13,7 @@ from collections.abc import Hashable, Iterable, Iterator, Sequence
 
 import attrs
 
-from swarmtui.console.model.election_steps import began_with_closed_port, notices_closed_port
-from swarmtui.console.panes.sequence_diagram import DiagramRow
+from swarmtui.console.model.exchange import Arrow, Delivery, Exchange, event_at, merged, messages
 from swarmtui.explain.campaigns import without_earlier_attempts
 from swarmtui.explain.elections import describe_reason
 from swarmtui.explain.event_fields import (
@@ -26,6 +25,7 @@ from swarmtui.explain.event_fields import (
     reason_operands,
     recipient,
     requested_term,
+    starts_pre_vote,
     voter_of,
     voters_at_win,
     winning_votes,
@@ -36,6 +36,8 @@ from swarmtui.objects.events import Event, EventKind
 from swarmtui.objects.events.data import EventName, RaftNote, RaftRole, ReasonCode, new_role, reason_code
 
 ANSWERS = (EventName.VOTE_GRANTED, EventName.VOTE_REFUSED, *PRE_VOTE_ANSWERS)
+PRE_VOTE = "PreVote"
+REQUEST_VOTE = "RequestVote"
 NO_ANSWER = "(no answer)"
 LEADER_LOSSES = (ReasonCode.DIAL_REFUSED, ReasonCode.CONTACT_LOST)
 
@@ -84,13 +86,22 @@ def _marked_if_dropped(answer: Event, faults: Sequence[Event]) -> Event:
     return answer
 
 
+def notices_closed_port(event: Event) -> bool:
+    return new_role(event) == RaftRole.FOLLOWER and reason_code(event) == ReasonCode.DIAL_REFUSED
+
+
+def began_with_closed_port(events: Iterable[Event]) -> bool:
+    """Whether a node started a pre-vote because the leader's port was closed, without waiting for its timer."""
+    return any(starts_pre_vote(event) and reason_code(event) == ReasonCode.DIAL_REFUSED for event in events)
+
+
 def participants(events: Sequence[Event]) -> list[str]:
     """Return the nodes that took part in an election, and the voters that its winner names."""
-    names = [name for _, row in election_rows(events) for name in (row.source, row.target) if name]
+    names = [name for _, row in election_exchanges(events) for name in row.participants]
     return natural_order([*names, *(name for event in events for name in voters_at_win(event))])
 
 
-def election_rows(events: Sequence[Event], voters: Sequence[str] = ()) -> Iterator[tuple[float, DiagramRow]]:
+def election_exchanges(events: Sequence[Event], voters: Sequence[str] = ()) -> Iterator[tuple[float, Exchange]]:
     """Yield the rows of one election, each with the time of the event that it is drawn from.
 
     `voters` are used if the election has no winner that names them.
@@ -112,13 +123,13 @@ def election_rows(events: Sequence[Event], voters: Sequence[str] = ()) -> Iterat
         else:
             rows = _event_to_rows(event, has_arrived=position in arrived)
             if (event.node, event.seq) in in_new_term:
-                rows.insert(1, DiagramRow(event.node, "", f"{event.node} moves to term {event.term}", ink="follower"))
+                rows.insert(1, event_at(event.node, f"{event.node} moves to term {event.term}", ink="follower"))
             if election_step(event) == RaftRole.CANDIDATE:
                 rows += _unanswered_requests(event.node, voters, events)
             yield from ((event.time, row) for row in rows)
 
 
-def _unanswered_requests(candidate: str, voters: Sequence[str], events: Sequence[Event]) -> list[DiagramRow]:
+def _unanswered_requests(candidate: str, voters: Sequence[str], events: Sequence[Event]) -> list[Exchange]:
     """Return a row for each voter whose answer to the candidate's RequestVote nobody has reported."""
     answered = {candidate}
     for event in events:
@@ -127,28 +138,29 @@ def _unanswered_requests(candidate: str, voters: Sequence[str], events: Sequence
             answered.add(voter_of(event))
         elif step == RaftRole.LEADER and event.node == candidate:
             answered.update(winning_votes(event))
-    return [unanswered_request(candidate, voter, "RequestVote") for voter in voters if voter not in answered]
+    return [unanswered_request(candidate, voter, REQUEST_VOTE) for voter in voters if voter not in answered]
 
 
-def unanswered_request(candidate: str, voter: str, text: str) -> DiagramRow:
-    return DiagramRow(candidate, voter, text, NO_ANSWER, in_flight=True, group=(candidate, text, NO_ANSWER))
+def unanswered_request(candidate: str, voter: str, text: str) -> Exchange:
+    arrow = Arrow(candidate, voter, Delivery.UNKNOWN)
+    return Exchange(text, NO_ANSWER, arrows=(arrow,), group=(candidate, text, NO_ANSWER))
 
 
-def fold_pre_votes(timed_rows: Iterable[tuple[float, DiagramRow]]) -> list[tuple[float, DiagramRow]]:
+def fold_pre_votes(timed_rows: Iterable[tuple[float, Exchange]]) -> list[tuple[float, Exchange]]:
     """Merge the rows of each group into its first row, which then has all their arrows and counts the repetitions.
 
     A group is one node's pre-vote requests, the answers to them that have the same outcome, or its unanswered requests.
     """
-    groups: dict[Hashable, list[tuple[float, DiagramRow]]] = {}
+    groups: dict[Hashable, list[tuple[float, Exchange]]] = {}
     for position, (time, row) in enumerate(timed_rows):
         groups.setdefault(row.group or position, []).append((time, row))
     folded = []
     for group in groups.values():
         time, first = group[0]
-        arrows = Counter((row.source, row.target) for _, row in group)
-        repeats = max(arrows.values())
+        rows = [row for _, row in group]
+        repeats = max(Counter(row.arrows for row in rows).values())
         detail = first.detail if repeats == 1 else f"{first.detail} ×{repeats}".lstrip()
-        folded.append((time, attrs.evolve(first, more=tuple(arrows)[1:], detail=detail)))
+        folded.append((time, attrs.evolve(merged(rows), detail=detail)))
     return folded
 
 
@@ -190,35 +202,41 @@ def _leader_first(events: Sequence[Event]) -> list[Event]:
     return sorted(retimed, key=lambda event: (event.time, reason_code(event) == ReasonCode.LEADER_HEARD))
 
 
-def _event_to_rows(event: Event, *, has_arrived: bool) -> list[DiagramRow]:
+def _request_and_answer(event: Event, *, has_arrived: bool) -> list[Exchange]:
+    step = election_step(event)
+    voter = voter_of(event)
+    candidate = candidate_of(event)
+    delivery = Delivery.ARRIVED
+    if not has_arrived:
+        note = RaftNote.from_event(event)
+        delivery = Delivery.LOST if note is not None and note.dropped else Delivery.UNKNOWN
+    request = messages(PRE_VOTE if step in PRE_VOTE_ANSWERS else REQUEST_VOTE, [Arrow(candidate, voter)])
+    answer = messages(step, [Arrow(voter, candidate, delivery)], "good")
+    if step not in GRANTS:
+        answer = messages(f"{step}:", answer.arrows, "bad", describe_reason(event, candidate))
+    if step not in PRE_VOTE_ANSWERS:
+        return [request, answer]
+    refusal = (voter, reason_code(event)) if answer.detail else None
+    group = candidate, refusal, delivery
+    return [attrs.evolve(request, group=(candidate, "request")), attrs.evolve(answer, group=group)]
+
+
+def _event_to_rows(event: Event, *, has_arrived: bool) -> list[Exchange]:
     node = event.node
     step = election_step(event)
     if step in ANSWERS:
-        voter = voter_of(event)
-        candidate = candidate_of(event)
-        request = DiagramRow(candidate, voter, "PreVote" if step in PRE_VOTE_ANSWERS else "RequestVote")
-        answer = DiagramRow(voter, candidate, step, ink="good")
-        if step not in GRANTS:
-            answer = DiagramRow(voter, candidate, f"{step}:", describe_reason(event, candidate), "bad")
-        note = RaftNote.from_event(event)
-        is_lost = not has_arrived and note is not None and note.dropped
-        answer = attrs.evolve(answer, lost=is_lost, in_flight=not (has_arrived or is_lost))
-        if step not in PRE_VOTE_ANSWERS:
-            return [request, answer]
-        refusal = (voter, reason_code(event)) if answer.detail else None
-        group = candidate, refusal, answer.lost, answer.in_flight
-        return [attrs.evolve(request, group=(candidate, "request")), attrs.evolve(answer, group=group)]
+        return _request_and_answer(event, has_arrived=has_arrived)
     if step in PRE_VOTE_STARTS:
-        text = f"{node} starts a pre-vote:"
-        return [DiagramRow(node, "", text, describe_reason(event), "candidate", glyph="△", group=node)]
+        start = event_at(node, f"{node} starts a pre-vote:", "candidate", describe_reason(event), "△")
+        return [attrs.evolve(start, group=node)]
     if step == RaftRole.CANDIDATE:
-        return [DiagramRow(node, "", f"{node} becomes a candidate", "and votes for itself", "candidate", glyph="▲")]
+        return [event_at(node, f"{node} becomes a candidate", "candidate", "and votes for itself", "▲")]
     if step == RaftRole.LEADER:
         votes = f"with the votes of {join_names(winning_votes(event))}" if winning_votes(event) else ""
-        return [DiagramRow(node, "", f"{node} becomes leader", votes, "leader", glyph="◆")]
+        return [event_at(node, f"{node} becomes leader", "leader", votes, "◆")]
     leader = reason_operands(event).leader if reason_code(event) == ReasonCode.LEADER_HEARD else None
     if leader:
-        return [DiagramRow(leader, node, f"{node} hears from leader {leader}", ink="follower")]
+        return [messages(f"{node} hears from leader {leader}", [Arrow(leader, node)], "follower")]
     if new_role(event):
-        return [DiagramRow(node, "", f"{node} is a {step}:", describe_reason(event), "follower")]
-    return [DiagramRow(node, "", event.text, ink="quiet")]
+        return [event_at(node, f"{node} is a {step}:", "follower", describe_reason(event))]
+    return [event_at(node, event.text, "quiet")]

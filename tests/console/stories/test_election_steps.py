@@ -1,24 +1,23 @@
-"""One key plays the last election again, step by step, while the cluster keeps running."""
+"""An election is summarised in a few steps."""
 
 import attrs
 import pytest
 
-from swarmtui.console.election_player import STEP_S
-from swarmtui.console.model.election_steps import STEPS_MAX, election_steps
-from swarmtui.console.model.observations import EventSeen
-from swarmtui.console.panes.election_replay_rows import election_replay_rows
-from swarmtui.console.panes.election_rows import elections_in
-from swarmtui.console.view import ElectionReplay
+from swarmtui.console.model.exchange import Arrow, Delivery
+from swarmtui.console.stories.election_messages import elections_in
+from swarmtui.console.stories.election_steps import STEPS_MAX, summarise_election
 from swarmtui.explain.faults import REPORT_DELAY_S
 from swarmtui.objects.events import Event
 from swarmtui.raft.effects import Role
 from swarmtui.raft.reasons import Why
-from tests.console.support.driver import press, wait_for_text
-from tests.console.support.scenes import run_for
 from tests.explain.facts import TIMER, became, narrated
 
 CLOSED = Why("dial-refused", leader="n1", left_ms=400)
 LIVING = Why("living-leader", voter="n3", leader="n1", age_ms=80, min_ms=500)
+
+
+def election_steps(events):
+    return summarise_election(events).steps
 
 
 def in_order(*events: Event) -> list[Event]:
@@ -42,7 +41,6 @@ def test_an_election_is_summarised_in_a_few_steps():
         narrated("n3", "vote granted", to="n2"),
         became("n2", Role.LEADER, CLOSED, votes=["n2", "n4", "n3"]),
         narrated("n5", "vote granted", to="n2"),
-        Event(0, "n2", 0, "raft", "", 7, data={"milestone": "leading"}),
     )
     steps = election_steps(reversed(events))
     assert [step.text for step in steps] == [
@@ -54,10 +52,9 @@ def test_an_election_is_summarised_in_a_few_steps():
         "n2 started term 7, voted for itself and asked for votes",
         "n3 and n4 voted for n2",
         "n2 won term 7 with the votes of n2, n3 and n4",
-        "n2 committed the first entry of term 7: writes work",
     ]
-    assert [step.time for step in steps] == sorted(step.time for step in steps)
-    assert election_steps(events[1:13]) == []
+    assert [step.moment for step in steps] == sorted(step.moment for step in steps)
+    assert summarise_election(events[1:13]) is None
 
 
 def test_a_long_election_keeps_its_first_step_and_its_end():
@@ -65,48 +62,6 @@ def test_a_long_election_keeps_its_first_step_and_its_end():
     steps = election_steps(in_order(*tries, became("n2", Role.LEADER, term=20)))
     assert len(steps) == STEPS_MAX
     assert (steps[0].text[:17], steps[-1].text) == ("n2 started term 1", "n2 won term 20")
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("keys", [(), ("v",), ("5", "f")], ids=["Raft layout", "services layout", "full screen"])
-def test_the_key_is_offered_after_a_kill_and_plays_the_election_on_the_cards(ui, keys):
-    async def scene(app, cluster, pilot):
-        await run_for(app, cluster, 7)
-        assert "i replay" not in await press(app, pilot)
-        cluster.apply_command("kill", "n1")
-        await run_for(app, cluster, 2)
-        assert "i replay" in await press(app, pilot, *keys)
-        screens = [await press(app, pilot, "i")]
-        while app.state.held_view is not None:
-            cluster.step(STEP_S + 0.01, writes=1)
-            screens.append(await press(app, pilot))
-        assert "step 1 of" in screens[0]
-        won = next(screen for screen in screens if "n3 won term" in screen)
-        assert "▸ n3" in won
-        assert "━ ▸ n3 ━" in screens[-2]
-        assert "committed the first entry" in screens[-2]
-        assert "PAST" not in screens[-1]
-        assert "space live" not in screens[-1]
-        assert not cluster.ran
-
-    ui(scene)
-
-
-@pytest.mark.slow
-def test_any_other_move_of_the_view_ends_the_replay(ui):
-    async def scene(app, cluster, pilot):
-        await run_for(app, cluster, 7)
-        cluster.apply_command("kill", "n1")
-        await run_for(app, cluster, 2)
-        assert "space live" in await press(app, pilot, "i")
-        assert "slow motion" not in await press(app, pilot, "space")
-        assert app.state.held_view is None
-        await press(app, pilot, "i", "right_square_bracket")
-        moment = app.state.held_view.moment
-        await run_for(app, cluster, 20)
-        assert app.state.held_view.moment == moment
-
-    ui(scene)
 
 
 def at(time: float, event: Event) -> Event:
@@ -149,8 +104,11 @@ def failover(winner: str, voter: str) -> list[Event]:
 def test_the_pre_votes_of_an_earlier_partition_are_no_part_of_an_election(before, winner, voter):
     kill, *election = failover(winner, voter)
     steps = election_steps([*before, kill, *election])
-    assert [(step.time, step.text) for step in steps[:2]] == [(119.999, "n1 leads term 6"), (120, "kill n1")]
-    assert [step.time for step in steps[2:]] == [event.time for event in election]
+    assert [(step.moment, step.text) for step in steps[:2]] == [
+        (119.999 - REPORT_DELAY_S, "n1 leads term 6"),
+        (120, "kill n1"),
+    ]
+    assert [step.moment for step in steps[2:]] == [event.time for event in election]
     assert elections_in([*before, kill, *election])[7] == election
 
 
@@ -161,7 +119,7 @@ def test_pre_votes_that_led_to_no_election_are_still_drawn():
 def test_a_fault_in_the_middle_of_an_election_keeps_its_time():
     kill, asked, *rest = failover("n3", "n4")
     events = [CUT_OFF[0], at(100, kill), at(100.1, asked), fault(120, "heal"), *rest]
-    steps = [(step.time, step.text) for step in election_steps(events)]
+    steps = [(step.moment, step.text) for step in election_steps(events)]
     assert (steps[1], steps[3]) == ((100, "kill n1"), (120, "heal"))
 
 
@@ -174,13 +132,13 @@ def test_a_leader_that_was_killed_earlier_is_not_said_to_lead():
 
 def test_a_node_that_notices_the_closed_port_during_the_vote_gets_no_step():
     events = [*failover("n3", "n4"), at(120.45, became("n5", Role.FOLLOWER, CLOSED, term=6))]
-    assert [step.time for step in election_steps(events)] == [120, 120.1, 120.2, 120.3, 120.4, 120.5]
+    assert [step.moment for step in election_steps(events)] == [120, 120.1, 120.2, 120.3, 120.4, 120.5]
 
 
 def test_a_late_refusal_belongs_to_the_election_before():
     late = at(110.1, narrated("n5", "vote refused", Why("voted", vote="n4", mine=6), 6, to="n1"))
     steps = election_steps([at(110, CUT_OFF[0]), late, *failover("n3", "n4")])
-    assert [step.time for step in steps[:3]] == [119.999, 120, 120.1]
+    assert [step.moment for step in steps[:3]] == [119.999 - REPORT_DELAY_S, 120, 120.1]
 
 
 def test_a_leadership_transfer_is_named_as_the_reason():
@@ -197,20 +155,6 @@ def test_a_pre_vote_for_a_node_that_never_became_a_candidate_gets_no_step():
 def test_the_old_leader_is_shown_well_before_the_fault():
     first, kill, *_ = election_steps([CUT_OFF[0], *failover("n3", "n4")])
     assert first.moment <= kill.moment - REPORT_DELAY_S
-
-
-@pytest.mark.slow
-def test_an_election_without_a_winner_is_not_replaced_by_an_older_one(ui):
-    async def scene(app, cluster, pilot):
-        await run_for(app, cluster, 7)
-        cluster.apply_command("kill", "n1")
-        await run_for(app, cluster, 2)
-        cluster.emit(EventSeen(at(cluster.now, became("n2", Role.CANDIDATE, term=20))))
-        await press(app, pilot, "i")
-        await wait_for_text(app, pilot, "term 20 has no winner yet; d draws its election")
-        assert app.state.held_view is None
-
-    ui(scene, toasts=True)
 
 
 def test_the_faults_of_one_command_share_a_step():
@@ -233,18 +177,13 @@ def test_a_request_precedes_its_answer_although_it_was_reported_later():
     assert [event.seq for event in elections_in(events)[7]] == [one.seq for one in (asked, granted, stood, voted, won)]
 
 
-def test_requests_and_votes_are_drawn_beside_their_steps():
-    events = [*failover("n2", "n1"), at(120.45, narrated("n4", "vote granted", to="n2"))]
-    steps = election_steps(events)
-    lines = election_replay_rows(ElectionReplay(steps, len(steps) - 1), ("n1", "n2", "n3", "n4"), 110, 7)
-    assert ["".join(text for text, _ in line)[14:39].rstrip() for line in lines[1:]] == [
-        "│       │       │       │",
-        "│◂──────┤       │       │",
-        "├──────▸│       │       │",
-        "│◂──────┼──────────────▸│",
-        "├──────▸│◂──────────────┤",
-        "│       ◆       │       │",
-    ]
+def test_only_the_votes_that_the_winner_counted_are_drawn_as_arrived():
+    *campaign, _ = failover("n2", "n3")
+    late_vote = at(120.45, narrated("n4", "vote granted", to="n2"))
+    win = at(120.5, became("n2", Role.LEADER, CLOSED, votes=["n2", "n3"]))
+    *_, asked, voted, _ = election_steps([*campaign, late_vote, win])
+    assert asked.exchanges[-1].arrows == (Arrow("n2", "n3"), Arrow("n2", "n4"))
+    assert voted.exchanges[0].arrows == (Arrow("n3", "n2"), Arrow("n4", "n2", Delivery.UNKNOWN))
 
 
 def test_pre_votes_that_repeat_the_first_share_its_step():

@@ -1,0 +1,40 @@
+"""Decides which story a key plays."""
+
+from __future__ import annotations
+
+from swarmtui.console.actions.context import KeyContext
+from swarmtui.console.stories.catalogue import NoStory, banner_story, election_story, entry_story, own_story
+from swarmtui.console.stories.election_steps import undecided_term
+from swarmtui.console.stories.reports import Reports
+from swarmtui.console.stories.story import Story
+
+
+def last_election(context: KeyContext) -> Story:
+    """Return the last election up to the moment shown. Raises NoStory."""
+    reports = _reports(context)
+    if context.state.held_view is None and (term := undecided_term(reports.events)):
+        raise NoStory(f"term {term} has no winner yet" + context.hint("view.election", "; {} draws its election"))
+    return election_story(reports)
+
+
+def selection_or_last_change(context: KeyContext) -> Story:
+    """Return the story of the selection, of this console's last change, or of the newest banner. Raises NoStory."""
+    screen = context.screen
+    reports = _reports(context)
+    own = context.view().own_change
+    if screen.current_pane is screen.log_grid and screen.log_grid.chosen_row is not None:
+        index, term = screen.log_grid.row_key(screen.log_grid.chosen_row)
+        return entry_story(index, reports, term)
+    if own is not None:
+        return own_story(own, reports)
+    banners = [*reports.snapshot.earlier_banners, *filter(None, [reports.snapshot.banner])]
+    if not banners:
+        raise NoStory("nothing to replay yet: select a log entry, or make a change such as :kv put colour red")
+    return banner_story(banners[-1], reports)
+
+
+def _reports(context: KeyContext) -> Reports:
+    view = context.view()
+    timeline = context.state.travel.timeline
+    timeline.flush()
+    return Reports(view.snapshot, view.log, view.events, timeline.marks_since)

@@ -1,0 +1,56 @@
+"""Defines an exchange, which is one row of a sequence diagram: some messages of one kind, or what some nodes did."""
+
+from __future__ import annotations
+
+import enum
+from collections.abc import Hashable, Iterable, Sequence
+from typing import NamedTuple
+
+import attrs
+
+
+class Delivery(enum.Enum):
+    ARRIVED = enum.auto()
+    UNKNOWN = enum.auto()  # the message is not known to have arrived
+    LOST = enum.auto()
+
+
+class Arrow(NamedTuple):
+    source: str
+    target: str
+    delivery: Delivery = Delivery.ARRIVED
+
+
+@attrs.frozen
+class Exchange:
+    """Messages (`arrows`), an event at some `nodes`, or plain text (neither). `text` is its name."""
+
+    text: str = ""
+    detail: str = ""  # secondary text, drawn after the name
+    ink: str = ""
+    arrows: tuple[Arrow, ...] = ()
+    nodes: tuple[str, ...] = ()
+    glyph: str = "●"  # marks an event on its lifeline
+    group: Hashable = None  # exchanges of the same group may be merged
+
+    @property
+    def participants(self) -> set[str]:
+        return {*self.nodes, *(name for arrow in self.arrows for name in (arrow.source, arrow.target))}
+
+    @property
+    def deliveries(self) -> frozenset[Delivery]:
+        return frozenset(arrow.delivery for arrow in self.arrows)
+
+
+def messages(text: str, arrows: Iterable[Arrow], ink: str = "", detail: str = "") -> Exchange:
+    return Exchange(text, detail, ink, arrows=tuple(arrows))
+
+
+def event_at(node: str, text: str, ink: str = "", detail: str = "", glyph: str = "●") -> Exchange:
+    return Exchange(text, detail, ink, nodes=(node,), glyph=glyph)
+
+
+def merged(exchanges: Sequence[Exchange]) -> Exchange:
+    """Return the first exchange with the arrows of all, each once."""
+    arrows = dict.fromkeys(arrow for exchange in exchanges for arrow in exchange.arrows)
+    return attrs.evolve(exchanges[0], arrows=tuple(arrows))

@@ -1,0 +1,18 @@
+"""Turns what the nodes reported into stories: a write, a change of tasks or a takeover, as a few steps each.
+
+This is pure logic. `story_player` plays a story, and `panes.story_pane` draws it. A lesson's messages and the diagram
+of an election use the same exchanges.
+
+story              the steps, and what the cards show after each
+reports            what a story is made from
+catalogue          the story of an entry, a fault or an election
+entry_facts        who wrote, stored and committed a log entry
+write_steps        those facts as steps
+election_messages  every reported message of an election
+election_steps     an election's summary
+task_steps         one task, from its creation until it runs
+lesson_messages    the exchanges for a lesson's page
+own_changes        what the commands of this console did
+
+An arrow is solid only if a node's report proves that the message arrived. A step has a time only if a node reported it.
+"""

@@ -1,0 +1,314 @@
+"""Puts a story together for a log entry, a fault, an election or a row of "What happened"."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Collection, Iterable, Sequence
+
+import attrs
+
+from swarmtui.console.drawing.log_boxes import EntryState
+from swarmtui.console.model.cluster_snapshot import Banner
+from swarmtui.console.model.exchange import Arrow, event_at, messages
+from swarmtui.console.stories.election_steps import ElectionSummary, fault_step, same_command, summarise_election
+from swarmtui.console.stories.entry_facts import entry_facts
+from swarmtui.console.stories.own_changes import OwnChange
+from swarmtui.console.stories.reports import Reports
+from swarmtui.console.stories.story import EntryCopies, FollowedTask, Phase, Scene, Step, Story
+from swarmtui.console.stories.task_steps import NewTask, follow_one, new_tasks
+from swarmtui.console.stories.write_steps import APPEND_ENTRIES, write_steps
+from swarmtui.explain.entries import truncations_in
+from swarmtui.explain.event_fields import is_replacement, new_availability
+from swarmtui.explain.explanation import join_names
+from swarmtui.explain.faults import is_fault_or_repair
+from swarmtui.explain.tasks import why_not_replaced
+from swarmtui.objects.events import Event, EventKind
+from swarmtui.objects.events.data import (
+    EventName,
+    FaultAction,
+    HostFault,
+    RaftRole,
+    RecordChange,
+    Replacement,
+    event_name,
+    new_role,
+)
+from swarmtui.objects.slots.restart_rule import ReplacementCause
+from swarmtui.objects.states import Availability, TaskState
+
+CAUSE_DISTANCE_S = 1.0  # a row of "What happened" begins within this time of the event that caused it
+
+Sequel = tuple[FollowedTask | None, list[Step]]
+"""What became of the tasks after a change or a fault."""
+
+
+class NoStory(Exception):
+    """The reports are not enough for a story. The message says what is missing."""
+
+
+def _story(title: str, steps: Iterable[Step], task: FollowedTask | None = None, leader: str = "") -> Story:
+    """Make a story in which time never runs backwards, although a node can report an effect before its cause."""
+    ordered: list[Step] = []
+    for step in steps:
+        is_early = bool(ordered) and step.moment < ordered[-1].moment
+        ordered.append(attrs.evolve(step, moment=ordered[-1].moment, is_timed=False) if is_early else step)
+    return Story(title, tuple(ordered), task, leader)
+
+
+def own_story(own: OwnChange, reports: Reports) -> Story:
+    """Return the story of a change or a fault that was made in this console. Raises NoStory."""
+    if own.fault is not None:
+        return fault_story(own.fault, reports)
+    return entry_story(own.index, reports, own.term, own.text)
+
+
+def banner_story(banner: Banner, reports: Reports) -> Story:
+    """Return the story of a row of "What happened". Raises NoStory."""
+    causes = [event for event in reports.events if is_fault_or_repair(event) or is_spec_change(event)]
+    cause = min(causes, key=lambda event: abs(event.time - banner.since), default=None)
+    if banner.term and (election := summarise_election(reports.events, banner.term)):
+        return _takeover(election, reports)
+    if cause is None or abs(cause.time - banner.since) > CAUSE_DISTANCE_S:
+        raise NoStory(f"no reported change or fault belongs to “{banner.cause}”")
+    if cause.kind == EventKind.FAULT:
+        return fault_story(cause, reports)
+    return entry_story(cause.index, reports)
+
+
+# ---- a write, a scale or a drain ----
+
+
+def is_spec_change(event: Event) -> bool:
+    """Whether the event reports that a service or a node's availability has changed."""
+    change = RecordChange.from_event(event) if event.kind == EventKind.SERVICE else None
+    return bool(new_availability(event)) or (change is not None and change.is_all_of(event))
+
+
+def entry_story(index: int, reports: Reports, term: int = 0, own_write: str = "") -> Story:
+    """Return the story of an entry and of the tasks that it led to. Raises NoStory.
+
+    `own_write` names the user's write, in case the entry holds several.
+    """
+    entry = entry_facts(index, reports, term)
+    change = next((event for event in reports.events if event.index == index and is_spec_change(event)), None)
+    if entry is not None and (change is None or not entry.is_committed):
+        if own_write and entry.write_count > 1:
+            entry = attrs.evolve(entry, text=f"{own_write} (and {entry.write_count - 1} more)")
+        return _story(f"A write: {entry.text}", write_steps(entry, reports), leader=entry.leader)
+    if change is None:
+        where = "is part of a snapshot now" if index < reports.log.first_index else "has not been reported"
+        raise NoStory(f"entry {index} {where}, so its messages are not known")
+    name = _change_name(change, reports)
+    if entry is None:
+        why = "No manager has reported the entry itself, so its messages are not known."
+        committed = event_at(change.node, "committed", "leader", glyph="◆")
+        steps = [Step(Phase.COMMIT, f"{change.node} committed entry {index}: {name}", change.time, (committed,), why)]
+    else:
+        # A mark can be later than the change's first effects, which the cards must not show yet.
+        steps = write_steps(attrs.evolve(entry, text=name), reports)
+        steps = [step for step in steps if step.moment <= max(change.time, entry.committed_at)]
+        steps = [attrs.evolve(step, moment=min(step.moment or change.time, change.time)) for step in steps]
+    if new_availability(change) == Availability.DRAIN:
+        task, sequel = _after_drain(change, reports)
+        steps = _with_drained_note(steps, reports.snapshot.facts.node_name(change.object))
+    else:
+        task, sequel = _after_service_change(change, reports)
+    return _story(f"A change: {name}", [*steps, *sequel], task, change.node)
+
+
+def _change_name(change: Event, reports: Reports) -> str:
+    if new_availability(change) == Availability.DRAIN:
+        return f"drain {reports.snapshot.facts.node_name(change.object)}"
+    return change.text.removeprefix(f"{change.kind} ")
+
+
+def _with_drained_note(steps: Sequence[Step], node: str) -> list[Step]:
+    """Mark the node as drained from the step in which the leader applies the entry."""
+    noted = list(steps)
+    applying = [position for position, step in enumerate(steps) if step.phase is Phase.APPLY]
+    for position in applying:
+        scene = steps[position].scene
+        scene = attrs.evolve(scene, notes={**scene.notes, node: ("drained", "paused")})
+        noted[position] = attrs.evolve(steps[position], scene=scene)
+    for position in applying[:1]:
+        why = f"A drained node may run no tasks, so those on {node} must be replaced elsewhere."
+        noted[position] = attrs.evolve(noted[position], why=why)
+    return noted
+
+
+def _next_change_index(change: Event, reports: Reports) -> float:
+    later = (event for event in reports.events if event.object == change.object and event.index > change.index)
+    return next((event.index for event in later if is_spec_change(event)), math.inf)
+
+
+def _after_drain(change: Event, reports: Reports) -> Sequel:
+    end = _next_change_index(change, reports)
+    tasks = _replacements({change.object}, ReplacementCause.DRAINED, reports)
+    if tasks := [task for task in tasks if change.index < task.created.index <= end]:
+        return follow_one(tasks, reports)
+    waiting = _waiting_for_replacement({change.object}, reports) if end == math.inf else []
+    return None, waiting or [_no_new_task(change)]
+
+
+def _after_service_change(change: Event, reports: Reports) -> Sequel:
+    facts = reports.snapshot.facts
+    service = facts.services.get(change.object)
+    if service is None:
+        return None, []
+    end = _next_change_index(change, reports)
+    tasks = []
+    for task in new_tasks(reports):
+        record = facts.tasks.get(task.id)
+        is_of_change = record.service_spec_version == change.index if record else False
+        is_of_change |= change.index < task.created.index <= end
+        if is_of_change and task.service == service.name and task.replacement is None:
+            tasks.append(task)
+    return follow_one(tasks, reports) if tasks else (None, [_no_new_task(change)])
+
+
+def _no_new_task(change: Event) -> Step:
+    return Step(Phase.END, "the leader has reported no new task for this change", change.time, is_timed=False)
+
+
+def _replacements(node_ids: Collection[str], cause: ReplacementCause, reports: Reports) -> list[NewTask]:
+    tasks = (task for task in new_tasks(reports) if _old_node(task) in node_ids)
+    return [task for task in tasks if task.replacement and is_replacement(task.replacement, cause)]
+
+
+def _old_node(task: NewTask) -> str | None:
+    replacement = Replacement.from_event(task.replacement) if task.replacement else None
+    return replacement.node if replacement else None
+
+
+def _waiting_for_replacement(node_ids: Collection[str], reports: Reports) -> list[Step]:
+    """Return a step that says what a task on one of these nodes waits for, if there is such a task."""
+    facts = attrs.evolve(reports.snapshot.facts, events=reports.events)
+    for task in facts.tasks.values():
+        is_wanted = task.desired_state <= TaskState.RUNNING and not task.status.state.is_terminal
+        if task.node_id in node_ids and task.slot and is_wanted and (why := why_not_replaced(task, facts)):
+            return [Step(Phase.WAITING, f"{task.name} is not replaced yet: {why}", facts.now, is_timed=False)]
+    return []
+
+
+# ---- a fault or a takeover ----
+
+
+def election_story(reports: Reports) -> Story:
+    """Return the story of the last election that had a winner. Raises NoStory."""
+    election = summarise_election(reports.events)
+    if election is None:
+        raise NoStory("the events up to this time include no election with a winner")
+    return _takeover(election, reports)
+
+
+def fault_story(fault: Event, reports: Reports) -> Story:
+    """Return the takeover that a fault or a repair led to, or else what it did to the tasks or the logs."""
+    wins = (event for event in reports.events if new_role(event) == RaftRole.LEADER)
+    for win in wins:
+        election = summarise_election(reports.events, win.term) if win.time > fault.time - CAUSE_DISTANCE_S else None
+        if election is not None and fault in election.faults:
+            return _takeover(election, reports)
+        if win.time > fault.time:
+            break
+    faults = same_command(fault, reports.events)
+    first = fault_step(faults, faults[-1].time)
+    task, sequel = _after_faults(faults, reports)
+    sequel = sequel or _repairs_after(faults[-1], reports) or [_without_consequence(reports)]
+    return _story(f"A fault: {first.text}", [first, *sequel], task)
+
+
+def _takeover(election: ElectionSummary, reports: Reports) -> Story:
+    win = election.win
+    task, sequel = _after_faults(election.faults, reports)
+    steps = [*election.steps, *_first_commit(win, reports), *sequel]
+    return _story(f"A takeover: the election for term {win.term}", steps, task)
+
+
+def _first_commit(win: Event, reports: Reports) -> list[Step]:
+    """Return one step for the entry with which a leader begins its term, if it has committed that."""
+    milestones = (event for event in reports.events if event_name(event) == EventName.LEADING)
+    leading = next((event for event in milestones if event.term == win.term), None)
+    if leading is None:
+        return []
+    text = f"{win.node} committed the first entry of term {win.term}: writes work"
+    committed = event_at(win.node, "committed", "leader", glyph="◆")
+    entry = entry_facts(leading.index, reports, win.term)
+    if entry is None or entry.counted_term != win.term or len(entry.counted) < 2:
+        return [Step(Phase.LEAD, text, leading.time, (committed,))]
+    sent = messages(APPEND_ENTRIES, (Arrow(win.node, name) for name in entry.counted if name != win.node), "key")
+    states = dict.fromkeys(entry.counted, EntryState.UNCOMMITTED) | {win.node: EntryState.COMMITTED}
+    scene = Scene({win.node: ("", "")}, EntryCopies(entry.index, entry.term, "new leader", states))
+    why = f"{join_names(entry.counted)} had stored it, which is a majority."
+    return [Step(Phase.LEAD, text, leading.time, (sent, committed), why, scene)]
+
+
+def _after_faults(faults: Sequence[Event], reports: Reports) -> Sequel:
+    """Follow a task that these faults ended, or that was on a node which they took away."""
+    tasks = new_tasks(reports)
+    signalled = {fault.object for fault in faults}
+    if restarted := [task for task in tasks if task.replacement and task.replacement.object in signalled]:
+        return follow_one(restarted, reports)
+    snapshot = reports.snapshot
+    lost: dict[str, NewTask] = {}
+    missing_ids = set()
+    for event in faults:
+        fault = HostFault.from_event(event)
+        if fault is None or fault.action == FaultAction.END:
+            continue
+        for node in (node for node in snapshot.nodes if node.name in fault.nodes):
+            end = _next_fault_time(node.name, event, reports)
+            replacements = _replacements({node.id}, ReplacementCause.LOST, reports)
+            lost |= {task.id: task for task in replacements if event.time < task.created.time < end}
+            if end == math.inf and (node.cut_off or not node.condition.is_responding):
+                missing_ids.add(node.id)
+    if not lost:
+        return None, _waiting_for_replacement(missing_ids, reports)
+    followed, steps = follow_one(list(lost.values()), reports)
+    return followed, [*_detection(lost[followed.new_id], faults[0].time, reports), *steps]
+
+
+def _next_fault_time(node: str, after: Event, reports: Reports) -> float:
+    """Return when the next fault of this node began, to which any later loss of a task belongs."""
+    for event in reports.events:
+        fault = HostFault.from_event(event) if event.time > after.time else None
+        if fault is not None and fault.action == FaultAction.BEGIN and node in fault.nodes:
+            return event.time
+    return math.inf
+
+
+def _detection(task: NewTask, since: float, reports: Reports) -> list[Step]:
+    """Return a step with the leader's last report on the state of the node that lost the task."""
+    node_id = _old_node(task) or ""
+    of_node = [event for event in reports.events if event.object == node_id and event.time > since]
+    changes = [event for event in of_node if RecordChange.from_event(event) and not new_availability(event)]
+    change = next((event for event in reversed(changes) if event.index <= task.created.index), None)
+    if change is None:
+        return []
+    name = reports.snapshot.facts.node_name(node_id)
+    text = f"the leader {change.node} concluded that the tasks on {name} are lost"
+    why = f"Every node must keep reporting to the leader, which noted: “{change.text}”."
+    lost = event_at(change.node, f"{name}'s tasks lost", "bad", glyph="!")
+    return [Step(Phase.DETECT, text, change.time, (lost,), why)]
+
+
+def _repairs_after(fault: Event, reports: Reports) -> list[Step]:
+    """Return a step for each log that was repaired before the next fault."""
+    later = [event for event in reports.events if event.time > fault.time]
+    end = next((event.time for event in later if is_fault_or_repair(event)), math.inf)
+    steps = []
+    for event, truncation in truncations_in(event for event in later if event.time < end):
+        if leader := reports.leader_of(event.term):
+            sent = messages(APPEND_ENTRIES, [Arrow(leader, event.node)], "key")
+            discarded = event_at(event.node, "discarded", "bad", glyph="✗")
+            text = f"{event.node} heard from the leader {leader}, and discarded its entries after {truncation.after}"
+            why = "They were never committed, and conflicted with the leader's log."
+            steps.append(Step(Phase.REPAIR, text, event.time, (sent, discarded), why))
+    return steps
+
+
+def _without_consequence(reports: Reports) -> Step:
+    snapshot = reports.snapshot
+    if snapshot.leadership.name:
+        return Step(Phase.END, "it has led to no election and no new task", snapshot.now, is_timed=False)
+    why = f"A leader needs the votes of {snapshot.quorum.needed} of the {len(snapshot.voters)} managers."
+    return Step(Phase.WAITING, "the cluster is waiting for a leader", snapshot.now, why=why, is_timed=False)

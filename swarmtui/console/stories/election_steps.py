@@ -1,0 +1,376 @@
+"""Summarises an election as a few steps: who noticed, who asked, who voted and who won.
+
+Each step comes from events that the nodes reported, and has a time at which all of them have happened. Its arrows
+are those of `election_messages`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from itertools import groupby
+
+import attrs
+
+from swarmtui.console.model.exchange import Delivery, Exchange, event_at, merged, messages
+from swarmtui.console.stories.election_messages import (
+    PRE_VOTE,
+    REQUEST_VOTE,
+    began_with_closed_port,
+    election_exchanges,
+    elections_in,
+    notices_closed_port,
+)
+from swarmtui.console.stories.story import Phase, Scene, Step
+from swarmtui.console.stories.write_steps import share
+from swarmtui.explain.campaigns import pre_vote_asker, without_earlier_attempts
+from swarmtui.explain.elections import describe_reason
+from swarmtui.explain.event_fields import (
+    GRANTS,
+    PRE_VOTE_ANSWERS,
+    election_step,
+    reason_operands,
+    recipient,
+    requested_term,
+    starts_pre_vote,
+    voters_at_win,
+    winning_votes,
+)
+from swarmtui.explain.explanation import join_names, natural_order
+from swarmtui.explain.faults import REPORT_DELAY_S, is_fault_or_repair, why_unreachable
+from swarmtui.objects.events import Event, EventKind
+from swarmtui.objects.events.data import (
+    EventName,
+    FaultAction,
+    HostFault,
+    RaftRole,
+    ReasonCode,
+    event_name,
+    new_role,
+    reason_code,
+)
+
+STEPS_MAX = 8  # split votes can repeat any number of times
+LATER_FAULTS_MAX = 3
+BEFORE_S = 0.001  # subtracted from a step's time to place another step just before it
+TIMER_END_S = 0.02  # a timer is shown this long before it runs out, because it then starts again
+KILL_REPORT_DELAY_S = 1.0  # how long after a node has found the leader's port closed the kill may be reported
+PROMPT_ANSWER_S = 1.0  # a later answer may be to a repeated request, or from a node that was paused
+AGE_MAX_S = 30.0  # an older fault or attempt is not counted as a cause of the election
+
+RULES: Mapping[str, str] = {
+    RaftRole.PRE_CANDIDATE: "This trial round is called a pre-vote. It changes nothing yet.",
+    EventName.PRE_VOTE_GRANTED: "A manager agrees if it hears no leader either, and the asker's log is not behind.",
+    RaftRole.CANDIDATE: "Each election has a new number, the term. The winner needs a majority of the managers.",
+    EventName.VOTE_GRANTED: "Each manager has one vote per term, for the first candidate whose log is not behind.",
+}
+
+TimedExchanges = Mapping[int, Sequence[tuple[float, Exchange]]]  # by the term that is contested
+
+
+@attrs.frozen
+class ElectionSummary:
+    """The steps up to `win`, and the faults and repairs that led to it."""
+
+    steps: Sequence[Step]
+    win: Event
+    faults: Sequence[Event]
+
+
+def undecided_term(events: Iterable[Event]) -> int:
+    """Return the latest term if it has a candidate and no winner so far, or else 0."""
+    candidacies = []
+    for event in events:
+        role = new_role(event)
+        if role in (RaftRole.CANDIDATE, RaftRole.LEADER):
+            candidacies.append((event.term, role == RaftRole.LEADER))
+    term, is_won = max(candidacies, default=(0, True))
+    return 0 if is_won else term
+
+
+def summarise_election(events: Iterable[Event], term: int = 0) -> ElectionSummary | None:
+    """Summarise the election for `term`, by default the last one. Return None if it had no winner."""
+    ordered = sorted(events, key=lambda event: event.time)
+    wins = [event for event in ordered if new_role(event) == RaftRole.LEADER and event.term <= (term or event.term)]
+    if not wins or term not in (0, wins[-1].term):
+        return None
+    win = wins[-1]
+    previous_win = wins[-2] if len(wins) > 1 else None
+    previous_time = previous_win.time if previous_win else 0
+    previous_term = previous_win.term if previous_win else 0
+    since_previous_win = [event for event in ordered if previous_time < event.time <= win.time]
+    campaign = _campaign(since_previous_win, win, previous_term)
+    first = campaign[0]
+    faults = [event for event in since_previous_win if is_fault_or_repair(event)]
+    faults = [event for event in faults if event.time > first.time - AGE_MAX_S]
+    cause = _cause(faults, first)
+    causes = same_command(cause, faults) if cause is not None else []
+    later_faults = [fault for fault in faults if fault.time > first.time and fault not in causes]
+    steps = _campaign_steps(campaign, win, ordered)
+    steps += [fault_step([fault], fault.time) for fault in later_faults[-LATER_FAULTS_MAX:]]
+    steps.sort(key=lambda step: step.moment)
+    if cause is not None:
+        steps = _with_timers(steps, campaign, cause)
+        steps.insert(0, fault_step(causes, min(cause.time, first.time - BEFORE_S)))
+    before = steps[0].moment - BEFORE_S
+    if previous_win is not None and _still_leads(previous_win.node, before, since_previous_win):
+        steps.insert(0, _old_leader_step(previous_win, before))
+    return ElectionSummary(steps, win, [*causes, *later_faults])
+
+
+def same_command(fault: Event, events: Iterable[Event]) -> list[Event]:
+    """Return the events of all faults that one command began or ended together with this one."""
+    order = _order(fault)
+    return [event for event in events if _order(event) == order] if order else [fault]
+
+
+def fault_step(faults: Sequence[Event], moment: float) -> Step:
+    text = ", ".join(fault.text for fault in faults)
+    marks = []
+    for event in faults:
+        fault = HostFault.from_event(event)
+        nodes = tuple(fault.nodes) if fault is not None else (event.node,)
+        glyph, ink = ("✓", "good") if fault is not None and fault.action == FaultAction.END else ("✗", "bad")
+        marks.append(Exchange(event.text, ink=ink, nodes=nodes if len(nodes) == 1 else (), glyph=glyph))
+    return Step(Phase.FAULT, text, moment, tuple(marks), "Nobody tells the other nodes. They have to find out.")
+
+
+def _old_leader_step(win: Event, before: float) -> Step:
+    margin_s = min(REPORT_DELAY_S, (before - win.time) / 2)  # a fault takes effect before its event's time
+    leads = event_at(win.node, "leads", "leader", glyph="◆")
+    why = "Its regular messages, the heartbeats, keep refilling each follower's election timer."
+    return Step(Phase.BEFORE, f"{win.node} leads term {win.term}", before - margin_s, (leads,), why, is_timed=False)
+
+
+def _campaign_steps(campaign: Sequence[Event], win: Event, events: Sequence[Event]) -> list[Step]:
+    redundant_askers = _redundant_askers(campaign)
+    described = [event for event in campaign if pre_vote_asker(event) not in redundant_askers]
+    exchanges = {term: list(election_exchanges(election)) for term, election in elections_in(events).items()}
+    steps = _merge_into_steps(described, exchanges)
+    if len(steps) > STEPS_MAX:
+        steps = _merge_into_steps([event for event in described if _is_decisive(event, win)], exchanges)
+        redundant_askers = {event.node for event in campaign if starts_pre_vote(event)} - {win.node}
+    position = next((position for position, step in enumerate(steps) if step.phase is Phase.PRE_VOTE), None)
+    if redundant_askers and position is not None:
+        text = f"{steps[position].text}; {join_names(redundant_askers)} asked too"
+        steps[position] = attrs.evolve(steps[position], text=text)
+    # An election with many split votes would take too long to watch.
+    del steps[1 : 1 - STEPS_MAX]  # keep the first step and the last ones
+    return steps
+
+
+def _is_decisive(event: Event, win: Event) -> bool:
+    """Whether the event is a candidacy, part of the winner's campaign, or a refusal that shows why a rival lost."""
+    if new_role(event) == RaftRole.CANDIDATE or reason_code(event) == ReasonCode.LOG_BEHIND:
+        return True
+    if _is_answer(event):
+        return event_name(event) in GRANTS and recipient(event) == win.node
+    return event.node == win.node
+
+
+def _redundant_askers(campaign: Sequence[Event]) -> set[str]:
+    """Return the nodes whose pre-votes only repeat that of the first node, and led to nothing.
+
+    A node is not redundant if it became a candidate, or if it was refused because its log is behind.
+    """
+    askers = [event.node for event in campaign if starts_pre_vote(event)]
+    candidates = {event.node for event in campaign if new_role(event) in (RaftRole.CANDIDATE, RaftRole.LEADER)}
+    outdated = {recipient(event) for event in campaign if reason_code(event) == ReasonCode.LOG_BEHIND}
+    return set(askers).difference(askers[:1], candidates, outdated)
+
+
+def _with_timers(steps: list[Step], campaign: Sequence[Event], cause: Event) -> list[Step]:
+    """Add a step for the wait, if the election began because a timer ran out."""
+    pre_vote = next(filter(starts_pre_vote, campaign), None)
+    if pre_vote is None or reason_code(pre_vote) != ReasonCode.TIMER or reason_operands(pre_vote).forced:
+        return steps
+    if pre_vote.time - TIMER_END_S <= cause.time:
+        return steps
+    text = f"without heartbeats the timers ran down, {pre_vote.node}'s first"
+    why = "Each timer has a random length, so that one manager usually asks before the others."
+    timed_out = event_at(pre_vote.node, "timed out first", "candidate")
+    wait = Step(Phase.TIMEOUT, text, pre_vote.time - TIMER_END_S, (timed_out,), why, is_timed=False)
+    return sorted([wait, *steps], key=lambda step: step.moment)
+
+
+def _cause(faults: Sequence[Event], first: Event) -> Event | None:
+    """Return the fault that is closest before the election's `first` event."""
+    # A node can find the port closed before the kill is reported.
+    latest = first.time + (KILL_REPORT_DELAY_S if reason_code(first) == ReasonCode.DIAL_REFUSED else 0.0)
+    possible = [fault for fault in reversed(faults) if fault.time <= latest]
+    return min(possible, key=lambda fault: abs(fault.time - first.time), default=None)
+
+
+def _order(event: Event) -> tuple[str, str] | None:
+    """Return a value that the faults of one command share, or None."""
+    fault = HostFault.from_event(event)
+    return (fault.order, fault.action) if fault and fault.order else None
+
+
+def _still_leads(leader: str, moment: float, events_since_win: Sequence[Event]) -> bool:
+    past = [event for event in events_since_win if event.time <= moment]
+    has_stepped_down = any(new_role(event) and event.node == leader for event in past)
+    return not has_stepped_down and not why_unreachable(leader, leader, moment, past)
+
+
+def _campaign(events: Sequence[Event], win: Event, last_term: int) -> list[Event]:
+    """Return the events that led to the win, since the election of `last_term`. Repeated pre-votes are left out."""
+    pre_vote_times = [event.time for event in events if event.node == win.node and starts_pre_vote(event)]
+    oldest = max(pre_vote_times, default=win.time) - AGE_MAX_S
+    campaign: list[Event] = []
+    pre_votes: set[tuple[object, ...]] = set()
+    of_elections = [
+        event for event in events if event.kind == EventKind.ELECTION and not _is_late_answer(event, last_term)
+    ]
+    candidates = {event.node for event in of_elections if new_role(event) in (RaftRole.CANDIDATE, RaftRole.LEADER)}
+    is_early = began_with_closed_port(of_elections)
+    has_candidate = False
+    for event in without_earlier_attempts(of_elections, win.term):
+        # A closed port matters only if it starts the election, and not once the cards show votes.
+        is_irrelevant_notice = notices_closed_port(event) and (has_candidate or not is_early)
+        is_unused_grant = event_name(event) == EventName.PRE_VOTE_GRANTED and recipient(event) not in candidates
+        if event.time < oldest or is_irrelevant_notice or is_unused_grant or not _describe_action(event):
+            continue
+        has_candidate |= new_role(event) == RaftRole.CANDIDATE
+        if asker := pre_vote_asker(event):
+            message = event.node, event.term, asker, starts_pre_vote(event), event_name(event) in GRANTS
+            if message in pre_votes:
+                continue
+            pre_votes.add(message)
+        campaign.append(event)
+    return campaign
+
+
+def _is_late_answer(event: Event, last_term: int) -> bool:
+    """Whether the event answers a request of the previous election, which was won without this answer."""
+    if not _is_answer(event):
+        return False
+    asked_term = requested_term(event)
+    if not asked_term:
+        is_pre_vote = event_name(event) in PRE_VOTE_ANSWERS
+        asked_term = event.term + 1 if is_pre_vote else event.term
+    return asked_term <= last_term
+
+
+def _is_answer(event: Event) -> bool:
+    return event.kind == EventKind.ELECTION and bool(recipient(event))
+
+
+def _merge_into_steps(events: Sequence[Event], exchanges: TimedExchanges) -> list[Step]:
+    """Turn events into steps. Nodes that do the same thing between two actions of a candidate share a step.
+
+    Between two such actions, the nodes that notice the leader's absence come before those that answer a request.
+    """
+    steps: list[Step] = []
+    for is_reaction, group in groupby(events, lambda event: _is_answer(event) or new_role(event) == RaftRole.FOLLOWER):
+        run = list(group)
+        if is_reaction:  # keep each node's last answer: it may refuse, notice the leader's absence, and then agree
+            last_reactions = {(event.node, recipient(event)): event for event in run}
+            run = sorted(last_reactions.values(), key=_is_answer)
+        by_action: dict[str, list[Event]] = {}
+        for event in run:
+            by_action.setdefault(_describe_action(event), []).append(event)
+        for action, same_events in by_action.items():
+            first = same_events[0]
+            text = f"{join_names(event.node for event in same_events)} {action}"
+            time = max([event.time for event in same_events] + [step.moment for step in steps[-1:]])
+            drawn = _step_exchanges(same_events, exchanges)
+            steps.append(Step(_phase(first), text, time, drawn, _rule(first), _scene(same_events)))
+    return steps
+
+
+def _phase(event: Event) -> Phase:
+    if new_role(event) == RaftRole.FOLLOWER:
+        return Phase.DETECT
+    return Phase.PRE_VOTE if pre_vote_asker(event) else Phase.VOTE
+
+
+def _votes_won(win: Event) -> str:
+    return share(len(winning_votes(win)), len(voters_at_win(win)))
+
+
+def _rule(event: Event) -> str:
+    if winning_votes(event):
+        majority = f"{_votes_won(event)} votes are a majority, so it waited for no more."
+        return f"{majority} It had asked because {describe_reason(event)}."
+    return RULES.get(election_step(event), "")
+
+
+def _scene(events: Sequence[Event]) -> Scene:
+    """Return the notes for the cards of the nodes that did the same thing."""
+    first = events[0]
+    if votes := winning_votes(first):
+        voters = dict.fromkeys(votes, (f"voted {first.node}", "good"))
+        return Scene({**voters, first.node: (f"won {_votes_won(first)}", "strong")})
+    if not _is_answer(first):
+        return Scene()
+    note = "refused", "bad"
+    if event_name(first) in GRANTS:
+        note = "agrees" if pre_vote_asker(first) else f"voted {recipient(first)}", "good"
+    return Scene({event.node: note for event in events})
+
+
+def _step_exchanges(events: Sequence[Event], exchanges: TimedExchanges) -> tuple[Exchange, ...]:
+    """Return what to draw for nodes that did the same thing."""
+    first = events[0]
+    nodes = tuple(natural_order(event.node for event in events))
+    if _is_answer(first):
+        return _answers(events, exchanges)
+    if starts_pre_vote(first):
+        asks = Exchange("asks", ink="candidate", nodes=nodes, glyph="△")
+        return asks, *_requests(PRE_VOTE, events, exchanges.get(first.term + 1, ()))
+    if new_role(first) == RaftRole.CANDIDATE:
+        stands = Exchange("candidate", ink="candidate", nodes=nodes, glyph="▲")
+        return stands, *_requests(REQUEST_VOTE, events, exchanges.get(first.term, ()))
+    if new_role(first) == RaftRole.LEADER:
+        votes = f"with {_votes_won(first)} votes" if winning_votes(first) else ""
+        return (event_at(first.node, "leader", "leader", votes, "◆"),)
+    return (Exchange("no leader", ink="follower", nodes=nodes),)
+
+
+def _requests(name: str, askings: Sequence[Event], election: Sequence[tuple[float, Exchange]]) -> list[Exchange]:
+    """Return each node's requests. One is known to have arrived in this step only if it was answered promptly."""
+    timed_arrows = [(time, row.arrows[0]) for time, row in election if row.text == name]
+    requests = []
+    for asking in askings:
+        own = [(time, arrow) for time, arrow in timed_arrows if arrow.source == asking.node]
+        arrows = {arrow.target: arrow._replace(delivery=Delivery.UNKNOWN) for _, arrow in own}
+        arrows |= {arrow.target: arrow for time, arrow in own if abs(time - asking.time) <= PROMPT_ANSWER_S}
+        if arrows:
+            requests.append(messages(name, arrows.values(), "key"))
+    return requests
+
+
+def _answers(events: Sequence[Event], exchanges: TimedExchanges) -> tuple[Exchange, ...]:
+    name = event_name(events[0])
+    reported = {(event.time, event.node, recipient(event)) for event in events}
+    named = [(time, row) for rows in exchanges.values() for time, row in rows if row.text.removesuffix(":") == name]
+    answers = [row for time, row in named if row.arrows and (time, *row.arrows[0][:2]) in reported]
+    return (attrs.evolve(merged(answers), text=name, detail=""),) if answers else ()
+
+
+def _describe_action(event: Event) -> str:
+    """Say what the node did, in words that also suit several nodes. Return "" for an event that is left out."""
+    to = recipient(event)
+    if starts_pre_vote(event):
+        return f"asked who would vote for it: {describe_reason(event)}"
+    match election_step(event):
+        case RaftRole.FOLLOWER if reason_code(event) == ReasonCode.DIAL_REFUSED:
+            return "noticed that the leader's port is closed"
+        case RaftRole.FOLLOWER if reason_code(event) == ReasonCode.CONTACT_LOST:
+            return "stepped down: no majority answers"
+        case EventName.PRE_VOTE_GRANTED:
+            return f"would vote for {to}"
+        case RaftRole.CANDIDATE if reason_code(event) == ReasonCode.TRANSFER_ASKED:
+            return f"started term {event.term} and asked for votes: {describe_reason(event)}"
+        case RaftRole.CANDIDATE:
+            return f"started term {event.term}, voted for itself and asked for votes"
+        case EventName.VOTE_GRANTED:
+            return f"voted for {to}"
+        case EventName.VOTE_REFUSED | EventName.PRE_VOTE_REFUSED if to:
+            return f"refused {to}: {describe_reason(event, to)}"
+        case RaftRole.LEADER:
+            votes = natural_order(winning_votes(event))
+            if votes:
+                return f"won term {event.term} with the votes of {join_names(votes)}"
+            return f"won term {event.term}"
+    return ""

@@ -1,0 +1,132 @@
+"""Finds out who wrote, stored and committed a log entry.
+
+No event reports a write. The evidence is each manager's log, its marks, the entries that it reported as discarded, and
+the leader's list of the copies that it counted.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+
+import attrs
+
+from swarmtui.console.model.log_cache import NO_COMMIT
+from swarmtui.console.model.observations import MarkSeen
+from swarmtui.console.stories.reports import Reports
+from swarmtui.explain.entries import truncations_in
+from swarmtui.explain.explanation import natural_order
+from swarmtui.objects.events import Event
+from swarmtui.objects.events.data import EventName, RaftNote, event_name
+from swarmtui.objects.older_wording import without_condition
+
+NOT_REMEMBERED = 0.0  # the time of something that is older than the history
+
+
+@attrs.frozen
+class EntryFacts:
+    """What is known about the entry that `leader` wrote at `index` in `term`. The times are those of marks."""
+
+    index: int
+    term: int
+    text: str
+    write_count: int
+    leader: str  # "" if it is not known
+    voter_count: int  # 0 if the members have changed since
+    appended_at: float
+    committed_at: float
+    is_committed: bool
+    is_superseded: bool  # whether another entry is committed at its index
+    is_without_effect: bool
+    copies: Sequence[str]  # the managers that have or had it
+    receivers: Sequence[str]  # the followers that can have got it only from `leader`
+    committer: str  # the first leader that is known to have committed it, or ""
+    counted: Sequence[str]  # the copies that it counted
+    counted_term: int
+    informed_at: Mapping[str, float]  # the followers that learned of the commit from `leader`
+    applied_by: Sequence[str]
+    discards: Sequence[Event]
+
+
+def entries_at(index: int, reports: Reports) -> dict[int, str]:
+    """Return the text of each entry that is or was at this index, by its term."""
+    texts: dict[int, str] = {}
+    for _, truncation in truncations_in(reports.events):
+        texts |= {term: text for at, term, text in truncation.entries if at == index}
+    for log in reports.log.nodes.values():
+        if index in log.lines:
+            term, _, text = log.lines[index]
+            texts[term] = text
+    return texts
+
+
+def entry_facts(index: int, reports: Reports, term: int = 0) -> EntryFacts | None:
+    """Return the facts, or None if nobody has reported the entry. The default is the committed or the newest one."""
+    logs = reports.log.nodes
+    texts = entries_at(index, reports)
+    committed_entries = filter(None, (log.committed_entry(index) for log in logs.values()))
+    committed_term = next((entry[0] for entry in committed_entries), 0)
+    term = term or committed_term or max(texts, default=0)
+    if term not in texts:
+        return None
+    leader = reports.leader_of(term)
+    holders = {name: log for name, log in logs.items() if index in log.lines and log.lines[index][0] == term}
+    discards = _discards(index, term, reports)
+    marks = [seen for seen in reports.marks_since(term, index) if seen.mark.time <= reports.snapshot.now]
+    appended_at = marks[0].mark.time if marks else NOT_REMEMBERED
+    commit_times = _commit_times(index, marks)
+    committed_at = commit_times.get(leader, appended_at)
+    informed_at = {name: committed_at for name, log in holders.items() if log.term == term and log.commit >= index}
+    informed_at |= commit_times
+    informed_at.pop(leader, None)
+
+    # A follower in a later leader's term may have got the entry from that leader.
+    later_terms = [led_term for _, led_term, _ in reports.snapshot.leaders if led_term > term]
+    receivers = [name for name, log in holders.items() if all(log.term < later for later in later_terms)]
+    receivers += [event.node for event in discards if all(event.term <= later for later in later_terms)]
+    commits = {name: log.commits[index] for name, log in holders.items() if index in log.commits}
+    committer = min(commits, key=lambda name: commits[name][2], default="")
+    counted, _, counted_term = commits.get(committer, NO_COMMIT)
+    applied_by = [node.name for node in reports.snapshot.managers if node.applied >= index]
+    return EntryFacts(
+        index=index,
+        term=term,
+        text=without_condition(texts[term]),
+        write_count=max((log.write_counts.get(index, 1) for log in holders.values()), default=1),
+        leader=leader,
+        voter_count=0 if _members_changed_since(index, reports) else len(reports.snapshot.voters),
+        appended_at=appended_at,
+        committed_at=committed_at,
+        is_committed=term == committed_term or bool(counted or commit_times),
+        is_superseded=committed_term not in (0, term),
+        is_without_effect=any(index in log.without_effect for log in holders.values()),
+        copies=natural_order([*holders, *(event.node for event in discards)]),
+        receivers=natural_order({*receivers, *informed_at} - {leader}),
+        committer=committer,
+        counted=natural_order(counted),
+        counted_term=counted_term,
+        informed_at=informed_at,
+        applied_by=applied_by,
+        discards=discards,
+    )
+
+
+def _discards(index: int, term: int, reports: Reports) -> list[Event]:
+    discards = []
+    for event, truncation in truncations_in(reports.events):
+        if any((at, entry_term) == (index, term) for at, entry_term, _ in truncation.entries):
+            discards.append(event)
+    return discards
+
+
+def _commit_times(index: int, marks: Sequence[MarkSeen]) -> dict[str, float]:
+    """Return when each node first reported the entry as committed. One that has it in a snapshot is left out."""
+    times: dict[str, float] = {}
+    for seen in marks:
+        if seen.mark.first <= index <= seen.mark.commit:
+            times.setdefault(seen.node, seen.mark.time)
+    return times
+
+
+def _members_changed_since(index: int, reports: Reports) -> bool:
+    notes = (RaftNote.from_event(event) for event in reports.events if event_name(event) == EventName.MEMBERS)
+    return any(note and (note.since or 0) >= index for note in notes)

@@ -1,0 +1,29 @@
+"""Collects what a story is made from."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Sequence
+
+import attrs
+
+from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
+from swarmtui.console.model.log_cache import LogCache
+from swarmtui.console.model.observations import MarkSeen
+from swarmtui.objects.events import Event
+
+
+def _by_time(events: Iterable[Event]) -> list[Event]:
+    return sorted(events, key=lambda event: event.time)
+
+
+@attrs.frozen
+class Reports:
+    """What the nodes had reported by the time of the snapshot. `marks_since` is that method of a `Timeline`."""
+
+    snapshot: ClusterSnapshot
+    log: LogCache
+    events: list[Event] = attrs.field(converter=_by_time)
+    marks_since: Callable[[int, int], Sequence[MarkSeen]] = lambda term, index: ()
+
+    def leader_of(self, term: int) -> str:
+        return next((name for name, led_term, _ in self.snapshot.leaders if led_term == term), "")

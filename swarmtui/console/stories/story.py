@@ -1,0 +1,148 @@
+"""Defines a story, its steps, and a position in it."""
+
+from __future__ import annotations
+
+import enum
+from collections.abc import Mapping
+
+import attrs
+
+from swarmtui.console.drawing.ink import Span
+from swarmtui.console.drawing.log_boxes import EntryState
+from swarmtui.console.model.exchange import Exchange
+
+
+class Phase(enum.StrEnum):
+    """The part of a story that a step belongs to."""
+
+    BEFORE = "before"
+    FAULT = "fault"
+    TIMEOUT = "timeout"
+    PRE_VOTE = "pre-vote"
+    VOTE = "vote"
+    LEAD = "lead"
+    APPEND = "append"
+    REPLICATE = "replicate"
+    COMMIT = "commit"
+    APPLY = "apply"
+    REPAIR = "repair"
+    DETECT = "detect"
+    SCHEDULE = "schedule"
+    RUN = "run"
+    WAITING = "waiting"
+    END = "end"
+
+
+@attrs.frozen
+class EntryCopies:
+    """One log entry, and its state on each manager."""
+
+    index: int
+    term: int
+    text: str
+    states: Mapping[str, EntryState]
+
+
+class TaskStage(enum.Enum):
+    ASSIGNED = enum.auto()
+    RUNNING = enum.auto()
+    ENDED = enum.auto()
+
+
+@attrs.frozen
+class Scene:
+    """What a step adds to the cards. The history is too coarse for this, because a commit takes milliseconds.
+
+    `notes` has a few words for some of the nodes, and `task` the node and stage of the new task that is followed.
+    """
+
+    notes: Mapping[str, Span] = attrs.field(factory=dict)
+    entry: EntryCopies | None = None
+    task: tuple[str, TaskStage] | None = None
+
+
+@attrs.frozen
+class Step:
+    """One sentence (`text`), the rule behind it (`why`), its exchanges, and the scene once its messages have arrived.
+
+    The cards show the history at `moment`. It is also the time of the step if `is_timed`.
+    """
+
+    phase: Phase
+    text: str
+    moment: float
+    exchanges: tuple[Exchange, ...] = ()
+    why: str = ""
+    scene: Scene = Scene()
+    is_timed: bool = True
+
+    @property
+    def is_animated(self) -> bool:
+        return self.phase is Phase.TIMEOUT or any(exchange.arrows for exchange in self.exchanges)
+
+
+@attrs.frozen
+class FollowedTask:
+    """The task that a story follows, and the ID of the one that it replaces, or ""."""
+
+    name: str
+    new_id: str
+    old_id: str = ""
+
+    @property
+    def service(self) -> str:
+        return self.name.rpartition(".")[0]
+
+
+@attrs.frozen
+class Story:
+    """`leader` is the node that wrote the story's entry. It is "" for a fault or an election."""
+
+    title: str
+    steps: tuple[Step, ...]
+    task: FollowedTask | None = None
+    leader: str = ""
+
+    @property
+    def participants(self) -> set[str]:
+        names = {name for step in self.steps for exchange in step.exchanges for name in exchange.participants}
+        return names.union(*(step.scene.notes for step in self.steps))
+
+
+@attrs.frozen
+class StoryFrame:
+    """A story as it is shown: its step at `position`, whose messages have come as far as `progress`, from 0 to 1.
+
+    `is_held` means that it waits for a key. Without `has_history`, the view's snapshot is not of the story's time.
+    """
+
+    story: Story
+    position: int
+    progress: float = 1.0
+    is_held: bool = False
+    has_history: bool = True
+
+    @property
+    def step(self) -> Step:
+        return self.story.steps[self.position]
+
+    @property
+    def is_last(self) -> bool:
+        return self.position == len(self.story.steps) - 1
+
+    @property
+    def _previous(self) -> Step:
+        return self.story.steps[max(0, self.position - 1)]
+
+    @property
+    def scene(self) -> Scene:
+        return self.step.scene if self.progress >= 1 else self._previous.scene
+
+    @property
+    def moment(self) -> float:
+        """The time that the cards show. It advances when a message arrives, or gradually while timers run down."""
+        step = self.step
+        if step.phase is Phase.TIMEOUT:
+            return step.moment - (1 - self.progress) * (step.moment - self._previous.moment)
+        is_awaited = self.progress < 1 and bool(step.exchanges[0].arrows)
+        return self._previous.moment if is_awaited else step.moment

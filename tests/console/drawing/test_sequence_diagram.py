@@ -1,0 +1,53 @@
+"""The sequence diagram's arrows, events and labels."""
+
+from swarmtui.console.drawing.ink import line_width, to_ascii
+from swarmtui.console.drawing.sequence_diagram import Lifelines, lane_rows, sequence_diagram
+from swarmtui.console.model.exchange import Arrow, Delivery, event_at, messages
+
+
+def test_rows_are_drawn_between_their_lifelines():
+    rows = [
+        messages("ask", [Arrow("n1", "n3")], detail="term=2"),
+        messages("reply", [Arrow("n2", "n1", Delivery.LOST)]),
+        event_at("n2", "crash"),
+    ]
+    lines = sequence_diagram(["n1", "n2", "n3"], rows, 40)
+    texts = ["".join(text for text, _ in line).rstrip() for line in lines]
+    assert texts == [" n1  n2  n3", " ├──────▸│  ask term=2", " │✗┄┄┤   │  reply", " │   ●   │  crash"]
+    assert "?" not in to_ascii("".join(texts))
+
+
+LANES = Lifelines({"n1": 1, "n2": 15, "n3": 29}, 31)
+
+
+def lanes(exchange, progress=1.0):
+    return ["".join(text for text, _ in line).rstrip() for line in lane_rows(exchange, LANES, progress)]
+
+
+def test_a_message_moves_along_its_arrow_with_its_name():
+    ask = messages("ask", [Arrow("n1", "n3")])
+    assert [*lanes(ask, 0.4), *lanes(ask, 0.8), *lanes(ask)] == [
+        " ├───── ask ▶  │             │",
+        " ├──────────────── ask ▶     │",
+        " ├─────────── ask ──────────▶│",
+    ]
+
+
+def test_a_solid_arrow_never_covers_one_that_is_not_known_to_have_arrived():
+    assert lanes(messages("ask", [Arrow("n1", "n3"), Arrow("n1", "n2", Delivery.UNKNOWN)])) == [
+        " ├─────────── ask ──────────▶│",
+        " ├╌╌╌╌╌╌╌╌╌╌╌╌▷│             │",
+    ]
+
+
+def test_a_name_that_fits_nowhere_in_the_row_is_written_above_it():
+    assert lanes(messages("AppendEntries", [Arrow("n2", "n1"), Arrow("n2", "n3")])) == [
+        " │       AppendEntries       │",
+        " │◀────────────┼────────────▶│",
+    ]
+
+
+def test_wide_characters_do_not_shift_the_lanes():
+    for node in LANES.columns:
+        for text in ("色", "色" * 40):
+            assert [line_width(line) for line in lane_rows(event_at(node, text), LANES)] == [LANES.width]

@@ -1,0 +1,160 @@
+"""What the stories of a write, a change and a fault say, on the virtual cluster."""
+
+import re
+import time
+
+import attrs
+import pytest
+import trio
+
+from swarmtui.client.cluster import connect_to
+from swarmtui.console.drawing.log_boxes import EntryState
+from swarmtui.console.model.log_cache import LogCache
+from swarmtui.console.panes.log_figure import log_figure
+from swarmtui.console.panes.story_pane import story_rows
+from swarmtui.console.stories.catalogue import NoStory, banner_story, election_story, entry_story
+from swarmtui.console.stories.story import Story, StoryFrame
+from swarmtui.console.view import View
+from swarmtui.objects.operations import Put, Transaction
+from tests.console.support.story_console import story_console
+from tests.system.virtual.world import World, simulated
+
+pytestmark = pytest.mark.slow
+
+COMMIT = "append replicate replicate commit apply apply"
+
+
+def phases(story: Story) -> str:
+    return " ".join(step.phase for step in story.steps)
+
+
+def texts(lines) -> list[str]:
+    return ["".join(text for text, _ in line) for line in lines]
+
+
+@simulated
+async def test_a_write_names_its_majority_and_leaves_the_other_copies_unknown(world: World):
+    async with story_console(world, 5) as console:
+        await console.run("kv put colour red")
+        story = console.own_story
+        assert (story.title, phases(story)) == ("A write: put colour = red", COMMIT)
+        assert not any(step.is_timed for step in story.steps)
+        commit = story.steps[3]
+        known = {name for name, state in commit.scene.entry.states.items() if state is not EntryState.UNKNOWN}
+        assert known == set(re.findall(r"n\d", commit.text))
+        assert set(story.steps[-1].scene.entry.states.values()) == {EntryState.COMMITTED}
+
+        top, *rows = texts(story_rows(StoryFrame(story, 3), console.reports.snapshot, 78, 20))
+        (lane,) = (row.index("◆") for row in rows if "◆ committed" in row)
+        assert top.index("┏") < lane < top.index("┓")
+        assert "n6" not in top
+
+        await world.must("kill n1")
+        await trio.sleep(3)
+        assert console.own_story == story
+
+
+@simulated
+async def test_a_write_without_a_majority_waits_and_is_then_overwritten(world: World):
+    async with story_console(world) as console:
+        await world.must("pause n2")
+        await world.must("partition n1")
+        await console.run("offer n1 colour red")
+        assert "not committed: it is known to be on 1 of 3" in console.own_story.steps[-1].text
+        await world.must("resume n2")
+        await trio.sleep(4)
+        assert "has committed a different entry" in console.own_story.steps[-1].text
+        await world.must("heal")
+        await trio.sleep(3)
+        assert console.own_story.steps[-1].text.endswith("n1 discarded the entry")
+
+
+@simulated
+async def test_the_own_entry_stays_marked_after_other_writes_and_a_failed_command(world: World):
+    async with story_console(world) as console:
+        await world.must("kv put colour red")
+        await console.run("kv delete colour")
+        await console.run("service scale nothing=2")
+        await world.must("fill 40")
+        await trio.sleep(1)
+        assert console.own_story.title == "A write: remove key colour"
+        model = console.console.model
+        own = console.own_changes.made_by(time.time())
+        figure = log_figure(View(console.reports.snapshot, model.log, (), model.output, 0, own_change=own), 76, 4)
+        assert texts([figure.newest]) == [f"*{own.index} delete colour"]
+        assert [row.count("*[") for row in texts(figure.lines[1:])] == [1, 1, 1]
+
+
+@simulated
+async def test_the_other_writes_of_a_shared_entry_are_counted(world: World):
+    async with story_console(world) as console, connect_to(world.cluster_directory) as cluster:
+        await cluster.propose(*(Transaction((Put(key, b"1"),)) for key in "abcde"))
+        await trio.sleep(1)
+        story = entry_story(world.store.index, console.reports, own_write="put e = 1")
+        assert story.title == "A write: put e = 1 (and 4 more)"
+
+
+@simulated
+async def test_a_scale_and_a_drain_follow_one_task_until_it_runs(world: World):
+    async with story_console(world) as console:
+        for line, count in (("drain n4", ""), ("service scale web=7", " It also created 2 more.")):
+            await console.run(line, 3)
+            story = console.own_story
+            assert phases(story) == f"{COMMIT} schedule schedule run run"
+            *_, created, chosen, _, running = story.steps
+            assert re.search(rf"entry \d+\.{count}$", created.why)
+            assert re.search(r"had \d of web", chosen.why)
+            assert running.text.endswith(console.reports.snapshot.task(story.task.new_id).node)
+            assert banner_story(console.reports.snapshot.banner, console.reports) == story
+        await console.run("service scale web=2")
+        scaled_down = console.own_story
+        await world.must("service scale web=3")
+        assert console.own_story.task is scaled_down.task is None
+
+
+@simulated
+async def test_a_task_that_fits_nowhere_ends_with_what_it_waits_for(world: World):
+    async with story_console(world) as console:
+        await console.run("service create -d --name big --constraint node.labels.disk==ssd sleep infinity")
+        assert console.own_story.steps[-1].text.startswith("big.1 is still waiting: no suitable node")
+
+
+@simulated
+async def test_a_takeover_goes_on_to_the_restored_task(world: World):
+    async with story_console(world, 5) as console:
+        await console.run("kill n1", 0.3)
+        assert phases(console.own_story) == "fault waiting"
+        await trio.sleep(2)
+        assert "is not replaced yet: a new leader gives n1" in console.own_story.steps[-1].text
+        await trio.sleep(10)
+        story = console.own_story
+        assert (
+            phases(story)
+            == "before fault timeout pre-vote pre-vote vote vote vote lead detect schedule schedule run run"
+        )
+        assert (
+            story == election_story(console.reports) == banner_story(console.reports.snapshot.banner, console.reports)
+        )
+
+
+@simulated
+async def test_a_killed_worker_or_task_has_no_election(world: World):
+    async with story_console(world) as console:
+        await console.run("kill n4", 8)
+        assert phases(console.own_story) == "fault detect schedule schedule run run"
+        await console.run("kill web.1", 8)
+        assert phases(console.own_story) == "fault schedule schedule run run"
+
+
+@simulated
+async def test_what_is_no_longer_known_is_said_to_be_missing(world: World):
+    async with story_console(world) as console:
+        await console.run("kv put colour red")
+        reports = console.reports
+        index = world.store.index
+        reports.log.nodes["n1"].commits.clear()
+        assert "Which majority is not known" in entry_story(index, reports).steps[-1].why
+        compacted = LogCache()
+        compacted.update_bounds("n1", term=9, first=index + 1, last=index + 1, commit=index + 1)
+        with pytest.raises(NoStory, match="part of a snapshot"):
+            entry_story(index, attrs.evolve(reports, log=compacted))

@@ -1,0 +1,90 @@
+"""A console on the virtual cluster that also keeps what stories need: the logs, the history and its own changes."""
+
+from __future__ import annotations
+
+import shlex
+import time
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+
+import trio
+
+from swarmtui.client.cluster import connect_to
+from swarmtui.console.actions.risk import own_command
+from swarmtui.console.history.recorder import log_tail_requests
+from swarmtui.console.history.timeline import Timeline
+from swarmtui.console.keys.commands import Invocation
+from swarmtui.console.live.log_requests import LogRequests
+from swarmtui.console.stories.catalogue import own_story
+from swarmtui.console.stories.own_changes import OwnChanges
+from swarmtui.console.stories.reports import Reports
+from swarmtui.console.stories.story import Story
+from tests.console.support.virtual_console import VirtualConsole, watching
+from tests.system.virtual.world import World
+
+FETCH_INTERVAL_S = 0.3
+FILE = """
+[cluster]
+managers = {managers}
+workers = 1
+[raft]
+hurry = {hurry}
+keep_entries = 2
+[services.web]
+command = ["sleep", "infinity"]
+deploy = {{ replicas = {replicas}, update_config = {{ monitor = "1s" }} }}
+"""
+
+
+class StoryConsole:
+    def __init__(self, console: VirtualConsole) -> None:
+        self.console = console
+        self.own_changes = OwnChanges()
+        self.timeline = Timeline(console.model.manifest)
+        self._added = 0
+
+    async def fetch_logs(self, requests: LogRequests) -> None:
+        while True:
+            for request in log_tail_requests(self.console.model, time.time()):
+                requests.request(*request)
+            await trio.sleep(FETCH_INTERVAL_S)
+            self.own_changes.update(self.console.model, time.time())
+
+    async def run(self, line: str, then_wait_s: float = 1.0) -> None:
+        """Run a command as the console does."""
+        command = own_command(Invocation(tuple(shlex.split(line))), self.console.model, time.time())
+        self.own_changes.begin(command)
+        result = await self.console.world.run(line)
+        self.own_changes.end(command, time.time(), result.out.splitlines())
+        await trio.sleep(then_wait_s)
+
+    @property
+    def reports(self) -> Reports:
+        for moment, observation in self.console.observed[self._added :]:
+            self.timeline.add(observation, moment)
+        self._added = len(self.console.observed)
+        self.timeline.flush()
+        model = self.console.model
+        return Reports(self.console.snapshot, model.log, model.events.events, self.timeline.marks_since)
+
+    @property
+    def own_story(self) -> Story:
+        return own_story(self.own_changes.made_by(time.time()), self.reports)
+
+
+@asynccontextmanager
+async def story_console(world: World, managers: int = 3, *, hurry: bool = False) -> AsyncIterator[StoryConsole]:
+    """Start a cluster in which n1 leads and each node runs a task, and watch it."""
+    world.write("cluster.toml", FILE.format(managers=managers, replicas=managers + 1, hurry=str(hurry).lower()))
+    await world.must("up -d")
+    await world.lead("n1")
+    async with (
+        watching(world) as watcher,
+        connect_to(world.cluster_directory) as cluster,
+        trio.open_nursery() as nursery,
+    ):
+        console = StoryConsole(watcher)
+        nursery.start_soon(console.fetch_logs, LogRequests(cluster, watcher.take, nursery))
+        await trio.sleep(1)
+        yield console
+        nursery.cancel_scope.cancel()
