@@ -13,6 +13,7 @@ from swarmtui.console.view import TimeView, View
 from swarmtui.objects.events import EventKind
 from swarmtui.util.durations import clock_text
 
+PHASE_MARGINS = 3  # a space before the row of a story's phases, and one on each side of the current phase
 LANDMARKS: dict[str, Span] = {
     EventKind.NODE: ("◆", "leader"),
     EventKind.GAP: ("✗", "bad"),
@@ -32,7 +33,7 @@ class TimeBar(LineWidget):
         if view.time is None:
             return []
         if view.story is not None:
-            return [story_phases(view.story, width), story_keys(view.story, view.time, width)]
+            return [story_keys(view.story, view.time, width), story_phases(view.story, width)]
         keys = keys_line(view.time, width, is_swarm=not view.snapshot.capabilities.shows_raft)
         return [keys, draw_timeline(view.time, width, utc=view.utc)]
 
@@ -42,13 +43,15 @@ def story_phases(frame: StoryFrame, width: int) -> Line:
     phases = [step.phase for step in frame.story.steps]
     *past, current = (phase for phase, _ in groupby(phases[: frame.position + 1]))
     _, *coming = (phase for phase, _ in groupby(phases[frame.position :]))
-    while past and len(" › ".join([*past, current])) + len("    › …") > width:
+    while past and len(" › ".join([*past, current])) + PHASE_MARGINS > width:
         del past[0]
     pen = Pen(width).skip()
     for phase in past:
         pen.write(phase).write(" › ", "quiet")
     pen.write(f" {current} ", "held-fill")
     for phase in coming:
+        if len(f" › {phase}") > pen.room:
+            break
         pen.write(f" › {phase}", "quiet")
     return pen.line()
 

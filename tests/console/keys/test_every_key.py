@@ -19,7 +19,8 @@ from tests.console.support.driver import settle, shown, until, wait_for_dialog
 def test_no_key_has_two_meanings() -> None:
     keys = [key.key for key in KEYS]
     assert len(keys) == len(set(keys))
-    assert all(key.changes == (key.key.isupper() or key.key == "u") for key in KEYS if len(key.key) == 1)
+    letters = [key for key in KEYS if len(key.key) == 1]
+    assert {key.key for key in letters if key.changes != key.key.isupper()} == {"u", "I"}
 
 
 @pytest.mark.parametrize(
