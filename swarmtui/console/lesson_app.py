@@ -287,6 +287,15 @@ class LessonApp(ConsoleApp):
         if self.course.lesson.next_name:
             self._end_with(Sequel.NEXT_LESSON)
 
+    @property
+    def page_entry(self) -> int:
+        """The index of the entry whose messages the page draws, or 0."""
+        messages = self.course.page.messages
+        return int(messages.index) if messages is not None and messages.index.isdecimal() else 0
+
+    def action_replay_change(self) -> None:
+        self._history_keys.replay_change(self.page_entry)
+
     def action_hint(self) -> None:
         self.panel.show_next_help()
         self.paint()

@@ -1,4 +1,7 @@
-"""Runs a lesson that turns its own pages until someone presses a key or clicks."""
+"""Runs a lesson that turns its own pages until someone presses a key or clicks.
+
+Before it turns a page about a log entry, it plays that entry's story.
+"""
 
 from __future__ import annotations
 
@@ -60,6 +63,7 @@ class TourApp(LessonApp):
         super().__init__(*arguments, **options)
         self.autoplay = Autoplay(loops)
         self.panel.is_automatic = True
+        self._replayed_entry = 0
 
     @on(events.Ready)
     def _begin_tour(self) -> None:
@@ -69,6 +73,11 @@ class TourApp(LessonApp):
         if (self.panel.is_busy and not self._player.needs) or not self.screen_stack:
             return
         match self.autoplay.next_action(self.course.page, self.state.now()):
+            case Cue.TURN if self.state.story_player.frame is not None:
+                pass  # the story is still playing
+            case Cue.TURN if self.page_entry not in (0, self._replayed_entry):
+                self._replayed_entry = self.page_entry
+                self.action_replay_change()
             case Cue.TURN:
                 self.action_turn_page(1)
             case Cue.REWIND:
@@ -83,7 +92,9 @@ class TourApp(LessonApp):
             was_playing = self.autoplay.is_playing
             self.autoplay.stop_for_user(self.state.now())
             self.panel.is_automatic = False
-            passed_on = ("q", "ctrl+c", HIDE_KEY) if self.share else ("q", "ctrl+c")
+            passed_on = ["q", "ctrl+c", HIDE_KEY] if self.share else ["q", "ctrl+c"]
+            if self.state.story_player.frame is not None:
+                passed_on += ["pagedown", "pageup", "space"]  # the keys that the story offers
             if was_playing and isinstance(event, events.Key) and event.key not in passed_on:
                 return  # this key only stops the tour; otherwise K would also kill a node
         await super().on_event(event)

@@ -6,6 +6,7 @@ import asyncio
 from pathlib import Path
 from unittest.mock import AsyncMock
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -20,7 +21,9 @@ from swarmtui.console.terminal.screen_files import screen_text
 from swarmtui.interpreter.answer import Answer
 from swarmtui.lessons.lesson import MessageTopic
 from swarmtui.lessons.progress import finished_lessons
+from tests.console.support.driver import press
 from tests.console.support.fake_cluster import ScriptedCluster
+from tests.console.support.scenes import run_for
 
 
 def test_a_lesson_is_played_to_its_end_with_keys():
@@ -170,3 +173,33 @@ def test_an_exercise_shows_its_goals_and_hints_asks_nothing_and_names_a_broken_r
 
     asyncio.run(solve())
     assert lesson.name not in finished_lessons()
+
+
+@pytest.mark.slow
+def test_messages_get_lanes_and_page_down_belongs_to_a_replay_only_while_it_is_open():
+    cluster, lesson, player = ScriptedCluster(), find_lesson("kill-leader", Path()), Player(AsyncMock())
+    app = LessonApp(
+        cluster.manifest, cluster, lesson, player, AsyncMock(), now=lambda: cluster.now, paint_interval_s=None
+    )
+
+    async def teach():
+        async with app.run_test(size=(160, 48)) as pilot:
+            await cluster.wait_until_started()
+            cluster.open()
+            await run_for(app, cluster, 7)
+            player.variables = {"kv-version.colour": str(app.state.model.log.last_index - 1)}
+            while not app.page_entry:
+                await press(app, pilot, "pagedown")
+            page = app.course.page
+            rows = (await press(app, pilot)).splitlines()
+            card = next(row for row in rows if "┏" in row)
+            arrow = next(row for row in rows if "─ AppendEntries ─" in row)
+            assert card.index("┏") < arrow.index("├") < card.index("┓")
+            assert "step 2 of" in await press(app, pilot, "I", "pagedown")
+            while app.state.held_view is not None:
+                await press(app, pilot, "pagedown")
+            assert app.course.page is page
+            await press(app, pilot, "pagedown")
+            assert app.course.page is not page
+
+    asyncio.run(teach())

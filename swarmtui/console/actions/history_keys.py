@@ -56,8 +56,8 @@ class HistoryKeys:
     def replay_election(self) -> None:
         self._replay(story_choice.last_election)
 
-    def replay_change(self) -> None:
-        self._replay(story_choice.selection_or_last_change)
+    def replay_change(self, page_entry: int = 0) -> None:
+        self._replay(partial(story_choice.selection_or_last_change, page_entry=page_entry))
 
     def _replay(self, choose_story: Callable[[KeyContext], Story]) -> None:
         """Play a story from its beginning, in place of any that is playing."""

@@ -17,8 +17,11 @@ def last_election(context: KeyContext) -> Story:
     return election_story(reports)
 
 
-def selection_or_last_change(context: KeyContext) -> Story:
-    """Return the story of the selection, of this console's last change, or of the newest banner. Raises NoStory."""
+def selection_or_last_change(context: KeyContext, page_entry: int = 0) -> Story:
+    """Return the story of the selection, of this console's last change, or of the newest banner. Raises NoStory.
+
+    `page_entry` is the index of the entry that a lesson's page is about, which comes before the banner.
+    """
     screen = context.screen
     reports = _reports(context)
     own = context.view().own_change
@@ -27,6 +30,8 @@ def selection_or_last_change(context: KeyContext) -> Story:
         return entry_story(index, reports, term)
     if own is not None:
         return own_story(own, reports)
+    if page_entry:
+        return entry_story(page_entry, reports)
     banners = [*reports.snapshot.earlier_banners, *filter(None, [reports.snapshot.banner])]
     if not banners:
         raise NoStory("nothing to replay yet: select a log entry, or make a change such as :kv put colour red")

@@ -107,6 +107,8 @@ def _entry_rows(page: Messages, reports: Reports, room: int) -> list[Exchange]:
     rows = [row for step in steps for row in step.exchanges]
     if len(rows) > room:
         rows = [row for step in steps for row in step.exchanges[:1]]
+    if not entry.is_committed and not entry.receivers:
+        rows.insert(1, Exchange("no answer yet", f"to {APPEND_ENTRIES}", "warn"))
     return rows[:room]
 
 

@@ -99,7 +99,7 @@ class _Narrator:
         self._mark([self._leader], EntryState.UNCOMMITTED, "appended")
         text = f"the leader {self._leader} appended entry {entry.index} to its log: {entry.text}"
         why = "Every change starts as an entry in the leader's log. It has no effect yet, and could still be lost."
-        self._add(Phase.APPEND, text, why, event_at(self._leader, "appended", "strong", entry.text))
+        self._add(Phase.APPEND, text, why, event_at(self._leader, entry.text, "strong"))
 
     def _send(self, receivers: Sequence[str]) -> None:
         entry = self._entry

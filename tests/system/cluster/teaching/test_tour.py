@@ -3,7 +3,7 @@
 import pytest
 
 from tests.console.support.real_terminal import on_terminal
-from tests.system.cluster.teaching.student import Student
+from tests.system.cluster.teaching.student import PAGE_DOWN, Student
 
 pytestmark = pytest.mark.cluster
 
@@ -25,7 +25,9 @@ def test_the_tour_starts_by_itself_and_continues_by_hand(cluster):
         terminal.forbidden_texts = PORT_ALARMS
         terminal.type("", "take over")
         terminal.type("", "put colour=blue: acknowledged")
-        terminal.type("K", "PgDn")
+        terminal.type("", "A write: put colour = blue", "step 2 of 6")
+        terminal.type(PAGE_DOWN, "waiting for you")
+        terminal.type(" ", "─ A tour ", "PgDn")
         student = Student(terminal, heading="─ A tour ")
         student.checks(CLAIMS)
         terminal.type("q", "deleted the tour's cluster")
