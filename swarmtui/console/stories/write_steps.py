@@ -1,7 +1,8 @@
 """Tells how a log entry spread, in the order that Raft forces: appended, sent, stored, committed, applied.
 
 A follower that the leader did not count may have stored the entry before or after the commit, so its copy is unknown
-until it has learned of the commit.
+until it has learned of the commit. One that never got it has no arrow, because a leader holds entries back from a
+follower that does not answer.
 """
 
 from __future__ import annotations
@@ -16,7 +17,7 @@ from swarmtui.console.stories.reports import Reports
 from swarmtui.console.stories.story import EntryCopies, Phase, Scene, Step
 from swarmtui.explain.elections import find_win
 from swarmtui.explain.explanation import join_names, natural_order
-from swarmtui.explain.faults import is_dropped, why_unreachable
+from swarmtui.explain.faults import why_unreachable
 from swarmtui.objects.membership import majority
 
 APPEND_ENTRIES = "AppendEntries"
@@ -105,13 +106,12 @@ class _Narrator:
         entry = self._entry
         absent = {name: reason for name, reason in self._absent_followers().items() if name not in receivers}
         unsure = [name for name in entry.receivers if name not in receivers and name not in absent]
-        dropped = [name for name in absent if is_dropped(self._leader, name, self._moment, self._reports.events)]
         arrows = [Arrow(self._leader, name) for name in receivers]
         arrows += [Arrow(self._leader, name, Delivery.UNKNOWN) for name in unsure]
-        arrows += [Arrow(self._leader, name, Delivery.LOST) for name in dropped]
         self._mark((name for name in self._followers if not self._is_known_to_lack(name)), EntryState.UNKNOWN)
         self._mark(receivers, EntryState.UNCOMMITTED, STORED)
-        if not arrows:
+        self._notes |= dict.fromkeys(absent, ("no contact", "bad"))
+        if not self._followers:
             return
         text = f"{self._leader} sent the entry to its followers; {join_names(receivers)} stored it on disk"
         if not receivers:
