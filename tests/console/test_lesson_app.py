@@ -194,7 +194,7 @@ def test_messages_get_lanes_and_page_down_belongs_to_a_replay_only_while_it_is_o
             rows = (await press(app, pilot)).splitlines()
             card = next(row for row in rows if "┏" in row)
             arrow = next(row for row in rows if "─ AppendEntries ─" in row)
-            assert card.index("┏") < arrow.index("├") < card.index("┓")
+            assert card.index("┏") < arrow.index("●") < card.index("┓")
             assert "step 2 of" in await press(app, pilot, "I", "pagedown")
             while app.state.held_view is not None:
                 await press(app, pilot, "pagedown")

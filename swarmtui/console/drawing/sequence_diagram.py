@@ -22,7 +22,7 @@ TEXT_OFFSET = 3  # columns from the last lifeline to a row's text
 LABEL_OFFSET = 2  # columns from a lifeline to a label beside it
 
 STROKES = {Delivery.ARRIVED: "─▸◂", Delivery.UNKNOWN: "╌▹◃", Delivery.LOST: "┄✗✗"}  # the shaft and the two heads
-LARGE_HEADS = str.maketrans("▸◂▹◃", "▶◀▷◁")  # for lanes
+LARGE_ENDS = str.maketrans("▸◂▹◃├┼┤", "▶◀▷◁●●●")  # for lanes, where an audience must see who sent what
 MEANINGS = {Delivery.UNKNOWN: "╌▹ sent, but not known to have arrived", Delivery.LOST: "┄✗ dropped by a fault"}
 DELIVERY_INKS = {Delivery.UNKNOWN: "quiet", Delivery.LOST: "error"}
 MOVING_INKS = {"good": "good-fill", "bad": "bad-fill", "error": "bad-fill", "quiet": "quiet-fill"}
@@ -133,7 +133,7 @@ def _labelled_event(exchange: Exchange, lifelines: Lifelines) -> list[Span]:
 
 def _labelled_arrows(exchange: Exchange, lifelines: Lifelines, progress: float) -> list[list[Span]]:
     """Draw arrows with their name: at their heads while they move, and then on a shaft, beside them or above them."""
-    cells = [(mark.translate(LARGE_HEADS), ink) for mark, ink in _marked_cells(exchange, lifelines, progress)]
+    cells = [(mark.translate(LARGE_ENDS), ink) for mark, ink in _marked_cells(exchange, lifelines, progress)]
     label = _label(exchange)
     ends = sorted(lifelines.columns[name] for name in exchange.participants)
     place = _place_for_label(label, ends, lifelines.width)

@@ -12,8 +12,8 @@ from swarmtui.console.drawing.sequence_diagram import Lifelines
 from swarmtui.console.drawing.task_boxes import Rank, TaskBox, boxes_on_card, line_of
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot, NodeRow
 from swarmtui.console.panes.node_cards import availability_spans, build_card
-from swarmtui.console.panes.node_tasks import ENDED, RUNNING, STARTING, NodeTasks
-from swarmtui.console.stories.story import EntryCopies, StoryFrame, TaskStage
+from swarmtui.console.panes.node_tasks import ENDED, LOST, RUNNING, STARTING, NodeTasks
+from swarmtui.console.stories.story import EntryCopies, Phase, StoryFrame, TaskStage
 
 FRAMED_ENTRY_ROWS = 3
 BRACKETS = {EntryState.COMMITTED: "[{}]", EntryState.UNCOMMITTED: "({})", EntryState.CONFLICTING: "!{}!"}
@@ -23,6 +23,8 @@ TASK_LOOKS = {TaskStage.ASSIGNED: STARTING, TaskStage.RUNNING: RUNNING, TaskStag
 
 def story_card(node: NodeRow, snapshot: ClusterSnapshot, frame: StoryFrame, width: int, task_rows: int) -> Card:
     """Return the node's card from the history, with the step's note and the task that the story follows."""
+    if node.name in frame.scene.conditions:
+        node = attrs.evolve(node, condition=frame.scene.conditions[node.name])
     boxes = _task_boxes(node, snapshot, frame, shows_others=task_rows > 1) if task_rows else ()
     body = tuple(map(line_of, boxes_on_card(boxes, text_width(width), task_rows)))
     note = frame.scene.notes.get(node.name)
@@ -43,7 +45,10 @@ def story_card(node: NodeRow, snapshot: ClusterSnapshot, frame: StoryFrame, widt
 def _task_boxes(
     node: NodeRow, snapshot: ClusterSnapshot, frame: StoryFrame, *, shows_others: bool
 ) -> tuple[TaskBox, ...]:
-    """Return the task that is followed and the one that it replaces in colour, and the others in grey."""
+    """Return the task that is followed and the one that it replaces in colour, and the others in grey.
+
+    Without `shows_others`, only a card that would be empty gets others, and only those of the same service.
+    """
     task = frame.story.task
     if task is None:
         return ()
@@ -57,12 +62,18 @@ def _task_boxes(
         boxes.append(TaskBox(task.new_id, name, task.service, glyph, glyph, ink, Rank.SELECTED, state="new"))
     if not frame.has_history:
         return tuple(boxes)
+    others = []
     for box in NodeTasks(attrs.evolve(snapshot, moves=())).boxes(node):
-        if box.id == task.old_id:
+        if box.id == task.old_id and (frame.step.phase is Phase.STOP or node.condition.is_dead):
+            look = LOST if node.condition.is_dead else ENDED
+            boxes.append(box._replace(glyph=look.glyph, state=look.word, ink=look.ink, rank=Rank.MOVED))
+        elif box.id == task.old_id:
             boxes.append(box._replace(rank=Rank.MOVED))
-        elif box.id != task.new_id and shows_others:
-            boxes.append(box._replace(ink="quiet", tags=(), brief="", rank=Rank.STEADY))
-    return tuple(boxes)
+        elif box.id != task.new_id:
+            others.append(box._replace(ink="quiet", tags=(), brief="", rank=Rank.STEADY))
+    if shows_others:
+        return *boxes, *others
+    return tuple(boxes or (box for box in others if box.service == task.service))
 
 
 def entry_rows(entry: EntryCopies | None, lifelines: Lifelines, card_width: int, height: int) -> list[Line]:

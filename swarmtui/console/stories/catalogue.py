@@ -15,7 +15,7 @@ from swarmtui.console.stories.entry_facts import entry_facts
 from swarmtui.console.stories.own_changes import OwnChange
 from swarmtui.console.stories.reports import Reports
 from swarmtui.console.stories.story import EntryCopies, FollowedTask, Phase, Scene, Step, Story
-from swarmtui.console.stories.task_steps import NewTask, follow_one, new_tasks
+from swarmtui.console.stories.task_steps import SHUTDOWN, NewTask, follow_one, new_tasks, stop_step
 from swarmtui.console.stories.write_steps import APPEND_ENTRIES, write_steps
 from swarmtui.explain.entries import truncations_in
 from swarmtui.explain.event_fields import is_replacement, new_availability
@@ -32,6 +32,7 @@ from swarmtui.objects.events.data import (
     Replacement,
     event_name,
     new_role,
+    recorded_state,
 )
 from swarmtui.objects.slots.restart_rule import ReplacementCause
 from swarmtui.objects.states import Availability, TaskState
@@ -163,7 +164,22 @@ def _after_service_change(change: Event, reports: Reports) -> Sequel:
         is_of_change |= change.index < task.created.index <= end
         if is_of_change and task.service == service.name and task.replacement is None:
             tasks.append(task)
-    return follow_one(tasks, reports) if tasks else (None, [_no_new_task(change)])
+    return follow_one(tasks, reports) if tasks else _after_scaling_down(change, service.name, reports)
+
+
+def _after_scaling_down(change: Event, service: str, reports: Reports) -> Sequel:
+    """Follow the first task of the service that was stopped after the change, and not to be replaced."""
+    end = _next_change_index(change, reports)
+    replaced_ids = {event.object for event in reports.events if Replacement.from_event(event)}
+    for event in reports.events:
+        is_stop = recorded_state(event) == SHUTDOWN and change.index < event.index <= end
+        record = RecordChange.from_event(event) if is_stop and event.object not in replaced_ids else None
+        if record is None:
+            continue
+        task = FollowedTask(record.name, new_id="", old_id=event.object)
+        if task.service == service and (step := stop_step(task.old_id, f"a task of {service}", reports)):
+            return task, [step]
+    return None, [_no_new_task(change)]
 
 
 def _no_new_task(change: Event) -> Step:

@@ -12,6 +12,7 @@ from itertools import groupby
 import attrs
 
 from swarmtui.console.model.exchange import Delivery, Exchange, event_at, merged, messages
+from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.stories.election_messages import (
     PRE_VOTE,
     REQUEST_VOTE,
@@ -48,6 +49,7 @@ from swarmtui.objects.events.data import (
     new_role,
     reason_code,
 )
+from swarmtui.objects.fault_kinds import FaultKind
 
 STEPS_MAX = 8  # split votes can repeat any number of times
 LATER_FAULTS_MAX = 3
@@ -62,6 +64,10 @@ RULES: Mapping[str, str] = {
     EventName.PRE_VOTE_GRANTED: "A manager agrees if it hears no leader either, and the asker's log is not behind.",
     RaftRole.CANDIDATE: "Each election has a new number, the term. The winner needs a majority of the managers.",
     EventName.VOTE_GRANTED: "Each manager has one vote per term, for the first candidate whose log is not behind.",
+}
+HALTING_FAULTS: Mapping[str, NodeCondition] = {
+    FaultKind.KILL: NodeCondition.KILLED,
+    FaultKind.PAUSE: NodeCondition.PAUSED,
 }
 
 TimedExchanges = Mapping[int, Sequence[tuple[float, Exchange]]]  # by the term that is contested
@@ -126,12 +132,16 @@ def same_command(fault: Event, events: Iterable[Event]) -> list[Event]:
 def fault_step(faults: Sequence[Event], moment: float) -> Step:
     text = ", ".join(fault.text for fault in faults)
     marks = []
+    conditions: dict[str, NodeCondition] = {}
     for event in faults:
         fault = HostFault.from_event(event)
         nodes = tuple(fault.nodes) if fault is not None else (event.node,)
         glyph, ink = ("✓", "good") if fault is not None and fault.action == FaultAction.END else ("✗", "bad")
         marks.append(Exchange(event.text, ink=ink, nodes=nodes if len(nodes) == 1 else (), glyph=glyph))
-    return Step(Phase.FAULT, text, moment, tuple(marks), "Nobody tells the other nodes. They have to find out.")
+        if fault is not None and fault.action == FaultAction.BEGIN and fault.kind in HALTING_FAULTS:
+            conditions |= dict.fromkeys(nodes, HALTING_FAULTS[fault.kind])
+    why = "Nobody tells the other nodes. They have to find out." if conditions else ""
+    return Step(Phase.FAULT, text, moment, tuple(marks), why, Scene(conditions=conditions))
 
 
 def _old_leader_step(win: Event, before: float) -> Step:
@@ -145,9 +155,9 @@ def _campaign_steps(campaign: Sequence[Event], win: Event, events: Sequence[Even
     redundant_askers = _redundant_askers(campaign)
     described = [event for event in campaign if pre_vote_asker(event) not in redundant_askers]
     exchanges = {term: list(election_exchanges(election)) for term, election in elections_in(events).items()}
-    steps = _merge_into_steps(described, exchanges)
+    steps = _merge_into_steps(described, exchanges, win)
     if len(steps) > STEPS_MAX:
-        steps = _merge_into_steps([event for event in described if _is_decisive(event, win)], exchanges)
+        steps = _merge_into_steps([event for event in described if _is_decisive(event, win)], exchanges, win)
         redundant_askers = {event.node for event in campaign if starts_pre_vote(event)} - {win.node}
     position = next((position for position, step in enumerate(steps) if step.phase is Phase.PRE_VOTE), None)
     if redundant_askers and position is not None:
@@ -255,7 +265,7 @@ def _is_answer(event: Event) -> bool:
     return event.kind == EventKind.ELECTION and bool(recipient(event))
 
 
-def _merge_into_steps(events: Sequence[Event], exchanges: TimedExchanges) -> list[Step]:
+def _merge_into_steps(events: Sequence[Event], exchanges: TimedExchanges, win: Event) -> list[Step]:
     """Turn events into steps. Nodes that do the same thing between two actions of a candidate share a step.
 
     Between two such actions, the nodes that notice the leader's absence come before those that answer a request.
@@ -274,7 +284,7 @@ def _merge_into_steps(events: Sequence[Event], exchanges: TimedExchanges) -> lis
             text = f"{join_names(event.node for event in same_events)} {action}"
             time = max([event.time for event in same_events] + [step.moment for step in steps[-1:]])
             drawn = _step_exchanges(same_events, exchanges)
-            steps.append(Step(_phase(first), text, time, drawn, _rule(first), _scene(same_events)))
+            steps.append(Step(_phase(first), text, time, drawn, _rule(same_events, win), _scene(same_events)))
     return steps
 
 
@@ -288,9 +298,13 @@ def _votes_won(win: Event) -> str:
     return share(len(winning_votes(win)), len(voters_at_win(win)))
 
 
-def _rule(event: Event) -> str:
+def _rule(events: Sequence[Event], win: Event) -> str:
+    event = events[0]
+    includes_winner = any((other.node, other.term) == (win.node, win.term) for other in events)
+    if new_role(event) == RaftRole.CANDIDATE and not includes_winner:
+        return "This attempt found no majority. A term can have several candidates, but only one winner."
     if winning_votes(event):
-        majority = f"{_votes_won(event)} votes are a majority, so it waited for no more."
+        majority = f"It was the first to collect a majority, {_votes_won(event)} votes."
         return f"{majority} It had asked because {describe_reason(event)}."
     return RULES.get(election_step(event), "")
 

@@ -10,6 +10,7 @@ import attrs
 from swarmtui.console.drawing.ink import Span
 from swarmtui.console.drawing.log_boxes import EntryState
 from swarmtui.console.model.exchange import Exchange
+from swarmtui.console.model.node_condition import NodeCondition
 
 
 class Phase(enum.StrEnum):
@@ -28,6 +29,7 @@ class Phase(enum.StrEnum):
     REPAIR = "repair"
     DETECT = "detect"
     SCHEDULE = "schedule"
+    STOP = "stop"
     RUN = "run"
     WAITING = "waiting"
     END = "end"
@@ -54,11 +56,13 @@ class Scene:
     """What a step adds to the cards. The history is too coarse for this, because a commit takes milliseconds.
 
     `notes` has a few words for some of the nodes, and `task` the node and stage of the new task that is followed.
+    `conditions` has the nodes that a fault has just halted.
     """
 
     notes: Mapping[str, Span] = attrs.field(factory=dict)
     entry: EntryCopies | None = None
     task: tuple[str, TaskStage] | None = None
+    conditions: Mapping[str, NodeCondition] = attrs.field(factory=dict)
 
 
 @attrs.frozen

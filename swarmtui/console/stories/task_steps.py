@@ -21,9 +21,10 @@ from swarmtui.objects.records import Task
 from swarmtui.objects.states import TaskState
 from swarmtui.placement.choice import spread_keys
 
-PENDING, ASSIGNED, RUNNING = (
-    state.name.lower() for state in (TaskState.PENDING, TaskState.ASSIGNED, TaskState.RUNNING)
-)
+PENDING = TaskState.PENDING.name.lower()
+ASSIGNED = TaskState.ASSIGNED.name.lower()
+RUNNING = TaskState.RUNNING.name.lower()
+SHUTDOWN = TaskState.SHUTDOWN.name.lower()
 SAME_DECISION_S = 1.0  # the leader reports a replacement and its new task separately, within this time
 
 
@@ -80,7 +81,22 @@ def follow_one(tasks: Sequence[NewTask], reports: Reports) -> tuple[FollowedTask
     if record is not None:
         task = attrs.evolve(task, name=facts.task_name(record))
     followed = FollowedTask(task.name, task.id, task.replacement.object if task.replacement else "")
-    return followed, [_creation(task, len(tasks) - 1, reports), *_progress(task, record, reports)]
+    steps = [_creation(task, len(tasks) - 1, reports), *_progress(task, record, reports)]
+    stop = stop_step(followed.old_id, f"the old {task.name}", reports)
+    if stop is not None and stop.moment > steps[0].moment:
+        position = sum(step.moment <= stop.moment for step in steps)
+        steps.insert(position, attrs.evolve(stop, scene=steps[position - 1].scene))
+    return followed, steps
+
+
+def stop_step(task_id: str, name: str, reports: Reports) -> Step | None:
+    """Return the step in which a node stops the task, if it has reported that."""
+    for event in reports.events:
+        if event.object == task_id and reported_state(event) == SHUTDOWN:
+            stopped = event_at(event.node, "stopped", "warn", glyph="■")
+            why = "A node stops each task that the leader no longer wants there."
+            return Step(Phase.STOP, f"{event.node} stopped {name}", event.time, (stopped,), why)
+    return None
 
 
 def _creation(task: NewTask, other_count: int, reports: Reports) -> Step:
@@ -132,10 +148,11 @@ def _why_chosen(record: Task | None, node: str, reports: Reports) -> str:
     counts = placement_counts(facts, record.service_id).get(record.id) if record else None
     if record is None or counts is None:
         return "The task counts on which it based that choice are no longer kept."
-    groups = "".join(f"the {key.rpartition('.')[2]}, then " for key in spread_keys(record))
+    service = record.service_name
+    groups = "".join(f"the {key.rpartition('.')[2]} and then " for key in spread_keys(record))
     of_service, in_total = counts
-    rule = f"It prefers {groups}the node with the fewest {record.service_name} tasks, then the least busy"
-    return f"{rule}: {node} had {of_service} of {record.service_name} and {in_total} in total."
+    rule = f"It spreads a service, so it takes {groups}the node with the fewest {service} tasks."
+    return f"{rule} {node} had {of_service} of {service}, and {in_total} in total."
 
 
 def _start(task: NewTask, started: Event, reports: Reports) -> Step:

@@ -27,23 +27,23 @@ def lanes(exchange, progress=1.0):
 def test_a_message_moves_along_its_arrow_with_its_name():
     ask = messages("ask", [Arrow("n1", "n3")])
     assert [*lanes(ask, 0.4), *lanes(ask, 0.8), *lanes(ask)] == [
-        " ├───── ask ▶  │             │",
-        " ├──────────────── ask ▶     │",
-        " ├─────────── ask ──────────▶│",
+        " ●───── ask ▶  │             │",
+        " ●──────────────── ask ▶     │",
+        " ●─────────── ask ──────────▶│",
     ]
 
 
 def test_a_solid_arrow_never_covers_one_that_is_not_known_to_have_arrived():
     assert lanes(messages("ask", [Arrow("n1", "n3"), Arrow("n1", "n2", Delivery.UNKNOWN)])) == [
-        " ├─────────── ask ──────────▶│",
-        " ├╌╌╌╌╌╌╌╌╌╌╌╌▷│             │",
+        " ●─────────── ask ──────────▶│",
+        " ●╌╌╌╌╌╌╌╌╌╌╌╌▷│             │",
     ]
 
 
 def test_a_name_that_fits_nowhere_in_the_row_is_written_above_it():
     assert lanes(messages("AppendEntries", [Arrow("n2", "n1"), Arrow("n2", "n3")])) == [
         " │       AppendEntries       │",
-        " │◀────────────┼────────────▶│",
+        " │◀────────────●────────────▶│",
     ]
 
 

@@ -100,8 +100,9 @@ async def test_a_scale_and_a_drain_follow_one_task_until_it_runs(world: World):
         for line, count in (("drain n4", ""), ("service scale web=7", " It also created 2 more.")):
             await console.run(line, 3)
             story = console.own_story
-            assert phases(story) == f"{COMMIT} schedule schedule run run"
-            *_, created, chosen, _, running = story.steps
+            assert phases(story).replace(" stop", "") == f"{COMMIT} schedule schedule run run"
+            assert ("stop" in phases(story)) == (line == "drain n4")
+            *_, created, chosen, _, running = (step for step in story.steps if step.phase != "stop")
             assert re.search(rf"entry \d+\.{count}$", created.why)
             assert re.search(r"had \d of web", chosen.why)
             assert running.text.endswith(console.reports.snapshot.task(story.task.new_id).node)
@@ -109,7 +110,7 @@ async def test_a_scale_and_a_drain_follow_one_task_until_it_runs(world: World):
         await console.run("service scale web=2")
         scaled_down = console.own_story
         await world.must("service scale web=3")
-        assert console.own_story.task is scaled_down.task is None
+        assert phases(console.own_story) == phases(scaled_down) == f"{COMMIT} stop"
 
 
 @simulated
