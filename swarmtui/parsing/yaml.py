@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable
+from functools import lru_cache
 from typing import Any
 
 from swarmtui.parsing.located import Located, Merge, SourceFile
@@ -17,6 +18,7 @@ from swarmtui.parsing.text_files import invalid_utf8_message
 YAML_BYTES_MAX = 256 * 1024  # enough for a few thousand services; parsing runs at about 100 KiB per second
 VALUES_MAX = 100_000  # after expanding aliases, which can grow exponentially
 CHARACTERS_MAX = 10_000_000  # in all keys and values, also after expanding aliases
+CACHED_FILES_MAX = 4
 
 _TAG = "tag:yaml.org,2002:"
 _AFTER_INDENTATION = re.compile(r"\S.*")
@@ -29,17 +31,14 @@ def read_yaml(text: str, source: SourceFile, unquoted: Callable[[str], str] | No
 
     `unquoted`, if given, converts the text of each date and of each number-like scalar that is not a plain integer.
     """
-    from ruamel.yaml import YAML
     from ruamel.yaml.error import MarkedYAMLError, YAMLError
 
     if len(text.encode(errors="surrogateescape")) > YAML_BYTES_MAX:
         raise InvalidClusterFile("", f"the file is larger than {YAML_BYTES_MAX} bytes", file=source.name)
     if message := invalid_utf8_message(text):
         raise InvalidClusterFile("", message, file=source.name)
-    yaml = YAML(typ="safe", pure=True)
-    yaml.composer.warn_double_anchors = False  # an anchor may be redefined, and the last one wins
     try:
-        roots = list(yaml.compose_all(_without_separating_tabs(text)))
+        roots = _parse_nodes(text)
     except MarkedYAMLError as error:
         line = error.problem_mark.line + 1 if error.problem_mark is not None else 0
         why = _describe_syntax_error(error, text.split("\n")[max(0, line - 2) : line])
@@ -54,6 +53,19 @@ def read_yaml(text: str, source: SourceFile, unquoted: Callable[[str], str] | No
     reader = _Reader(source, unquoted)
     documents = (reader.read(root, 1, 0) for root in roots)
     return [document for document in documents if document.value is not None] or [Located({}, source, 1)]
+
+
+@lru_cache(CACHED_FILES_MAX)
+def _parse_nodes(text: str) -> tuple[Any, ...]:
+    """Return the root node of each document. Do not change the nodes.
+
+    They are cached, because parsing is slow, and a command reads its files for their name before it reads the rest.
+    """
+    from ruamel.yaml import YAML
+
+    yaml = YAML(typ="safe", pure=True)
+    yaml.composer.warn_double_anchors = False  # an anchor may be redefined, and the last one wins
+    return tuple(yaml.compose_all(_without_separating_tabs(text)))
 
 
 def _without_separating_tabs(text: str) -> str:
