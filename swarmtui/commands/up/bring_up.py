@@ -133,7 +133,10 @@ async def _start_or_upgrade_host(context: Context, deployment: Deployment, plan:
     timeout_s = deployment.options.timeout_s
     was_running = deployment.was_running
     context.interrupted = STILL_RUNNING if was_running else MAY_START
-    await start_host(context, directory, timeout_s)
+    if was_running:  # there is no wait in which to preload
+        await context.machine.ensure_host(directory, timeout_s)
+    else:
+        await start_host(context, directory, timeout_s)
     context.interrupted = STILL_RUNNING
     if plan.may_upgrade:
         from swarmtui.commands.up.upgrade import upgrade_if_older
