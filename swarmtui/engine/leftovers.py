@@ -68,6 +68,20 @@ async def remove_exited_containers(directory: Path, cluster_id: str, service: st
                         await engine.remove(container["Id"])
 
 
+async def remove_unused_networks(directory: Path, cluster_id: str) -> None:
+    """Remove the cluster's networks during a shutdown. `remove_all_containers` retries any failures.
+
+    The engine refuses to remove a network that a running container uses.
+    """
+    from swarmtui.engine.api import Engine, EngineAway, EngineRefused
+
+    for address in node_engines(directory):
+        with suppress(EngineAway, EngineRefused):
+            async with aclosing(Engine(address)) as engine:
+                for network_id in await engine.networks({CLUSTER: cluster_id}):
+                    await engine.remove_network(network_id)
+
+
 async def _remove(
     cluster: Path,
     address: str,

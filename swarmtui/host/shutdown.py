@@ -14,7 +14,7 @@ from swarmtui.agent.task.sweep import kill_marked
 from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.markers.piped_env import forget_piped_env
 from swarmtui.datadir.markers.synced_files import SYNCED_NAME
-from swarmtui.engine.leftovers import remove_all_containers, remove_exited_containers
+from swarmtui.engine.leftovers import remove_all_containers, remove_exited_containers, remove_unused_networks
 from swarmtui.host.ending_order import dependents_limit_s, stop_dependents
 from swarmtui.host.events import EventRing
 from swarmtui.host.feed import Feed, ManagerView
@@ -30,6 +30,8 @@ from swarmtui.objects.operations import Transaction, Update
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.run_state import RunState
 from swarmtui.objects.updates import apply_start
+
+NETWORK_REMOVAL_LIMIT_S = 2.0  # for the first attempt, which runs while the nodes exit
 
 
 async def run_concurrently(functions: Iterable[Callable[[], Awaitable[object]]]) -> None:
@@ -107,6 +109,7 @@ class Shutdown:
                 )
                 for name in overdue_services:
                     self._emit(f"{name} was not seen to exit after its grace period; it will stop with its nodes")
+                removals.start_soon(self._remove_networks_after_last_task)
             with trio.move_on_after(limit_s):
                 await run_concurrently(partial(supervisor.stop, limit_s) for supervisor in supervisors)
             removals.cancel_scope.cancel()
@@ -119,6 +122,14 @@ class Shutdown:
         await remove_all_containers(nodes, self._registry.manifest.id, self._emit)
         self._emit("every node has stopped")
         self.done.set()
+
+    async def _remove_networks_after_last_task(self) -> None:
+        """Remove the networks, which is slow, while the nodes remove their last containers and exit."""
+        while not all(task.status.state.is_terminal for task in self._feed.newest_view.tasks.values()):
+            await self._next_change().wait()
+        # The engine would carry on with a cancelled removal, and the final cleanup would then run into it.
+        with trio.CancelScope(shield=True, deadline=trio.current_time() + NETWORK_REMOVAL_LIMIT_S):
+            await remove_unused_networks(self._layout.directory, self._registry.manifest.id)
 
     async def _stop_tasks(self, node_id: str, task_ids: Iterable[str]) -> None:
         node = next((node for node in self._registry.manifest.nodes if node.id == node_id), None)

@@ -3,9 +3,12 @@
 from __future__ import annotations
 
 import os
+from pathlib import Path
 
 import pytest
 
+from swarmtui.engine.labels import CLUSTER
+from swarmtui.engine.leftovers import ENGINE_NAME, remove_unused_networks
 from tests.support.ports import free_port
 from tests.support.real_engine.container_engine import IMAGE, OwnEngine, why_unavailable
 from tests.support.shell import PYTHON
@@ -103,3 +106,23 @@ def test_a_shared_network_follows_an_update_without_a_restart_policy(
         wait_for_word(engine, "sidecar", "127.0.0.1", word)
     assert not [task["Error"] for task in cluster.tasks("sidecar") if task["Error"]]
     cluster.run("down")
+
+
+async def test_a_network_is_removed_early_only_if_it_is_ours_and_unused(tmp_path: Path, engine: OwnEngine) -> None:
+    def networks() -> set[bytes]:
+        return set(engine.docker("network", "ls", "--filter", "name=early-", "--format", "{{.Name}}").stdout.split())
+
+    node = tmp_path / "nodes" / "n1"
+    node.mkdir(parents=True)
+    (node / ENGINE_NAME).write_text(engine.address)
+    for owner in ("ours", "theirs"):
+        engine.docker("network", "create", "--label", f"{CLUSTER}={owner}", f"early-{owner}")
+    engine.docker("run", "--detach", "--name", "early", "--network", "early-ours", IMAGE, "sleep", "300")
+    await remove_unused_networks(tmp_path, "ours")
+    assert networks() == {b"early-ours", b"early-theirs"}
+
+    engine.docker("kill", "early")
+    await remove_unused_networks(tmp_path, "ours")
+    assert networks() == {b"early-theirs"}
+    engine.docker("rm", "early")
+    engine.docker("network", "rm", "early-theirs")
