@@ -16,6 +16,7 @@ import subprocess
 import sys
 import tempfile
 import time
+from collections import deque
 from pathlib import Path
 
 from tests.support.real_engine.container_engine import IMAGE, OwnEngine, own_engine
@@ -23,6 +24,7 @@ from tests.system.compose.runner import Project, why_no_compose
 
 PROGRAMS = {"swarmtui": [sys.executable, "-m", "swarmtui"], "Compose": ["docker-compose"]}
 STEPS = {"up": ["up", "-d", "--wait"], "unchanged up": ["up", "-d", "--wait"], "down": ["down"]}
+END_OF_DOWN = "down, after its last container has ended"
 LIMIT_S = 300
 
 
@@ -37,6 +39,13 @@ def compose_file(containers: int, interval: str) -> str:
         for number in range(1, containers + 1)
     }
     return json.dumps({"name": "bench", "services": services})
+
+
+def seconds_since_last_exit(engine: OwnEngine) -> float:
+    now = time.time()
+    period = ("--since", f"{now - LIMIT_S:.6f}", "--until", f"{now:.6f}")
+    exits = engine.docker("events", *period, "--filter", "event=die", "--format", "{{.TimeNano}}")
+    return now - max(map(int, exits.stdout.split())) / 1e9
 
 
 def measure(program: list[str], engine: OwnEngine, containers: int, interval: str) -> dict[str, float]:
@@ -59,12 +68,19 @@ def measure(program: list[str], engine: OwnEngine, containers: int, interval: st
                 )
                 seconds[step] = time.monotonic() - began
                 assert done.returncode == 0, done.stderr.decode()
+                if step == "down":
+                    seconds[END_OF_DOWN] = seconds_since_last_exit(engine)
                 running[step] = set(engine.docker("ps", "--quiet").stdout.split())
         finally:
             project.kill_everything()
         assert len(running["up"]) == containers
         assert (running["unchanged up"], running["down"]) == (running["up"], set())
         return seconds
+
+
+def summarize(seconds: list[float]) -> str:
+    """Return the median and the range."""
+    return f"{statistics.median(seconds):.2f} s ({min(seconds):.2f} to {max(seconds):.2f})"
 
 
 def main() -> None:
@@ -78,14 +94,16 @@ def main() -> None:
     os.environ.pop("PYTHONDONTWRITEBYTECODE", None)  # or every run would include compiling
     if why_no_compose():
         sys.exit(why_no_compose())
+    results: dict[str, list[dict[str, float]]] = {name: [] for name in programs}
+    order = deque(programs)
     with own_engine() as engine:
-        rounds = [
-            {name: measure(program, engine, options.containers, options.interval) for name, program in programs.items()}
-            for _ in range(options.rounds)
-        ]
-    for step in STEPS:
-        medians = (f"{name} {statistics.median(one[name][step] for one in rounds):.2f} s" for name in programs)
-        print(f"{step}: {', '.join(medians)}")
+        for _ in range(options.rounds):
+            for name in order:
+                results[name].append(measure(programs[name], engine, options.containers, options.interval))
+            order.rotate()  # so that no program always runs first
+    for step in (*STEPS, END_OF_DOWN):
+        summaries = (f"{name} {summarize([seconds[step] for seconds in results[name]])}" for name in programs)
+        print(f"{step}: {', '.join(summaries)}")
 
 
 if __name__ == "__main__":
