@@ -16,6 +16,7 @@ from textual.binding import Binding
 from textual.drivers.linux_driver import LinuxDriver
 from textual.geometry import Size
 from textual.message import Message
+from textual.notifications import Notify
 from textual.screen import ModalScreen, Screen
 from textual.strip import Strip
 from textual.widget import Widget
@@ -58,7 +59,8 @@ class BaseApp(App[int]):
             self._input_effects = None
 
     def post_message(self, message: Message) -> bool:
-        if self._input_effects is not None and isinstance(active_message_pump.get(None), Widget):
+        is_effect = isinstance(message, Notify) or isinstance(active_message_pump.get(None), Widget)
+        if self._input_effects is not None and is_effect:
             self._input_effects.append(message)
             return True
         return super().post_message(message)

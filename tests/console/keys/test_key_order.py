@@ -85,6 +85,14 @@ def test_a_burst_of_keys_does_what_the_same_keys_do_slowly(ui, typed, commands):
     assert screen_after(type_at_once) == screen_after(type_slowly)
 
 
+def test_each_result_of_a_burst_replaces_the_one_before_it(ui):
+    async def scene(app, cluster, pilot):
+        await type_at_once(app, pilot, ":kv get a\r:kv get b\r")
+        assert "a is " not in await wait_for_text(app, pilot, "b is ")
+
+    ui(scene, toasts=True)
+
+
 def test_a_key_acts_after_the_click_before_it(ui):
     async def scene(app, cluster, pilot):
         await type_at_once(app, pilot, click_on(app, "command") + "heal\r")
