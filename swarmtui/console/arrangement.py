@@ -15,8 +15,8 @@ from swarmtui.console.layouts import EVENTS, OUTPUT, RAFT, SERVICES, TALL, TASKS
 
 # Pane numbers. The list panes are 1 to 5.
 NODES = 0
-WRITES = 6
-WHAT_HAPPENED = 7
+WHAT_HAPPENED = 6
+WRITES = 7
 MESSAGES = 8  # only in a lesson
 
 HEADER_AND_KEY_ROWS = 2  # the rows of the screen that the panes cannot use

@@ -49,11 +49,13 @@ from swarmtui.console.view import View
 
 MOVE_ACTIONS = frozenset(("move", "page", "move_sideways", "home", "end", "next_pane", "previous_pane"))
 
+FocusablePane = ListPane | NodeStrip | WhatHappenedPane
+
 
 class _Place(NamedTuple):
     """The current pane and the panes around it, at one moment."""
 
-    pane: ListPane | NodeStrip
+    pane: FocusablePane
     open_order: OpenOrder
     is_full: bool
 
@@ -116,7 +118,8 @@ class ClusterScreen(Screen[None]):
             EVENTS: self.event_stream,
         }
         self.output_target: KeyTarget | None = None  # the target whose output is shown
-        self._last_focused: ListPane | NodeStrip = self.nodes
+        self._last_focused: FocusablePane = self.nodes
+        self._before_what_happened = NODES  # the pane to which Esc leads from there
         self._open_order = OpenOrder.initial(layout)
         self._before_output: _Place | None = None  # where Esc leads from the output
         self._view: View | None = None
@@ -150,7 +153,7 @@ class ClusterScreen(Screen[None]):
         current_pane = self.current_pane
         if current_pane is self.nodes and not self.nodes.is_current_pane:  # by Tab or a click
             self._show_log_boxes()
-        for pane in (self.nodes, *self.panes.values()):
+        for pane in (self.nodes, self.what_happened, *self.panes.values()):
             pane.is_current_pane = pane is current_pane
         self.status.shows_raft = (
             self.pane_layout is not ScreenLayout.SERVICES or len(snapshot.managers) > 1 or self.is_swarm
@@ -179,6 +182,7 @@ class ClusterScreen(Screen[None]):
         self._clear_stale_notifications(view)
         self.key_bar.is_output = current_pane is self.output_view
         self.key_bar.offers_way_back = self.can_leave_output
+        self.key_bar.is_what_happened = current_pane is self.what_happened
         self.key_bar.is_at_all_services = self.selected_output == EVERYTHING
         self.key_bar.target = self.target  # read only now, because showing the view can change the selection
         self.key_bar.is_searching = bool(self.current_list.search)
@@ -327,6 +331,9 @@ class ClusterScreen(Screen[None]):
 
     def show_pane(self, number: int, *, focus: bool = True) -> None:
         """Show a pane and, by default, focus it. Pane 0 is the node strip."""
+        if number == WHAT_HAPPENED:
+            self._enter_what_happened()
+            return
         # Coming back from a task's output keeps the place in the list.
         opens_tasks = number == TASKS and not self.task_list.display and self.current_pane is not self.output_view
         selected = self.target
@@ -345,6 +352,16 @@ class ClusterScreen(Screen[None]):
         if focus:  # focus immediately, because the next key may act on this pane's selection
             self.set_focus(pane)
         self._schedule_repaint()
+
+    def _enter_what_happened(self) -> None:
+        if self.what_happened.display and self.what_happened.banners:
+            self.what_happened.action_home()
+            self.set_focus(self.what_happened)
+        else:
+            self.app.notify('"What happened" shows no row to select')
+
+    def leave_what_happened(self) -> None:
+        self.show_pane(self._before_what_happened)
 
     def enter_output(self) -> None:
         """Show and focus the output, and remember the way back."""
@@ -387,10 +404,10 @@ class ClusterScreen(Screen[None]):
         return is_other_open and not self.log_grid.display
 
     @property
-    def current_pane(self) -> ListPane | NodeStrip:
+    def current_pane(self) -> FocusablePane:
         """The pane that keys act on: the focused one, or the last focused one while no pane has the focus."""
         focused = self.focused  # ask the screen, because a pane's own `has_focus` is updated later
-        if isinstance(focused, ListPane | NodeStrip):
+        if isinstance(focused, FocusablePane):
             self._last_focused = focused
         return self._last_focused if self._last_focused.display else self.nodes
 
@@ -441,7 +458,9 @@ class ClusterScreen(Screen[None]):
     @property
     def _has_rows(self) -> bool:
         current_pane = self.current_pane
-        return isinstance(current_pane, NodeStrip) or (current_pane.HAS_CURSOR and current_pane.count > 0)
+        if isinstance(current_pane, ListPane):
+            return current_pane.HAS_CURSOR and current_pane.count > 0
+        return current_pane is self.nodes
 
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
         if action in MOVE_ACTIONS and isinstance(self.focused, Input):
@@ -483,6 +502,9 @@ class ClusterScreen(Screen[None]):
             self._before_output = None
         if isinstance(self.focused, ListPane):
             self._open_order = self._open_order.after_opening(self.focused.NUMBER)
+            self._before_what_happened = self.focused.NUMBER
+        elif self.focused is self.nodes:
+            self._before_what_happened = NODES
         self._schedule_repaint()
 
     def on_body_resized(self) -> None:

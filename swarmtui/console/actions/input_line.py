@@ -8,9 +8,8 @@ from swarmtui.console.actions.completion import Completer, command_summaries, la
 from swarmtui.console.actions.context import KeyContext
 from swarmtui.console.actions.dispatch import ON_TERMINAL
 from swarmtui.console.actions.text_keys import PATTERN_HINT
+from swarmtui.console.cluster_screen import FocusablePane
 from swarmtui.console.panes.command_line import CommandLine
-from swarmtui.console.panes.list_pane import ListPane
-from swarmtui.console.panes.node_strip import NodeStrip
 from swarmtui.console.theme_switcher import ThemeSwitcher
 
 
@@ -20,7 +19,7 @@ class InputLine:
         self._state = context.state
         self._paint = context.paint
         self._themes = themes
-        self._pane_to_refocus: ListPane | NodeStrip = self._screen.nodes
+        self._pane_to_refocus: FocusablePane = self._screen.nodes
 
     def open_with_prompt(self, prompt_char: str, hint: str) -> None:
         self._pane_to_refocus = self._screen.current_pane
@@ -45,7 +44,7 @@ class InputLine:
 
     def close_after_click(self) -> None:
         """Close the input line after a click on a pane, because keys now trigger actions again."""
-        if isinstance(self._screen.focused, ListPane | NodeStrip) and self._screen.command_line.display:
+        if isinstance(self._screen.focused, FocusablePane) and self._screen.command_line.display:
             self._pane_to_refocus = self._screen.focused
             self._screen.command_line.close()
 
@@ -59,6 +58,6 @@ class InputLine:
                 self._screen.menu.narrow_to(None)
                 if message.sign == "/" and message.done:  # focus the filtered rows
                     self._screen.set_focus(self._screen.current_list)
-                elif not isinstance(self._screen.focused, ListPane | NodeStrip):  # unless the command moved the focus
+                elif not isinstance(self._screen.focused, FocusablePane):  # unless the command moved the focus
                     self._screen.set_focus(self._pane_to_refocus)
                 self._paint()

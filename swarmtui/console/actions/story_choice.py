@@ -28,6 +28,8 @@ def selection_or_last_change(context: KeyContext, page_entry: int = 0) -> Story:
     if screen.current_pane is screen.log_grid and screen.log_grid.chosen_row is not None:
         index, term = screen.log_grid.row_key(screen.log_grid.chosen_row)
         return entry_story(index, reports, term)
+    if screen.current_pane is screen.what_happened and (banner := screen.what_happened.chosen()):
+        return banner_story(banner, reports)
     if own is not None:
         return own_story(own, reports)
     if page_entry:

@@ -40,6 +40,8 @@ def handle_escape(context: KeyContext) -> None:
         context.app.clear_notifications()
     elif context.state.story_player.frame is not None:
         context.state.story_player.close()
+    elif screen.current_pane is screen.what_happened:
+        screen.leave_what_happened()
     elif pane.selection_start is not None:
         pane.selection_start = None
     elif pane.search:

@@ -164,6 +164,7 @@ OTHER_KEYS: tuple[Key, ...] = (
     Key("pane.tasks", "3", "", "show_pane(3)", "", ""),
     Key("pane.output", "4", "", "show_pane(4)", "", ""),
     Key("pane.events", "5", "", "show_pane(5)", "", ""),
+    Key("pane.happened", "6", "6", "show_pane(6)", "", "select a row of What happened, to replay it"),
     Key("pane.next", "tab", "tab", "next_pane", "", "switch between the nodes and the panes"),
     Key("tasks.past", "a", "a", "show_all", "all", "show all past attempts; in Output, all services"),
     Key("view.sort_back", "less_than_sign", "<  >", "sort(-1)", "", "sort services or tasks by another column"),
@@ -230,7 +231,7 @@ def unavailable_actions(capabilities: Capabilities) -> frozenset[str]:
         ids += ("target.kill", "target.stop", "target.pause", "node.partition")
         ids += ("fault.undo", "fault.heal", "pace.slower", "pace.faster")
     if not capabilities.shows_raft:
-        ids += ("view.why", "view.election", "time.election", "time.change", "pane.raft")
+        ids += ("view.why", "view.election", "time.election", "time.change", "pane.raft", "pane.happened")
     if not capabilities.is_local:
         ids += ("service.deploy", "service.attach", "service.browse")
     return frozenset(KEY_BY_ID[id].action for id in ids)

@@ -71,6 +71,7 @@ class KeyBar(LineWidget):
         self.has_rows = False  # whether the current pane has rows to select
         self.is_output = False  # whether the current pane is Output
         self.offers_way_back = False  # whether Esc leads back from the output
+        self.is_what_happened = False  # whether the current pane is "What happened"
         self.is_at_all_services = False
         self.offers_replay = False
         self.is_searching = False
@@ -124,6 +125,9 @@ class KeyBar(LineWidget):
         target = self.target
         if view.snapshot.connection is ConnectionState.DOWN:  # every other command needs a running cluster
             yield self._key_hint(DEPLOY, "" if view.snapshot.gone_reason else "start the cluster", view)
+            return
+        if self.is_what_happened:
+            yield from (self._key_hint(REPLAY_CHANGE, REPLAY_CHANGE.bar, view), (ARROWS, "select"), ("esc", "back"))
             return
         replay = self._key_hint(REPLAY, REPLAY.bar if self.offers_replay else "", view)
         own = view.own_change

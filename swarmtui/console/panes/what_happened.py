@@ -5,6 +5,9 @@ from __future__ import annotations
 import textwrap
 from collections.abc import Sequence
 
+from textual import events
+
+from swarmtui.console.arrangement import WHAT_HAPPENED
 from swarmtui.console.drawing.frame import FRAME_CELLS
 from swarmtui.console.drawing.ink import Line, Pen, Span, line_width, one_line, shorten
 from swarmtui.console.model.cluster_snapshot import Banner, ClusterSnapshot, ConnectionState
@@ -32,8 +35,11 @@ BANNER_INKS = {"good": "", "warn": "warn", "bad": "error"}
 WrappedStep = tuple[list[str], str]  # its rows and its style
 
 
-class WhatHappenedPane(FramedPane):
-    """Shows the newest fault first. Below FRAMED_ROWS_MIN rows it becomes a notice without a frame."""
+class WhatHappenedPane(FramedPane, can_focus=True):
+    """Shows the newest fault first. Below FRAMED_ROWS_MIN rows it becomes a notice without a frame.
+
+    With the focus it lists only the banners, one of which is selected.
+    """
 
     def __init__(self, *, id: str | None = None) -> None:
         super().__init__(id=id)
@@ -42,8 +48,15 @@ class WhatHappenedPane(FramedPane):
         self.drawn_tasks: set[str] = set()  # the IDs of the tasks that the node strip shows
         self.hint: Line = ()
         self._dismissed_since = 0.0
+        self._chosen_since = 0.0  # identifies the selected banner
 
     def draw(self, view: View, width: int, height: int) -> list[Line]:
+        if self.is_current_pane and self.banners:
+            if height < FRAMED_ROWS_MIN:
+                return self._list_rows(view, width, height)
+            rows = self._list_rows(view, width - FRAME_CELLS, height - FRAME_CELLS)
+            place = [(f" {self._position + 1} of {len(self.banners)} ", "quiet")]
+            return self.draw_framed(rows, (width, height), "What happened", detail=place)
         if height < FRAMED_ROWS_MIN:
             return self.rows(view, width, height, is_notice=True)
         hint = _wrap_hint(self.hint, width - FRAME_CELLS)
@@ -66,7 +79,8 @@ class WhatHappenedPane(FramedPane):
             if len(rows) < room and (rows or room > 1):
                 rows.append(())
             rows += hint
-        return self.draw_framed(rows or [((" nothing yet", "quiet"),)], (width, height), "What happened")
+        number = WHAT_HAPPENED if self.banners else None
+        return self.draw_framed(rows or [((" nothing yet", "quiet"),)], (width, height), "What happened", number)
 
     def rows(
         self, view: View, width: int, room: int, *, is_notice: bool = False, faults_below: Sequence[int] = ()
@@ -99,6 +113,8 @@ class WhatHappenedPane(FramedPane):
 
     def notice_height(self, view: View, width: int) -> int:
         """Return the height needed when shown as a notice above the other panes, including any frame."""
+        if self.is_current_pane:
+            return FRAMED_ROWS_MIN
         if view.snapshot.has_warnings or any(task.waits_for_volume for task in view.snapshot.tasks):
             return max(FRAMED_ROWS_MIN, len(self.rows(view, width - FRAME_CELLS, WARNING_ROWS_MAX)) + FRAME_CELLS)
         return len(self.rows(view, width, NOTICE_ROWS_MAX, is_notice=True))
@@ -137,6 +153,72 @@ class WhatHappenedPane(FramedPane):
         if banner is not None:
             self._dismissed_since = max(self._dismissed_since, banner.since)
             self.redraw()
+
+    # -------------------------------------------------------------------------------------------------- selecting
+
+    @property
+    def banners(self) -> list[Banner]:
+        """The banners that can be selected for a replay, newest first."""
+        view = self.view
+        if view is None or not view.snapshot.capabilities.shows_raft:
+            return []
+        banners = (view.snapshot.banner, *reversed(view.snapshot.earlier_banners))
+        return [banner for banner in banners if banner is not None and self._is_shown(banner, view)]
+
+    @property
+    def _position(self) -> int:
+        return next((position for position, banner in enumerate(self.banners) if banner.since == self._chosen_since), 0)
+
+    def chosen(self) -> Banner | None:
+        return self.banners[self._position] if self.banners else None
+
+    def allow_focus(self) -> bool:
+        return bool(self.banners)
+
+    def _list_rows(self, view: View, width: int, room: int) -> list[Line]:
+        """Draw one row for each banner. The selected one also gets the rows that remain."""
+        chosen = self.chosen()
+        top = max(0, self._position - room + 1)
+        visible = self.banners[top : top + room]
+        rows: list[Line] = []
+        for banner in visible:
+            if banner is chosen:
+                head, *steps = _banner_rows(banner, view, width, room - len(visible) + 1)
+                marked_time = f"▸{view.format_time(banner.since)}  ", "key"
+                rows += [(marked_time, *head[1:]), *steps]
+            else:
+                rows += _banner_rows(banner, view, width, 1, is_over=True)
+        return rows
+
+    def on_mouse_down(self, event: events.MouseDown) -> None:
+        """Select the banner that begins on the clicked line, or else nearest above it."""
+        if self.view is None:
+            return
+        for line in reversed(self._lines[: event.y + 1]):
+            text = "".join(text for text, _ in line)
+            at_that_time = [banner for banner in self.banners if self.view.format_time(banner.since) in text]
+            if at_that_time:
+                clicked = next((banner for banner in at_that_time if banner.cause in text), at_that_time[0])
+                self._choose(clicked)
+                return
+
+    def _choose(self, banner: Banner) -> None:
+        self._chosen_since = banner.since
+        self.redraw()
+
+    def action_move(self, rows: int) -> None:
+        if banners := self.banners:
+            position = max(0, min(self._position + rows, len(banners) - 1))
+            self._choose(banners[position])
+
+    def action_page(self, pages: int) -> None:
+        self.action_move(pages * max(1, self.size.height - FRAME_CELLS))
+
+    def action_home(self) -> None:
+        self.action_move(-len(self.banners))
+
+    def action_end(self) -> None:
+        self.action_move(len(self.banners))
 
 
 def _node_problem_rows(snapshot: ClusterSnapshot, banner: Banner | None, width: int, room: int) -> list[Line]:
