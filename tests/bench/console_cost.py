@@ -82,10 +82,18 @@ def child(rate: float, seconds: float, report: Path) -> None:
 class Terminal:
     """A pty that runs Python with these arguments and the checkout's code."""
 
-    def __init__(self, checkout: Path, arguments: list[str], directory: Path, variables: Mapping[str, str]) -> None:
+    def __init__(
+        self,
+        checkout: Path,
+        arguments: list[str],
+        directory: Path,
+        variables: Mapping[str, str],
+        size: tuple[int, int] = (COLUMNS, ROWS),
+    ) -> None:
+        columns, rows = size
         self.began = time.monotonic()
         main, side = pty.openpty()
-        fcntl.ioctl(side, termios.TIOCSWINSZ, struct.pack("HHHH", ROWS, COLUMNS, 0, 0))
+        fcntl.ioctl(side, termios.TIOCSWINSZ, struct.pack("HHHH", rows, columns, 0, 0))
         environment = {
             **os.environ,
             **variables,
