@@ -80,6 +80,8 @@ class Names:
             words += ["--replicas", "1"]
         if command.name == ("node", "update"):
             words += ["--label-add", "a=b"]
+        if command.name == ("kv", "write"):
+            words += ["key", "value"]
         if command.name == ("swarm", "join"):
             words += ["--name", self.worker]  # The name is taken, so no node joins.
         for parameter in command.parameters:
@@ -146,6 +148,7 @@ def calls(cluster: Cluster, names: Names) -> Iterator[tuple[str, _Call]]:
         "transactions": Transaction((Put("key", b""),)),
         "transaction": Transaction((Put("key", b""),)),
         "change": lambda spec: spec,
+        "changes": {"key": "value"},
         "path": names.directory / "backup",
         "replace": True,
         "name": "other",
