@@ -13,8 +13,7 @@ from itertools import pairwise
 from PIL import Image
 from textual.strip import Strip
 
-from swarmtui.console.model.cluster_snapshot import ClusterSnapshot, NodeRow
-from swarmtui.console.model.node_condition import NodeCondition
+from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
 from swarmtui.console.terminal.textual_internals import render_screen_strips
 from tests.console.support.live_console import Console
 from tests.system.cluster.real_cluster import RealCluster
@@ -23,9 +22,10 @@ from tests.system.docs.screen_image import image_of
 
 FILE = IMAGES / "demo.gif"
 BYTES_MAX = 1_500_000
-SECONDS_MAX = 25
+SECONDS_MAX = 40
 SIZE = (100, 30)
-FRAME_S = 0.1
+FRAME_S = 0.06
+STEP_S = 1.9  # a little faster than the replay plays by itself
 CALM_S = 62  # until the chart is full, and no longer shows the start-up
 COLOURS = 255  # one more is needed for the pixels that a frame leaves unchanged
 PALETTE_SAMPLES = 12
@@ -34,39 +34,18 @@ Frame = tuple[float, list[Strip]]
 
 
 async def play(console: Console) -> None:
-    """Kill the leader, wait for the election and for its task to move, drain a follower, and lose the quorum."""
+    """Kill the leader, wait for the election and for its task to move, and replay that takeover."""
     await asyncio.sleep(1)
     leader = console.snapshot.leadership.name
     await console.pilot.press("K")
     await until_moved(console, leader)
     await asyncio.sleep(1.5)
-    follower = next(node.name for node in console.snapshot.managers if is_plain_follower(node))
-    console.app.main_screen.nodes.choose(follower)
-    await asyncio.sleep(0.7)
-    await console.pilot.press("D")
-    await until_moved(console, follower)
+    await console.pilot.press("i")
+    assert console.app.view().story is not None, "the takeover has no replay"
+    while console.app.view().story is not None:
+        await asyncio.sleep(STEP_S)
+        await console.pilot.press("pagedown")
     await asyncio.sleep(1.5)
-    await lose_quorum(console, follower)
-    await asyncio.sleep(5)
-
-
-async def lose_quorum(console: Console, drained: str) -> None:
-    """Kill the drained follower and then one more, which the console asks to confirm."""
-    await console.pilot.press("K")
-    await console.until("the kill", lambda picture: picture.node(drained).condition.is_dead)
-    await asyncio.sleep(1)
-    follower = next(node.name for node in console.snapshot.managers if node.condition is NodeCondition.FOLLOWER)
-    console.app.main_screen.nodes.choose(follower)
-    await asyncio.sleep(0.7)
-    await console.pilot.press("K")
-    await asyncio.sleep(1.5)
-    await console.pilot.press("y")
-    await console.until("the loss of the quorum", lambda picture: picture.quorum.health.stops_writes)
-
-
-def is_plain_follower(node: NodeRow) -> bool:
-    """Whether the node can be drained without a question, because it has no service's last task."""
-    return node.condition is NodeCondition.FOLLOWER and sorted(task.service for task in node.tasks) == ["agent", "web"]
 
 
 async def until_moved(console: Console, node: str) -> None:

@@ -23,6 +23,7 @@ from swarmtui.commands.teaching.player import Player
 from swarmtui.console.app import ConsoleApp
 from swarmtui.console.lesson_app import LessonApp
 from swarmtui.console.live.cluster_link import ClusterLink
+from swarmtui.console.stories.story import Phase
 from swarmtui.console.terminal.screen_files import screen_text
 from tests.console.support.live_console import Console
 from tests.system.cluster.real_cluster import ROOT, RealCluster, ended
@@ -41,12 +42,10 @@ PROJECT = {
     ),
     "mailer.py": (
         "import os, time\n"
-        "def send_queue():\n"
-        "    host = os.environ['SMTP_HOST']\n"
-        "for mail in range(1, 9):\n"
+        "for mail in range(1, 13):\n"
         "    print(f'mail {mail} queued', flush=True)\n"
         "    time.sleep(1)\n"
-        "send_queue()\n"
+        "raise SystemExit(os.getenv('SMTP_HOST', 'SMTP_HOST is not set'))\n"
     ),
 }
 
@@ -101,6 +100,21 @@ async def draw_partition(real: RealCluster) -> None:
         screenshot(console.app).save(IMAGES / "console.png", optimize=True)
 
 
+async def draw_replay(real: RealCluster) -> None:
+    """Draw the replay of a write, at the step in which the leader commits it."""
+    async with console_of(real, (120, 36)) as console:
+        view = console.app.view
+        await console.pilot.press(*":kv put colour red", "enter")
+        await console.until("the write", lambda _: view().own_change)
+        await console.pilot.pause(1)
+        await console.pilot.press("I")
+        while view().story.step.phase is not Phase.COMMIT:
+            await console.pilot.press("pagedown")
+        await console.until("the end of the step", lambda _: view().story.progress == 1)
+        await console.pilot.pause(0.3)
+        screenshot(console.app).save(IMAGES / "replay.png", optimize=True)
+
+
 async def draw_crash(real: RealCluster) -> None:
     """Draw the console after one program of a Procfile has crashed."""
     async with console_of(real, (112, 18)) as console:
@@ -136,6 +150,7 @@ def main() -> None:
     with lesson_app("three-zones") as app:
         asyncio.run(draw_exercise(app))
     with running("demo", demo_files()) as real:
+        asyncio.run(draw_replay(real))
         asyncio.run(draw_partition(real))
     with running("shop", PROJECT) as real:
         asyncio.run(draw_crash(real))
