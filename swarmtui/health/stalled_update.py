@@ -42,8 +42,8 @@ def stalled_update_trouble(
     remaining = "1 task has" if old_count == 1 else f"{old_count} tasks have"
     detail = f"the {noun} has stalled, waiting for a task on {node}, which is down; {remaining} not been replaced"
     advice = (
-        f"start {node} or, although that overwrites the spec to roll back to, "
-        f"use: swarmtui service update --force {service.name}"
+        f"start {node}, after which Docker counts that task as failed; "
+        f"or, although that overwrites the spec to roll back to, use: swarmtui service update --force {service.name}"
     )
     return Trouble(service.name, TroubleKind.STALLED, detail, advice, Wording.NAMED)
 

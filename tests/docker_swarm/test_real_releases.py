@@ -61,8 +61,11 @@ def test_a_deploy_reports_a_stall_and_waits_until_a_remedy_ends_it(tmp_path, rem
             assert "app_web: updating 1/3" in status
             if remedy == "start":
                 worker.start()
+                read_until(deploy, "update paused")  # Docker counts the lost task as failed
+                assert deploy.wait() == 1
+                project.run(*project.options, "service", "update", "app_web")
             else:
                 project.run(*project.options, "service", "update", "--force", "app_web")
-            output = deploy.stdout.read()
-            assert deploy.wait() == 0, output
+                read_until(deploy, "stack app is deployed")
+                assert deploy.wait() == 0
         wait_until(lambda: swarm.inspect("service", "app_web")["UpdateStatus"]["State"] == "completed", "the update")

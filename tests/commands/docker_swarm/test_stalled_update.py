@@ -24,7 +24,7 @@ def test_status_has_the_progress_the_stall_and_both_remedies(shell, release, sta
     text = shell("status").out
     assert "prod: shop_web UPDATE STALLED" in text
     assert f"shop_web: {word} 1/4" in text
-    assert "3 tasks have not been replaced; start n4 or" in text
+    assert "3 tasks have not been replaced; start n4" in text
     assert "spec to roll back to, use: swarmtui --docker prod --write service update --force shop_web" in text
     assert "has stalled" in shell("service ls").err
 
