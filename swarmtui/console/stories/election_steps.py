@@ -282,10 +282,22 @@ def _merge_into_steps(events: Sequence[Event], exchanges: TimedExchanges, win: E
         for action, same_events in by_action.items():
             first = same_events[0]
             text = f"{join_names(event.node for event in same_events)} {action}"
+            if first.node == win.node and winning_votes(first):
+                text += _describe_late_votes(win, events)
             time = max([event.time for event in same_events] + [step.moment for step in steps[-1:]])
             drawn = _step_exchanges(same_events, exchanges)
-            steps.append(Step(_phase(first), text, time, drawn, _rule(same_events, win), _scene(same_events)))
+            steps.append(Step(_phase(first), text, time, drawn, _rule(same_events, win), _scene(same_events, win)))
     return steps
+
+
+def _is_vote_for(win: Event, event: Event) -> bool:
+    return event_name(event) == EventName.VOTE_GRANTED and (event.term, recipient(event)) == (win.term, win.node)
+
+
+def _describe_late_votes(win: Event, campaign: Sequence[Event]) -> str:
+    """Name the voters whose votes had not reached the winner when it won, or return ""."""
+    late_voters = {event.node for event in campaign if _is_vote_for(win, event)}.difference(winning_votes(win))
+    return f", before it heard from {join_names(late_voters)}" if late_voters else ""
 
 
 def _phase(event: Event) -> Phase:
@@ -309,7 +321,7 @@ def _rule(events: Sequence[Event], win: Event) -> str:
     return RULES.get(election_step(event), "")
 
 
-def _scene(events: Sequence[Event]) -> Scene:
+def _scene(events: Sequence[Event], win: Event) -> Scene:
     """Return the notes for the cards of the nodes that did the same thing."""
     first = events[0]
     if votes := winning_votes(first):
@@ -320,7 +332,10 @@ def _scene(events: Sequence[Event]) -> Scene:
     note = "refused", "bad"
     if event_name(first) in GRANTS:
         note = "agrees" if pre_vote_asker(first) else f"voted {recipient(first)}", "good"
-    return Scene({event.node: note for event in events})
+    notes = {event.node: note for event in events}
+    if _is_vote_for(win, first) and {win.node, *notes}.issuperset(winning_votes(win)) and winning_votes(win):
+        notes[win.node] = f"{len(winning_votes(win))} votes", "strong"
+    return Scene(notes)
 
 
 def _step_exchanges(events: Sequence[Event], exchanges: TimedExchanges) -> tuple[Exchange, ...]:

@@ -1,12 +1,17 @@
 """One key plays a story, by itself or at the speaker's pace, while the cluster keeps running."""
 
+import asyncio
+
 import attrs
 import pytest
 
+from swarmtui.client.recording_file import RecordingReader
 from swarmtui.console.model.observations import EventSeen
+from swarmtui.console.replay_app import ReplayApp
 from swarmtui.console.story_player import MOTION_S, STEP_S
 from swarmtui.raft.effects import Role
 from tests.console.support.driver import on_cluster, press, wait_for_text
+from tests.console.support.recordings import RECORDING
 from tests.console.support.scenes import run_for
 from tests.explain.facts import became
 
@@ -132,3 +137,35 @@ def test_too_many_managers_for_cards_get_the_narrow_diagram():
         assert "n1  n2  n3  n4  n5  n6  n7  n8  n9" in await press(app, pilot, "i")
 
     on_cluster(scene, managers=9, workers=0)
+
+
+def test_the_users_own_binding_of_the_key_wins(ui, tmp_path):
+    settings = tmp_path / "config/swarmtui"
+    settings.mkdir(parents=True)
+    (settings / "keys.toml").write_text('I = "app.help"')
+
+    async def scene(app, cluster, pilot):
+        await kill_leader(app, cluster)
+        assert "Keys and symbols" in await press(app, pilot, "I")
+        assert app.state.held_view is None
+
+    ui(scene)
+
+
+def test_an_old_recording_is_played_in_ascii():
+    app = ReplayApp(RecordingReader(RECORDING), paint_interval_s=None, ascii_only=True)
+    app.replay.continue_reading(float("inf"))
+    end = app.replay.show(app.replay.ends).moment
+
+    async def perform():
+        async with app.run_test(size=(80, 24)) as pilot:
+            screens = [await press(app, pilot, "i", "pageup")]
+            while app.state.story_player.frame is not None:
+                screens.append(await press(app, pilot, "pagedown"))
+            return "".join(screens)
+
+    text = asyncio.run(perform())
+    assert "RequestVote" in text
+    assert "won term" in text
+    assert text.isascii()
+    assert app.state.held_view.moment == end
