@@ -9,6 +9,7 @@ import trio.testing
 from swarmtui.commands.teaching.catalogue import find_lesson
 from swarmtui.commands.teaching.player import STUDENT_POLL_INTERVAL_S, Player
 from swarmtui.commands.teaching.referee import GOALS_GRACE_S, Referee
+from swarmtui.stretched_clock import StretchedClock
 
 
 def test_a_goal_is_no_longer_called_open_once_it_holds():
@@ -17,7 +18,7 @@ def test_a_goal_is_no_longer_called_open_once_it_holds():
     player.readings.read = AsyncMock(return_value=variables)
     referee = Referee(player)
     (step,) = find_lesson("dead-manager", Path()).steps
-    cluster = AsyncMock(clock=trio)
+    cluster = AsyncMock(clock=StretchedClock())
 
     async def solve():
         async with trio.open_nursery() as nursery:
