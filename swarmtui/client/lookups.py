@@ -70,9 +70,10 @@ class Lookups:
 
     async def _read_separately(self, call: GetKey, manager: str) -> Records:
         """Read one key. A stale read takes the copy of `manager` if it responds, even if others have a newer one."""
-        if not manager:
+        link = self._connections.find_link(manager) if manager else None
+        if link is None:
             return await self._state.read(call)
-        name = self._connections.link(manager).name
+        name = link.name
         if call.consistency != Consistency.STALE:
             return await self._state.read(call, first=name)
         with trio.move_on_after(TIMEOUT_S):

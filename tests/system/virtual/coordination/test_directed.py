@@ -7,7 +7,7 @@ from contextlib import aclosing
 import pytest
 import trio
 
-from swarmtui.client import Consistency, LockHeld, LockLost, NoCluster, NoLeader, NoQuorum, Refused
+from swarmtui.client import Consistency, LockHeld, LockLost, NoCluster, NoLeader, NoQuorum
 from swarmtui.client.cluster import connect_to
 from swarmtui.client.locks.fence import loss_error
 from swarmtui.objects.records import Lease
@@ -19,6 +19,7 @@ async def try_lock(cluster, timeout_s):
         return fence.left_s()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("fault", "is_held", "error"),
     [
@@ -46,6 +47,7 @@ async def test_a_timeout_bounds_the_wait_for_a_leader(world, fault, is_held, err
             await wait()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("fault", ["kill leader", "pause leader"])
 @simulated
 async def test_a_timeout_of_zero_gets_a_free_lock_after_a_long_election(world, fault):
@@ -55,6 +57,7 @@ async def test_a_timeout_of_zero_gets_a_free_lock_after_a_long_election(world, f
         assert await try_lock(cluster, 0) > 0
 
 
+@pytest.mark.slow
 @simulated
 async def test_a_timeout_of_zero_fails_soon_without_a_quorum(world):
     await world.must("up -d --managers 3")
@@ -82,6 +85,7 @@ async def test_cancelling_around_connect_releases_the_lock(world):
     assert world.store.count(Lease) == 0
 
 
+@pytest.mark.slow
 @simulated
 async def test_a_cancelled_write_is_not_sent_again_with_the_rest_of_its_batch(world):
     async def put(key, limit_s):
@@ -99,6 +103,7 @@ async def test_a_cancelled_write_is_not_sent_again_with_the_rest_of_its_batch(wo
     assert [key.id for key in world.store.keys("batch/")] == [f"batch/kept-{number}" for number in range(3)]
 
 
+@pytest.mark.slow
 @simulated
 async def test_a_release_does_not_overtake_a_write_of_a_task_that_outlives_the_block(world):
     await world.must("up -d --managers 3 --workers 1")
@@ -139,6 +144,7 @@ async def test_a_watch_that_is_dropped_during_a_read_stops_its_stream(world):
         await world.until(lambda: cluster.nursery.child_tasks == idle_tasks, 1, "the watch's task to end")
 
 
+@pytest.mark.slow
 @simulated
 async def test_a_watch_ends_if_a_new_cluster_has_replaced_its_own(world):
     await world.must("up -d --managers 1")
@@ -150,6 +156,7 @@ async def test_a_watch_ends_if_a_new_cluster_has_replaced_its_own(world):
             await anext(changes)
 
 
+@pytest.mark.slow
 @simulated
 async def test_a_watch_resumes_after_a_snapshot_and_a_restart(world):
     world.write("cluster.toml", "[cluster]\nmanagers = 1\n[raft]\nsnapshot_every = 10\n")
@@ -166,6 +173,7 @@ async def test_a_watch_resumes_after_a_snapshot_and_a_restart(world):
         assert [(await anext(changes)).version for _ in versions] == versions
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("method", ["get", "list"])
 @simulated
 async def test_every_change_is_in_a_watch_or_in_a_later_read(world, method):
@@ -225,8 +233,7 @@ async def test_a_stale_read_gets_the_copy_of_its_manager_while_that_responds(wor
         assert await read("n3", Consistency.VIEW) == b"new"
         assert await read("n3") == b"old"
         assert [await read(name) for name in ("", "n1", "n4")] == [b"new"] * 3
-        with pytest.raises(Refused, match="no such node: n9"):
-            await read("n9")
+        assert await read("n9") == b"new"  # as for a manager that has been removed
         for fault in ("pause n3", "kill n3"):
             await world.must(fault)
             with trio.fail_after(3):
