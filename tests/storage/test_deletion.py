@@ -5,12 +5,13 @@ from __future__ import annotations
 import errno
 import itertools
 import os
+import stat
 import threading
 from collections.abc import Callable
+from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-import psutil
 import pytest
 
 from swarmtui.raft.effects import HardState
@@ -139,6 +140,17 @@ def test_a_failed_unlink_is_a_disk_failure(node: Node, step: str) -> None:
     assert not node.storage.discarded
 
 
+def open_deleted_files() -> set[int]:
+    """Return their inodes. Other descriptors may belong to threads of earlier tests, which come and go."""
+    inodes = set()
+    for name in os.listdir("/dev/fd"):
+        with suppress(OSError):  # it has been closed since
+            status = os.fstat(int(name))
+            if stat.S_ISREG(status.st_mode) and status.st_nlink == 0:
+                inodes.add(status.st_ino)
+    return inodes
+
+
 @pytest.mark.slow
 def test_concurrent_unlinking_and_freeing_leaks_no_descriptor(tmp_path: Path) -> None:
     deletion = Discarded(REAL)
@@ -148,7 +160,7 @@ def test_concurrent_unlinking_and_freeing_leaks_no_descriptor(tmp_path: Path) ->
         while not over.is_set():
             list(deletion.free())
 
-    before = psutil.Process().num_fds()
+    before = open_deleted_files()
     thread = threading.Thread(target=free)
     thread.start()
     try:
@@ -162,4 +174,4 @@ def test_concurrent_unlinking_and_freeing_leaks_no_descriptor(tmp_path: Path) ->
         thread.join()
     deletion.close()
     assert os.listdir(tmp_path) == []
-    assert psutil.Process().num_fds() == before
+    assert open_deleted_files() - before == set()
