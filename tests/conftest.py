@@ -28,6 +28,7 @@ pytest_plugins = [
     "tests.support.required",
     "tests.support.skipped",
     "tests.support.cpu_time",
+    "tests.support.slow_files",
     "tests.docker_swarm.fake_engine",
     "tests.docker_swarm.real_swarm",
 ]
@@ -46,7 +47,7 @@ WAITING = (
     "system/cluster",
     "client",
 )
-COMPUTING = ("sim", "manager", "system/fuzz", "store", "objects")
+COMPUTING = ("system/virtual", "sim", "manager", "system/fuzz", "store", "objects")
 
 settings.register_profile("fresh", derandomize=False, deadline=None, suppress_health_check=[HealthCheck.too_slow])
 settings.register_profile("repeated", settings.get_profile("fresh"), derandomize=True, database=None)

@@ -71,6 +71,8 @@ jobs:
       - name: Run the tests beside the demo
         run: |
           python3 -m venv .venv && .venv/bin/pip install -q -e '.[test]' && .venv/bin/python -m pytest -q -n 4
+      - name: Run the slow tests of real processes
+        run: .venv/bin/python -m pytest -q -n 4 -m "any_user and not soak"
       - name: Check that the demo is healthy and has its data
         run: |
           .venv/bin/swarmtui status

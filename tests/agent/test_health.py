@@ -266,6 +266,8 @@ async def test_http_is_healthy_below_400(answer: bytes, found: str) -> None:
     assert await probe(("TCP",), port)() == await probe(("HTTP", "/"), port)() == f"nothing listens on port {port}"
 
 
+@pytest.mark.slow
+@pytest.mark.any_user
 @pytest.mark.cluster
 async def test_an_output_check_passes_once_the_text_is_printed(tmp_path: Path) -> None:
     async with executor(tmp_path) as runner:
@@ -282,6 +284,8 @@ async def test_an_output_check_passes_once_the_text_is_printed(tmp_path: Path) -
         await workload.wait()
 
 
+@pytest.mark.slow
+@pytest.mark.any_user
 @pytest.mark.cluster
 async def test_an_output_check_passes_even_if_the_output_cannot_be_stored(tmp_path: Path) -> None:
     async with executor(tmp_path) as runner:
@@ -300,6 +304,8 @@ async def test_an_output_check_passes_even_if_the_output_cannot_be_stored(tmp_pa
         await workload.wait()
 
 
+@pytest.mark.slow
+@pytest.mark.any_user
 @pytest.mark.cluster
 async def test_a_check_command_has_the_tasks_environment_and_is_killed_on_cancel(
     tmp_path: Path, sleepers: Sleepers

@@ -25,7 +25,7 @@ from tests.support.shell import PYTHON
 from tests.support.tiers import linux_only
 from tests.support.waiting import until
 
-pytestmark = pytest.mark.cluster
+pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.any_user]
 
 OK = b"HTTP/1.1 200 OK\r\n\r\n"
 SERVE = f"{PYTHON} -S serve.py"

@@ -35,6 +35,8 @@ def imported(program: str, directory: Path) -> set[str]:
     return set(done.stdout.split())
 
 
+@pytest.mark.slow
+@pytest.mark.any_user
 def test_status_imports_no_more_than_it_needs(tmp_path: Path) -> None:
     modules = imported(STATUS, tmp_path)
     assert "swarmtui.client.status" in modules

@@ -85,6 +85,8 @@ def run(warm: subprocess.Popen[bytes], environment: dict[str, str], tmp_path: Pa
     return run
 
 
+@pytest.mark.slow
+@pytest.mark.any_user
 @pytest.mark.parametrize(
     ("before", "changes"),
     [
@@ -329,6 +331,8 @@ def test_the_warm_process_survives_the_loss_of_its_spare_fork(run, warm: subproc
     assert run("ask", "ps")[0] == 7
 
 
+@pytest.mark.slow
+@pytest.mark.any_user
 def test_lower_resource_limits_prevent_the_handover_only_if_a_command_could_hit_them(
     run, warm: subprocess.Popen[bytes]
 ) -> None:
@@ -364,6 +368,8 @@ def test_a_warm_process_with_an_idle_timeout_exits_when_idle(environment: dict[s
         assert idle.wait(LIMIT_S) == 0
 
 
+@pytest.mark.slow
+@pytest.mark.any_user
 def test_brief_commands_need_a_cluster_and_are_neither_risky_nor_long_running() -> None:
     brief = [command for command in REGISTRY.values() if command.brief]
     assert {command.words for command in brief} >= {"ps", "service ls", "kv get", "kv put", "logs"}

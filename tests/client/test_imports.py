@@ -4,7 +4,11 @@ import ast
 from graphlib import TopologicalSorter
 from pathlib import Path
 
+import pytest
+
 import swarmtui.client
+
+pytestmark = pytest.mark.slow
 
 PACKAGE = "swarmtui.client"
 

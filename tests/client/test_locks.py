@@ -313,6 +313,7 @@ async def test_an_unanswered_first_write_is_repeated_until_the_timeout(world, cl
         assert keys(world) == ["locks/deploy"]
 
 
+@pytest.mark.slow
 async def test_a_release_wakes_only_the_next_waiter(world, cluster, monkeypatch):
     async def contend() -> None:
         async with cluster.kv.lock("deploy", ttl_s=60):

@@ -71,6 +71,7 @@ async def test_every_command_finishes_quickly_with_a_paused_manager(world, names
     assert {words: round(one, 1) for words, one in took_s.items() if one >= LIMIT_S} == {}
 
 
+@pytest.mark.slow
 async def test_a_connected_client_waits_for_a_paused_leader_only_once(world, names, nursery):
     """Calls that go to all nodes concurrently are exempt, because they cause no delay."""
 

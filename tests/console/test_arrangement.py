@@ -75,6 +75,7 @@ def check_layouts(widths) -> None:
             assert not any(one.overlaps(other) for one, other in itertools.combinations(regions, 2)), needs
 
 
+@pytest.mark.slow
 def test_the_panes_fill_every_height_at_the_widths_where_the_layout_changes() -> None:
     check_layouts((40, 115, 116, 160, 250))
 

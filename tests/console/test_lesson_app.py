@@ -25,6 +25,8 @@ from tests.console.support.driver import press
 from tests.console.support.fake_cluster import ScriptedCluster
 from tests.console.support.scenes import run_for
 
+pytestmark = pytest.mark.slow
+
 
 def test_a_lesson_is_played_to_its_end_with_keys():
     cluster, lesson, player = ScriptedCluster(), find_lesson("kill-leader", Path()), Player(AsyncMock())
@@ -175,7 +177,6 @@ def test_an_exercise_shows_its_goals_and_hints_asks_nothing_and_names_a_broken_r
     assert lesson.name not in finished_lessons()
 
 
-@pytest.mark.slow
 def test_messages_get_lanes_and_page_down_belongs_to_a_replay_only_while_it_is_open():
     cluster, lesson, player = ScriptedCluster(), find_lesson("kill-leader", Path()), Player(AsyncMock())
     app = LessonApp(

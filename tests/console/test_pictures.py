@@ -67,6 +67,7 @@ def test_both_sides_of_a_partition_160x48(snapshot) -> None:
     snapshot(leader_cut_off, LARGE)
 
 
+@pytest.mark.slow
 def test_no_quorum_80x24(snapshot) -> None:
     snapshot(quorum_lost)
 
@@ -126,5 +127,6 @@ def test_ascii_80x24(snapshot) -> None:
     snapshot(leader_killed, ascii_only=True)
 
 
+@pytest.mark.slow
 def test_too_small_50x12(snapshot) -> None:
     snapshot(calm, (50, 12))

@@ -76,6 +76,8 @@ def console(fake_swarm, tmp_path, monkeypatch):
     return run
 
 
+@pytest.mark.slow
+@pytest.mark.any_user
 @pytest.mark.parametrize("size", [(80, 24), (160, 48)])
 def test_the_screen_shows_dockers_state_and_no_raft_details(console, fake_swarm, size):
     async def scene(screen):

@@ -3,12 +3,16 @@
 import asyncio
 from unittest.mock import AsyncMock, Mock
 
+import pytest
+
 from swarmtui.cli.lesson import check_command
 from swarmtui.commands.teaching.catalogue import load_tour
 from swarmtui.commands.teaching.player import Player
 from swarmtui.console.share.presenter import Share
 from swarmtui.console.tour_app import TourApp
 from tests.console.support.fake_cluster import ScriptedCluster
+
+pytestmark = pytest.mark.slow
 
 
 def test_the_tour_loops_until_a_key_takes_over():

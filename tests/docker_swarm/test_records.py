@@ -37,6 +37,7 @@ def places(value):
             yield from places(item)
 
 
+@pytest.mark.slow
 async def test_any_field_may_be_missing_or_of_an_unknown_kind():
     state = FakeState()
     service = state.add_service("web", env=["A=b"])

@@ -78,6 +78,7 @@ def compare_with_raft(size: int, cuts: str, killed: tuple[str, ...], seed: int) 
     return outcomes
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("size", "failures"),
     [(3, 1), pytest.param(5, 1, marks=pytest.mark.soak), pytest.param(5, 2, marks=pytest.mark.soak)],

@@ -17,7 +17,7 @@ from swarmtui.wire.rpc import CallRefused
 from tests.host.helpers import LIMIT_S, Machine, alive, stopped
 from tests.support.waiting import until
 
-pytestmark = pytest.mark.cluster
+pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.any_user]
 
 
 # ------------------------------------------------------------------------------------------------------------- commands

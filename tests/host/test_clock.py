@@ -120,6 +120,8 @@ def test_a_copy_of_a_locked_directory_has_no_running_host(tmp_path: Path) -> Non
         os.close(lock)
 
 
+@pytest.mark.slow
+@pytest.mark.any_user
 @pytest.mark.cluster
 async def test_a_host_whose_lock_was_deleted_takes_it_again(machine: Machine) -> None:
     await machine.up()

@@ -17,9 +17,10 @@ from swarmtui.wire.host_calls import PowerNode, ShutDown
 from tests.host.helpers import LIMIT_S, Machine, alive, dummy_host_command, marked
 from tests.support.waiting import until
 
-pytestmark = pytest.mark.cluster
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 
+@pytest.mark.any_user
 async def test_a_suspended_host_is_resumed_and_shut_down(machine: Machine) -> None:
     info = await machine.up()
     os.kill(info.pid, signal.SIGSTOP)
@@ -30,7 +31,6 @@ async def test_a_suspended_host_is_resumed_and_shut_down(machine: Machine) -> No
     assert await clean_up_after_host(machine.layout.directory, machine.manifest.id) == []
 
 
-@pytest.mark.slow
 async def test_a_host_that_is_starting_or_lost_its_host_json_is_awaited(machine: Machine) -> None:
     directory = machine.layout.directory
     with subprocess.Popen(dummy_host_command(directory), start_new_session=True, cwd="/") as host:  # noqa: ASYNC220
@@ -46,6 +46,7 @@ async def test_a_host_that_is_starting_or_lost_its_host_json_is_awaited(machine:
     assert not marked(machine.manifest.id)
 
 
+@pytest.mark.any_user
 async def test_processes_left_by_a_dead_host_are_killed(machine: Machine) -> None:
     info = await machine.up()
     await machine.command(PowerNode("n1", "pause"))

@@ -23,7 +23,7 @@ from tests.support.deleting import delete_while_in_use
 from tests.support.tiers import linux_only
 from tests.support.waiting import until
 
-pytestmark = pytest.mark.cluster
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 
 async def power_cut(machine: Machine, pid: int) -> None:
@@ -41,6 +41,7 @@ def signals_of(pid: int, field: str) -> set[int]:
 # ------------------------------------------------------------------------------------------------------ start and end
 
 
+@pytest.mark.any_user
 async def test_up_twice_at_once_starts_one_host(machine: Machine) -> None:
     found: list[HostInfo] = []
 
@@ -57,6 +58,7 @@ async def test_up_twice_at_once_starts_one_host(machine: Machine) -> None:
     assert len(pids) == 3
 
 
+@pytest.mark.any_user
 async def test_a_stale_host_json_is_ignored(machine: Machine) -> None:
     own = psutil.Process()
     for stale in (
@@ -72,7 +74,6 @@ async def test_a_stale_host_json_is_ignored(machine: Machine) -> None:
     assert info.pid != own.pid
 
 
-@pytest.mark.slow
 async def test_a_running_host_is_found_again_when_its_host_json_was_damaged_or_deleted(machine: Machine) -> None:
     info = await machine.up()
     for what, harm in (("damaged", lambda path: path.write_text("{")), ("deleted", lambda path: path.unlink())):
@@ -83,6 +84,7 @@ async def test_a_running_host_is_found_again_when_its_host_json_was_damaged_or_d
         await until(lambda said=said: said in machine.layout.host_log.read_text(), said)
 
 
+@pytest.mark.any_user
 async def test_a_running_host_is_found_after_its_lock_file_is_deleted(machine: Machine) -> None:
     info = await machine.up()
     (machine.layout.directory / LOCK_NAME).unlink()
@@ -91,6 +93,7 @@ async def test_a_running_host_is_found_after_its_lock_file_is_deleted(machine: M
     await until(lambda: not alive(info.pid), "the host has ended")
 
 
+@pytest.mark.any_user
 async def test_killing_the_host_kills_its_nodes_and_up_restarts_them(machine: Machine) -> None:
     info = await machine.up()
     await until(lambda: len(marked(machine.manifest.id)) == 6, "two processes of a task on each node")
@@ -103,7 +106,6 @@ async def test_killing_the_host_kills_its_nodes_and_up_restarts_them(machine: Ma
     assert all(node.pid not in pids for node in (await machine.report()).nodes)
 
 
-@pytest.mark.slow
 async def test_a_paused_node_of_a_killed_host_is_replaced_by_the_next_up(machine: Machine) -> None:
     info = await machine.up()
     await machine.command(PowerNode("n1", "pause"))
@@ -114,6 +116,7 @@ async def test_a_paused_node_of_a_killed_host_is_replaced_by_the_next_up(machine
     assert (await machine.node("n1")).power == "running"
 
 
+@pytest.mark.any_user
 async def test_host_and_nodes_killed_together_leave_tasks_that_the_next_up_sweeps(machine: Machine) -> None:
     info = await machine.up()
     await until(lambda: len(marked(machine.manifest.id)) == 6, "two processes of a task on each node")
@@ -126,7 +129,6 @@ async def test_host_and_nodes_killed_together_leave_tasks_that_the_next_up_sweep
     assert not any(alive(pid) for pid in strays)
 
 
-@pytest.mark.slow
 async def test_the_host_exits_when_its_directory_is_deleted(machine: Machine) -> None:
     info = await machine.up()
     pids = [node.pid for node in (await machine.report()).nodes]
@@ -135,7 +137,6 @@ async def test_the_host_exits_when_its_directory_is_deleted(machine: Machine) ->
     await until(lambda: not any(alive(pid) for pid in pids), "so have its nodes")
 
 
-@pytest.mark.slow
 async def test_renaming_the_directory_shuts_the_host_down_and_up_works_under_the_new_name(machine: Machine) -> None:
     info = await machine.up()
     pids = [node.pid for node in (await machine.report()).nodes]
@@ -153,6 +154,7 @@ async def test_renaming_the_directory_shuts_the_host_down_and_up_works_under_the
         new.rename(old)
 
 
+@pytest.mark.any_user
 async def test_shut_down_stops_everything_and_up_starts_it_again(machine: Machine) -> None:
     info = await machine.up()
     pids = [node.pid for node in (await machine.report()).nodes]
@@ -168,7 +170,6 @@ async def test_shut_down_stops_everything_and_up_starts_it_again(machine: Machin
     assert (await machine.report()).faults == ()
 
 
-@pytest.mark.slow
 async def test_sigterm_shuts_the_cluster_down(machine: Machine) -> None:
     machine.forks_hosts = False
     info = await machine.up()
@@ -179,7 +180,6 @@ async def test_sigterm_shuts_the_cluster_down(machine: Machine) -> None:
     assert "SIGTERM received" in machine.layout.host_log.read_text()
 
 
-@pytest.mark.slow
 @linux_only("/proc")
 async def test_the_host_resets_inherited_ignored_and_blocked_signals(machine: Machine) -> None:
     """`up &` in a script ignores SIGINT and SIGQUIT."""
@@ -196,12 +196,12 @@ async def test_the_host_resets_inherited_ignored_and_blocked_signals(machine: Ma
         assert not signals_of(pid, "SigIgn") & {signal.SIGQUIT}
 
 
+@pytest.mark.any_user
 async def test_starting_a_host_without_a_cluster_fails(machine: Machine) -> None:
     with pytest.raises(HostFailed, match="there is no cluster"):
         await ensure_host(machine.layout.directory / "absent")
 
 
-@pytest.mark.slow
 async def test_a_host_that_cannot_read_its_cluster_says_why(machine: Machine) -> None:
     machine.layout.manifest.write_text("{}")
     for birth in machine.layout.nodes.glob("*/node.json"):  # otherwise cluster.json is rebuilt from these files
@@ -215,7 +215,6 @@ async def test_a_host_that_cannot_read_its_cluster_says_why(machine: Machine) ->
     assert "restore it from a copy" in said
 
 
-@pytest.mark.slow
 @linux_only("/proc")
 async def test_nodes_inherit_no_pipe_or_socket_of_the_host(machine: Machine) -> None:
     machine.forks_hosts = False
@@ -228,7 +227,6 @@ async def test_nodes_inherit_no_pipe_or_socket_of_the_host(machine: Machine) -> 
         assert not (set(held) - {stdin}) & written
 
 
-@pytest.mark.slow
 async def test_stop_is_graceful_and_kill_interrupts_a_hanging_stop(machine: Machine) -> None:
     machine.behave("n2", "deaf")
     await machine.up()
@@ -241,6 +239,7 @@ async def test_stop_is_graceful_and_kill_interrupts_a_hanging_stop(machine: Mach
     assert (await machine.node("n2")).power == "killed"
 
 
+@pytest.mark.any_user
 async def test_a_node_that_refuses_or_crashes_says_why(machine: Machine) -> None:
     machine.behave("n1", "refuse")
     machine.behave("n3", "crash")
@@ -253,6 +252,7 @@ async def test_a_node_that_refuses_or_crashes_says_why(machine: Machine) -> None
     assert (await machine.node("n3")).text == "exit status 1: out of order"
 
 
+@pytest.mark.any_user
 async def test_a_manager_with_a_lost_directory_is_refused_and_the_others_start(machine: Machine) -> None:
     shutil.rmtree(machine.layout.node("n1").directory)
     shutil.rmtree(machine.layout.node("n3").directory)
@@ -264,7 +264,6 @@ async def test_a_manager_with_a_lost_directory_is_refused_and_the_others_start(m
     assert "never recreated" in await machine.refused(PowerNode("n1", "start"))
 
 
-@pytest.mark.slow
 async def test_link_faults_survive_a_power_cut_and_power_faults_do_not(machine: Machine) -> None:
     info = await machine.up()
     await machine.command(SetLink("n1", "n2", cut=True, one_way=True))
@@ -279,6 +278,7 @@ async def test_link_faults_survive_a_power_cut_and_power_faults_do_not(machine: 
 # ----------------------------------------------------------------------------------------------- forked and fresh nodes
 
 
+@pytest.mark.any_user
 @linux_only("the fork server")
 async def test_forked_nodes_have_their_own_title_and_process_group(machine: Machine) -> None:
     await machine.up()
@@ -289,7 +289,6 @@ async def test_forked_nodes_have_their_own_title_and_process_group(machine: Mach
         assert os.getpgid(node.pid) == node.pid
 
 
-@pytest.mark.slow
 @linux_only("the fork server")
 async def test_nodes_outlive_the_fork_server_and_restart_as_fresh_interpreters(machine: Machine) -> None:
     info = await machine.up()
@@ -309,7 +308,6 @@ async def test_nodes_outlive_the_fork_server_and_restart_as_fresh_interpreters(m
     assert psutil.Process((await machine.node("n1")).pid).ppid() == info.pid
 
 
-@pytest.mark.slow
 async def test_without_a_fork_server_nodes_are_fresh_interpreters(machine: Machine) -> None:
     machine.behave("n3", "crash")
     info = await ensure_host(machine.layout.directory, command=fresh_host_command)

@@ -20,6 +20,8 @@ from swarmtui.raft.reasons import Why
 from swarmtui.stretched_clock import NodeClock, StretchedClock
 
 
+@pytest.mark.slow
+@pytest.mark.any_user
 @given(st.lists(st.sampled_from(PACE_STEPS)))
 def test_heartbeats_never_become_slower_than_timers_while_the_pace_changes(paces):
     before = Stretch()

@@ -45,6 +45,7 @@ def advice_for(line: str) -> list[str]:
     return [row.strip() for row in second_terminal_advice(split_commands(line), "lesson") if row.startswith(" ")]
 
 
+@pytest.mark.slow
 def test_the_commands_of_all_pages_hints_and_next_steps_are_accepted():
     lessons = (load_tour(check_command), *(find_lesson(name, Path()) for name in packaged_lessons()))
     lines = {PLACEHOLDER.sub("1", line) for line in shown_lines(lessons)}

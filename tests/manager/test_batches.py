@@ -35,6 +35,7 @@ def running(service: Service, slot: int):
     return attrs.evolve(task, status=TaskStatus(TaskState.RUNNING, timestamp=2.0))
 
 
+@pytest.mark.slow
 def test_a_new_leader_pauses_after_each_batch(large: MiniCluster):
     looked = list(large.manager.reconcile_incrementally(large.moment))
     assert looked.count(None) > 2 * MANY // BATCH_SIZE

@@ -85,6 +85,7 @@ spot = st.builds(
 )
 
 
+@pytest.mark.slow
 @given(st.lists(spot, max_size=8), st.integers(0, 25), st.integers(0, 2))
 def test_placement_matches_a_naive_oracle(spots: list[FakeNode], count: int, depth: int) -> None:
     naive = [attrs.evolve(each) for each in spots]

@@ -13,7 +13,7 @@ from swarmtui.pytest_plugin.hooks import _read_accepted_ports
 from tests.pytest_plugin.running import ECHO, run_pytest
 from tests.support.ports import free_port
 
-pytestmark = pytest.mark.cluster
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 HELPERS = """
 import os, pathlib, signal, socket, psutil, pytest, swarmtui
@@ -46,6 +46,7 @@ services:
 """
 
 
+@pytest.mark.any_user
 def test_a_run_that_does_not_use_the_fixture_loads_almost_nothing(tmp_path: Path) -> None:
     tests = """
 import sys, pytest
@@ -152,7 +153,6 @@ def test_last(cluster):
 """
 
 
-@pytest.mark.slow
 def test_tests_share_a_cluster_that_is_reset_and_a_failure_shows_what_happened(tmp_path: Path) -> None:
     seed = "  seed: {command: [sh, -c, 'echo once >> seeded $NEVER_SET']}"
     files = {"test.yaml": project() + seed, "pytest.ini": "[pytest]\nswarmtui_files = test.yaml"}
@@ -198,7 +198,6 @@ def test_after_fresh(cluster):
 """
 
 
-@pytest.mark.slow
 def test_a_cluster_that_cannot_be_reset_is_replaced(tmp_path: Path) -> None:
     run = run_pytest(tmp_path, HELPERS + REPLACED, files={"compose.yaml": project()})
     assert (run.passed, list(run.problems)) == (4, ["test_after_scaling", "test_after_fresh"])
@@ -216,7 +215,6 @@ def test_it(cluster, number):
 """
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("has_fixed_port", "clusters"), [(False, 2), (True, 3)])
 def test_each_worker_has_one_cluster_unless_they_must_take_turns(
     tmp_path: Path, has_fixed_port: bool, clusters: int
@@ -226,7 +224,6 @@ def test_each_worker_has_one_cluster_unless_they_must_take_turns(
     assert (run.passed, len(set(run.clusters.values()))) == (3, clusters)
 
 
-@pytest.mark.slow
 def test_another_program_on_a_replaced_port_fails_the_tests_of_a_task_that_connects_to_it(tmp_path: Path) -> None:
     port, tests = free_port(), HELPERS + MANY.format(count=2)
     connect = f"import socket; held = socket.create_connection(('127.0.0.1', {port}))"
@@ -240,6 +237,7 @@ def test_another_program_on_a_replaced_port_fails_the_tests_of_a_task_that_conne
         assert "OldPortWarning" not in run.output
 
 
+@pytest.mark.any_user
 @pytest.mark.parametrize(("name", "table"), [("pyproject.toml", "tool.pytest"), ("pytest.toml", "pytest")])
 def test_accepted_ports_may_be_numbers_which_pytest_9_rejects(tmp_path: Path, name: str, table: str) -> None:
     (tmp_path / name).write_text(f"[{table}]\nswarmtui_accept_ports = [5432]")
@@ -265,7 +263,6 @@ def test_last(cluster):
 """
 
 
-@pytest.mark.slow
 def test_a_service_that_exits_with_0_after_a_fault_runs_in_the_next_test(tmp_path: Path) -> None:
     waiting = (
         f"  {name}: {{command: [sh, -c, 'until [ -e {name} ]; do sleep 0.1; done']}}\n" for name in ("script", "worker")
@@ -275,7 +272,6 @@ def test_a_service_that_exits_with_0_after_a_fault_runs_in_the_next_test(tmp_pat
     assert run.clusters["test_without_a_fault"] == run.clusters["test_with_a_fault"]
 
 
-@pytest.mark.slow
 def test_the_report_of_a_failed_subtest_leaves_the_faults_alone(tmp_path: Path) -> None:
     tests = """
 def report_failure(request):  # as pytest 9 does for a subtest

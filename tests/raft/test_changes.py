@@ -115,6 +115,7 @@ def check_step(now: Configuration, then: Configuration) -> None:
     assert decode_configuration(encode_configuration(then)) == then
 
 
+@pytest.mark.slow
 @given(configurations(), change_sets)
 def test_any_change_is_refused_or_safe(now, requested):
     try:

@@ -62,6 +62,7 @@ def exists(name: str) -> bool:
     return name in named_tests() | invariants() | {mutation.name for mutation in load()}
 
 
+@pytest.mark.slow
 def test_what_the_page_names_exists():
     assert [name for name in sorted(set(quoted(PAGE))) if not exists(name)] == []
 

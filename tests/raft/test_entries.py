@@ -15,6 +15,7 @@ entries = st.builds(
 )
 
 
+@pytest.mark.slow
 @given(st.lists(entries, max_size=8))
 def test_entries_survive_encoding(some: list[Entry]) -> None:
     assert decode_entries(encode_entries(some)) == tuple(some)

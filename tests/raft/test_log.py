@@ -162,5 +162,5 @@ class LogAgainstModel(RuleBasedStateMachine):
                 assert log.last_possible_match(index, term) == max(found, default=log.base - 1)
 
 
-TestLogAgainstModel = LogAgainstModel.TestCase
+TestLogAgainstModel = pytest.mark.slow(LogAgainstModel.TestCase)
 TestLogAgainstModel.settings = settings(max_examples=60, stateful_step_count=30, deadline=None)

@@ -10,6 +10,8 @@ from swarmtui.sim.cluster import SimulatedCluster, SimulationFailure
 from swarmtui.sim.nodes.requests import Requests
 from tests.sim.busy_clients import BUSY, SEEDS
 
+pytestmark = pytest.mark.slow
+
 CROWDED = attrs.evolve(
     BUSY, clients=8, client_rate=200.0, client_patience_s=0.3, duration_s=4.0, batching=0.7, stale_leaders_rate=1.0
 )
@@ -48,7 +50,6 @@ def test_reporting_a_timeout_as_a_refusal_is_noticed(monkeypatch: pytest.MonkeyP
     assert "histories are linearizable" in first_failure()
 
 
-@pytest.mark.slow
 def test_a_retry_without_a_session_is_noticed(monkeypatch: pytest.MonkeyPatch):
     """Without a session, a retry after a timeout may be applied twice."""
     arrive = KvClient._on_request_received

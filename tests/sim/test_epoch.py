@@ -12,6 +12,7 @@ from swarmtui.storage import recovery
 LOST = Parameters(nodes=5, duration_s=2.0, clients=2, with_store=True, segment_bytes=4096, loses_majority=True)
 
 
+@pytest.mark.slow
 def test_a_survivor_starts_a_new_epoch_and_old_members_learn_of_their_removal():
     ghosts = 0
     for seed in range(8):

@@ -11,6 +11,8 @@ from swarmtui.sim.cluster import SimulatedCluster, SimulationFailure
 from swarmtui.sim.hardware.simulated_files import SimulatedFile
 from swarmtui.sim.parameters import Parameters
 
+pytestmark = pytest.mark.slow
+
 FAILING = Parameters(
     nodes=3,
     duration_s=20.0,

@@ -10,6 +10,8 @@ from swarmtui.sim.cluster import SimulatedCluster, SimulationFailure
 from swarmtui.sim.parameters import Parameters
 from swarmtui.sim.scheduling.jobs import JOB_MODES
 
+pytestmark = pytest.mark.slow
+
 WILD = Parameters(
     duration_s=15.0, services=1, varied=True, with_store=True, kills_rate=0.2, partitions_rate=0.1, transfers_rate=0.3
 )

@@ -78,6 +78,7 @@ def test_a_transition_that_is_not_in_the_table_is_noticed(monkeypatch: pytest.Mo
         list(map(SimulatedCluster.run, clusters))  # not every run scales a service down
 
 
+@pytest.mark.slow
 def test_a_cluster_without_faults_schedules_under_one_leader():
     cluster = SimulatedCluster(1, CALM)
     cluster.run()
@@ -85,6 +86,7 @@ def test_a_cluster_without_faults_schedules_under_one_leader():
     assert cluster.counts["tasks started"] > 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(5))
 def test_proposals_refused_by_an_overloaded_leader_are_retried(seed):
     """A refused proposal must be retried, because the loops are only woken by applied entries."""
@@ -103,6 +105,7 @@ def test_promotions_and_demotions_complete_despite_faults(seed):
     assert cluster.counts["promoted again"] > 0
 
 
+@pytest.mark.slow
 def test_deleting_a_members_log_before_its_removal_is_noticed(monkeypatch: pytest.MonkeyPatch):
     """The planted bug records the worker role at once, so the host deletes a log that still counts for the quorum."""
 

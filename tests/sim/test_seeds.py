@@ -92,6 +92,7 @@ def trace_hash(seed: int) -> tuple[str, int]:
     return sha.hexdigest(), lines
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", [3, 17, 21, 30])
 def test_S60_same_seed_gives_the_same_trace(seed):
     first, second = trace_hash(seed), trace_hash(seed)

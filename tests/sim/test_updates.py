@@ -32,6 +32,7 @@ def run(seeds: range) -> Counter[str]:
     return counts
 
 
+@pytest.mark.slow
 def test_update_verdicts_match_what_the_programs_did():
     assert run(range(1))["updates updating"]
 

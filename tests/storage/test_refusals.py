@@ -63,6 +63,7 @@ def retry_once(action: Callable[[], object]) -> None:
         action()
 
 
+@pytest.mark.slow
 def test_a_retried_write_succeeds_and_survives_power_cuts(make_node: type[Node]) -> None:
     """Each operation is refused in turn, and the power is cut both during and after the retry."""
     kinds = set()

@@ -132,6 +132,7 @@ def _same(some: list[Task], others: list[Task]) -> bool:
     return sorted(some, key=lambda task: task.id) == sorted(others, key=lambda task: task.id)
 
 
+@pytest.mark.slow
 @given(logs, st.data())
 @settings(deadline=None)
 def test_replicas_agree_whether_they_replayed_the_log_or_began_from_a_snapshot(

@@ -16,6 +16,7 @@ from swarmtui.store.snapshot import read_snapshot
 TEXTS = st.text(alphabet="ab\U0010ffff", max_size=4)
 
 
+@pytest.mark.slow
 @given(st.lists(st.tuples(st.booleans(), TEXTS), max_size=300), TEXTS, st.integers(2, 8))
 @settings(max_examples=300, deadline=None)
 def test_sorted_keys_behaves_like_a_sorted_set(steps, prefix, block_max):

@@ -8,6 +8,7 @@ import threading
 from itertools import chain, pairwise
 from typing import TYPE_CHECKING
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -35,6 +36,7 @@ def filled(count: int, index: int = 1) -> Shards:
     return shards
 
 
+@pytest.mark.slow
 @given(steps)
 def test_shards_behave_like_a_dict_and_views_never_change(steps: list[tuple[str, str, int]]) -> None:
     shards, model = Shards(), dict[str, KeyValue]()

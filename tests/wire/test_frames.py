@@ -19,6 +19,7 @@ def read_all(reader: FrameReader) -> list[tuple[int, bytes]]:
     return found
 
 
+@pytest.mark.slow
 @given(frames, st.data())
 def test_frames_arrive_whole_however_the_stream_is_split(sent, data):
     stream = b"".join(encode_frame(channel, body) for channel, body in sent)

@@ -94,6 +94,7 @@ def gc_disabled():
     gc.enable()
 
 
+@pytest.mark.slow
 async def test_data_queued_for_clients_that_do_not_read_shares_one_limit(certified, nursery, monkeypatch):
     monkeypatch.setattr(listener_module, "WAITING_BYTES_MAX", 8 * MIB)
     store = await Store(certified, nursery).start()

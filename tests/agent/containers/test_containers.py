@@ -33,7 +33,11 @@ from tests.support.real_engine.container_engine import IMAGE, OwnEngine, why_una
 from tests.support.real_engine.container_registry import own_registry
 from tests.support.waiting import until
 
-pytestmark = [pytest.mark.cluster, pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable())]
+pytestmark = [
+    pytest.mark.cluster,
+    pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable()),
+    pytest.mark.slow,
+]
 
 
 class ProgressLog:
@@ -68,7 +72,6 @@ async def test_a_container_runs_with_its_spec_and_is_removed_on_exit(tmp_path: P
     assert not (tmp_path / "data" / "x").exists()
 
 
-@pytest.mark.slow
 async def test_a_kept_container_outlasts_a_task_that_could_not_start_it(tmp_path: Path, engine: OwnEngine) -> None:
     script = tmp_path / "start"
     script.write_text("#!/bin/sh\n")
@@ -107,7 +110,6 @@ async def run_with_limits(root: Path, engine: OwnEngine, program: str) -> Exit:
         return await workload.wait()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("program", "error"),
     [
@@ -121,7 +123,6 @@ async def test_the_engine_enforces_resource_limits(tmp_path: Path, engine: OwnEn
     assert error in (await run_with_limits(tmp_path, engine, program)).error
 
 
-@pytest.mark.slow
 async def test_an_out_of_memory_kill_is_reported_if_the_engine_notices_it_only_after_the_exit(
     tmp_path: Path, engine: OwnEngine, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -195,7 +196,6 @@ async def test_a_health_check_command_runs_inside_the_container(tmp_path: Path, 
         await workload.stop()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("has_shell", [True, False], ids=["with a shell", "without one"])
 async def test_a_health_check_that_hangs_does_not_prevent_the_next(
     tmp_path: Path, engine: OwnEngine, monkeypatch: pytest.MonkeyPatch, has_shell: bool
@@ -223,7 +223,6 @@ async def test_a_health_check_that_hangs_does_not_prevent_the_next(
 
 
 @pytest.mark.parametrize("killed", [False, True])
-@pytest.mark.slow
 async def test_a_container_is_restarted_after_its_engine_restarts(
     tmp_path: Path, engine: OwnEngine, killed: bool
 ) -> None:
@@ -251,7 +250,6 @@ async def test_a_container_is_restarted_after_its_engine_restarts(
     assert engine.names() == []
 
 
-@pytest.mark.slow
 async def test_a_task_waits_for_an_unreachable_engine(tmp_path: Path, engine: OwnEngine) -> None:
     progress = ProgressLog()
     await trio.to_thread.run_sync(engine.stop)
@@ -296,7 +294,6 @@ async def test_a_missing_executable_fails_the_task_and_removes_the_container(tmp
     assert engine.names() == []
 
 
-@pytest.mark.slow
 async def test_a_container_is_killed_when_its_launcher_dies(tmp_path: Path, engine: OwnEngine) -> None:
     async with executor(tmp_path, engine) as runner:
         workload = await runner.prepare(container("exec sleep 100"), {}, ignore_progress)
@@ -337,7 +334,6 @@ async def test_a_pause_waits_for_the_health_check_in_progress(
         await workload.apply_action(TaskAction.RESUME)
 
 
-@pytest.mark.slow
 async def test_a_dying_node_removes_only_its_own_containers(tmp_path: Path, engine: OwnEngine) -> None:
     """The launcher removes its node's containers when the node dies, but not those of the node's next run."""
     engine.docker("run", "--detach", "--name", "stranger", "--network", "none", IMAGE, "sleep", "100")
@@ -354,7 +350,6 @@ async def test_a_dying_node_removes_only_its_own_containers(tmp_path: Path, engi
     engine.docker("rm", "--force", "stranger")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("image", ["box:", "box:1 ", "böx"])
 async def test_an_invalid_image_name_rejects_the_task(tmp_path: Path, engine: OwnEngine, image: str) -> None:
     task = attrs.evolve(container(""), spec=TaskSpec(ContainerSpec(image=image), runtime=Runtime.CONTAINER))
@@ -363,7 +358,6 @@ async def test_an_invalid_image_name_rejects_the_task(tmp_path: Path, engine: Ow
             await runner.prepare(task, {}, ignore_progress)
 
 
-@pytest.mark.slow
 async def test_an_images_stop_signal_is_used_and_its_entrypoint_can_be_cleared(
     tmp_path: Path, engine: OwnEngine
 ) -> None:

@@ -18,7 +18,7 @@ from swarmtui.agent.launcher.client import Child, LauncherLink, LauncherRefused
 from swarmtui.agent.launcher.frames import LauncherFrameReader, pack
 from tests.support.waiting import until
 
-pytestmark = pytest.mark.cluster
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 
 async def start(link: LauncherLink, directory: Path, program: str, stdin_kind: str) -> Child:
@@ -57,6 +57,7 @@ async def attach_client(link: LauncherLink) -> AsyncIterator[Attachment]:
         yield Attachment(stream)
 
 
+@pytest.mark.any_user
 async def test_a_client_can_interact_with_a_task_on_a_terminal(link: LauncherLink, tmp_path: Path) -> None:
     """The client sees an earlier prompt and both streams, and Ctrl-C sends SIGINT."""
     program = """
@@ -83,6 +84,7 @@ sys.exit(3)
     assert not any("raw" in line for line in lines)
 
 
+@pytest.mark.any_user
 async def test_a_task_with_a_pipe_receives_all_input_and_eof(link: LauncherLink, tmp_path: Path) -> None:
     await start(link, tmp_path, "import sys; sys.stdout.write(sys.stdin.read().upper())", "pipe")
     async with attach_client(link) as attachment:
@@ -93,7 +95,6 @@ async def test_a_task_with_a_pipe_receives_all_input_and_eof(link: LauncherLink,
     assert attachment.seen.encode("latin-1").decode() == "HÄL" + "LO" * 100_000
 
 
-@pytest.mark.slow
 async def test_a_stalled_or_closed_client_does_not_block_the_task(link: LauncherLink, tmp_path: Path) -> None:
     program = (
         f"import sys\nsys.stdin.readline(); print('x' * {3 * UNREAD_BYTES_MAX}); print('done'); sys.stdin.readline()"
@@ -111,6 +112,7 @@ async def test_a_stalled_or_closed_client_does_not_block_the_task(link: Launcher
         assert silent.has_missed_output
 
 
+@pytest.mark.any_user
 async def test_a_client_waits_until_the_task_reads_its_input(link: LauncherLink, tmp_path: Path) -> None:
     os.mkfifo(tmp_path / "go")
     await start(link, tmp_path, "import sys; open('go').read(); print(len(sys.stdin.read()))", "pipe")
@@ -135,6 +137,7 @@ async def test_a_client_waits_until_the_task_reads_its_input(link: LauncherLink,
     assert (int(attachment.seen), attachment.has_missed_output) == (count * len(piece), False)
 
 
+@pytest.mark.any_user
 async def test_an_attach_socket_is_single_use_and_bad_frames_are_harmless(link: LauncherLink, tmp_path: Path) -> None:
     await start(link, tmp_path, "input()", "pipe")
     found = await link.enter("t", attach=True)
@@ -153,6 +156,7 @@ async def test_an_attach_socket_is_single_use_and_bad_frames_are_harmless(link: 
     assert link.running == {"t"}
 
 
+@pytest.mark.any_user
 async def test_input_for_a_task_that_closed_stdin_does_not_keep_the_launcher_busy(
     link: LauncherLink, tmp_path: Path
 ) -> None:

@@ -32,7 +32,7 @@ from tests.support.shell import PYTHON
 from tests.support.tiers import linux_only
 from tests.support.waiting import until, wait_for
 
-pytestmark = pytest.mark.cluster
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 
 def detached_sleepers(sleepers: Sleepers) -> str:
@@ -49,6 +49,7 @@ def detached_sleepers(sleepers: Sleepers) -> str:
 DETACHED_COUNT = 5
 
 
+@pytest.mark.any_user
 async def test_an_exit_reports_the_status_and_the_last_line_of_stderr(tmp_path: Path) -> None:
     async with running_launcher() as link:
         child = await spawn(link, tmp_path, "echo out; echo first >&2; echo '  why ' >&2; echo >&2; exit 7")
@@ -58,12 +59,14 @@ async def test_an_exit_reports_the_status_and_the_last_line_of_stderr(tmp_path: 
     assert [line["text"] for line in lines if line["stream"] == "stderr"] == ["first", "  why ", ""]
 
 
+@pytest.mark.any_user
 async def test_death_by_signal_is_reported_as_a_negative_status(tmp_path: Path) -> None:
     async with running_launcher() as link:
         child = await spawn(link, tmp_path, "kill -KILL $$")
         assert (await child.wait()).status == -signal.SIGKILL
 
 
+@pytest.mark.any_user
 async def test_tasks_start_with_default_signals_and_their_own_session(tmp_path: Path) -> None:
     program = "import signal, os; print(signal.getsignal(15) == signal.SIG_DFL, os.getsid(0) == os.getpid())"
     async with running_launcher() as link:
@@ -72,6 +75,7 @@ async def test_tasks_start_with_default_signals_and_their_own_session(tmp_path: 
     assert json.loads((tmp_path / "output.jsonl").read_text())["text"] == "True True"
 
 
+@pytest.mark.any_user
 async def test_a_task_does_not_inherit_the_output_pipes_of_a_container(tmp_path: Path) -> None:
     program = "import os; print([n for n in range(3, 64) if os.path.exists(f'/dev/fd/{n}')])"
     ends = (*os.pipe(), *os.pipe())
@@ -111,7 +115,6 @@ def run_inherited(directory: Path, program: str, **environment: str) -> None:
     subprocess.run(command, env={**os.environ, **environment}, check=True, timeout=30)
 
 
-@pytest.mark.slow
 @linux_only("/proc")
 def test_a_task_ignores_and_blocks_no_signal_whatever_its_node_inherited(tmp_path: Path) -> None:
     run_inherited(tmp_path, "exec grep -E '^Sig(Blk|Ign)' /proc/self/status")
@@ -119,7 +122,6 @@ def test_a_task_ignores_and_blocks_no_signal_whatever_its_node_inherited(tmp_pat
     assert [(name, int(signals, 16)) for name, signals in output] == [("SigBlk:", 0), ("SigIgn:", 0)]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "locale", [{"PYTHONUTF8": "0", "LC_ALL": "POSIX", "PYTHONCOERCECLOCALE": "0"}, {"PYTHONUTF8": "1", "LC_ALL": "C"}]
 )
@@ -130,6 +132,7 @@ def test_a_task_is_given_the_same_bytes_in_every_locale(tmp_path: Path, locale: 
     assert (directory / "bytes").read_bytes() == "€|€|".encode() + b"\xff"
 
 
+@pytest.mark.any_user
 async def test_leftover_processes_are_killed_before_the_exit_is_reported(tmp_path: Path, sleepers: Sleepers) -> None:
     async with running_launcher() as link:
         child = await spawn(
@@ -141,6 +144,7 @@ async def test_leftover_processes_are_killed_before_the_exit_is_reported(tmp_pat
         assert sleepers.pids() == []
 
 
+@pytest.mark.any_user
 @linux_only("the setsid command")
 async def test_a_program_that_daemonizes_gets_a_hint_in_its_exit_reason(tmp_path: Path, sleepers: Sleepers) -> None:
     daemon = f"setsid {sleepers.sleeper()} </dev/null >/dev/null 2>&1 & "
@@ -157,7 +161,6 @@ async def test_a_program_that_daemonizes_gets_a_hint_in_its_exit_reason(tmp_path
         assert (await child.wait()).reason == ""
 
 
-@pytest.mark.slow
 async def test_the_end_of_one_task_leaves_the_children_of_another_alone(tmp_path: Path, sleepers: Sleepers) -> None:
     other = Sleepers()
     (tmp_path / "a").mkdir()
@@ -181,6 +184,7 @@ async def test_the_end_of_one_task_leaves_the_children_of_another_alone(tmp_path
         other.kill()
 
 
+@pytest.mark.any_user
 async def test_kill_reaches_the_whole_tree(tmp_path: Path, sleepers: Sleepers) -> None:
     async with running_launcher() as link:
         child = await spawn(link, tmp_path, detached_sleepers(sleepers) + "wait")
@@ -190,6 +194,7 @@ async def test_kill_reaches_the_whole_tree(tmp_path: Path, sleepers: Sleepers) -
         assert sleepers.pids() == []
 
 
+@pytest.mark.any_user
 async def test_freeze_and_thaw_reach_the_whole_tree(tmp_path: Path, sleepers: Sleepers) -> None:
     def states() -> set[str]:
         return {psutil.Process(pid).status() for pid in sleepers.pids()}
@@ -245,6 +250,7 @@ class Hoppers:
         return self.count() == before
 
 
+@pytest.mark.any_user
 async def test_a_small_fork_bomb_is_killed_to_the_last_process(tmp_path: Path) -> None:
     hoppers = Hoppers(tmp_path)
     async with running_launcher() as link:
@@ -255,6 +261,7 @@ async def test_a_small_fork_bomb_is_killed_to_the_last_process(tmp_path: Path) -
         assert hoppers.are_gone()
 
 
+@pytest.mark.any_user
 async def test_a_failed_spawn_reports_the_step_that_failed(tmp_path: Path) -> None:
     async with running_launcher() as link:
         for argv, cwd, step in [
@@ -269,6 +276,7 @@ async def test_a_failed_spawn_reports_the_step_that_failed(tmp_path: Path) -> No
             await link.signal("task1", 15)
 
 
+@pytest.mark.any_user
 def test_a_node_that_dies_with_an_unread_answer_is_no_error() -> None:
     ours, theirs = socket.socketpair()
     with ours, theirs, launcher_program() as (command, descriptors):
@@ -278,6 +286,7 @@ def test_a_node_that_dies_with_an_unread_answer_is_no_error() -> None:
     assert process.communicate(timeout=30)[1] == b""
 
 
+@pytest.mark.any_user
 def test_bad_requests_are_answered_and_do_no_harm() -> None:
     ours, theirs = socket.socketpair()
     with ours:
@@ -317,6 +326,7 @@ def test_bad_requests_are_answered_and_do_no_harm() -> None:
         assert process.wait(10) == 0
 
 
+@pytest.mark.any_user
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT, signal.SIGHUP])
 async def test_a_launcher_ignores_sigterm_sigint_and_sighup(tmp_path: Path, number: signal.Signals) -> None:
     async with running_launcher() as link:
@@ -325,7 +335,6 @@ async def test_a_launcher_ignores_sigterm_sigint_and_sighup(tmp_path: Path, numb
         assert (await (await spawn(link, tmp_path, "exit 4")).wait()).status == 4
 
 
-@pytest.mark.slow
 def test_killing_a_node_kills_all_its_processes(sleepers: Sleepers, start_node) -> None:
     node = start_node("c", detached_sleepers(sleepers) + "wait", detached_sleepers(sleepers) + "wait")
     wait_for(lambda: len(sleepers.pids()) == 2 * DETACHED_COUNT, "all of them to run")
@@ -333,6 +342,7 @@ def test_killing_a_node_kills_all_its_processes(sleepers: Sleepers, start_node) 
     wait_for(lambda: not sleepers.pids(), "all of them to be gone")
 
 
+@pytest.mark.any_user
 def test_killing_a_node_kills_processes_that_are_stopped_or_ignore_signals(sleepers: Sleepers, start_node) -> None:
     node = start_node("c", f"trap '' TERM HUP INT; {detached_sleepers(sleepers)} wait")
     wait_for(lambda: len(sleepers.pids()) == DETACHED_COUNT, "all of them to run")
@@ -342,7 +352,6 @@ def test_killing_a_node_kills_processes_that_are_stopped_or_ignore_signals(sleep
     wait_for(lambda: not sleepers.pids(), "all of them to be gone")
 
 
-@pytest.mark.slow
 @linux_only("a subreaper")
 def test_killing_a_node_kills_processes_that_keep_changing_sessions(tmp_path: Path, start_node) -> None:
     hoppers = Hoppers(tmp_path)
@@ -353,6 +362,7 @@ def test_killing_a_node_kills_processes_that_keep_changing_sessions(tmp_path: Pa
     assert hoppers.are_gone()
 
 
+@pytest.mark.any_user
 @linux_only("a subreaper")
 def test_killing_a_paused_node_with_a_paused_launcher_kills_all_its_processes(sleepers: Sleepers, start_node) -> None:
     node = start_node("c", detached_sleepers(sleepers) + "wait")
@@ -363,7 +373,6 @@ def test_killing_a_paused_node_with_a_paused_launcher_kills_all_its_processes(sl
     wait_for(lambda: not sleepers.pids(), "all of them to be gone")
 
 
-@pytest.mark.slow
 @linux_only("the setsid command")
 def test_when_launcher_and_node_are_killed_at_once_the_sweep_finds_the_rest(sleepers: Sleepers, start_node) -> None:
     cluster = "cluster" + secrets.token_hex(4)
@@ -399,7 +408,6 @@ def environment_of(pid: int) -> bytes | None:
         return None
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(sys.platform != "linux", reason="labels are Linux's")
 def test_the_sweep_finds_processes_that_overwrote_their_environment(sleepers: Sleepers, start_node) -> None:
     """nginx, PostgreSQL and other callers of setproctitle do this."""
@@ -417,6 +425,7 @@ def test_the_sweep_finds_processes_that_overwrote_their_environment(sleepers: Sl
     assert sleepers.pids() == []
 
 
+@pytest.mark.any_user
 def test_a_reused_pid_is_not_signalled() -> None:
     """A process with another start time is a different process, so neither it nor its group is signalled."""
     with subprocess.Popen(["/bin/sleep", "600"], process_group=0) as stranger:
@@ -432,7 +441,6 @@ def test_a_reused_pid_is_not_signalled() -> None:
         assert stranger.wait(10) == -signal.SIGKILL
 
 
-@pytest.mark.slow
 @linux_only("a subreaper")
 async def test_a_killed_launcher_loses_its_tasks_is_swept_and_replaced(tmp_path: Path, sleepers: Sleepers) -> None:
     cluster = "cluster" + secrets.token_hex(4)
@@ -455,6 +463,7 @@ async def test_a_killed_launcher_loses_its_tasks_is_swept_and_replaced(tmp_path:
         assert link.pid != first
 
 
+@pytest.mark.any_user
 @linux_only("a launcher without psutil")
 async def test_a_launcher_has_one_thread_and_uses_under_20_mb(tmp_path: Path) -> None:
     async with running_launcher() as link:
@@ -484,6 +493,7 @@ except ChildProcessError:
 """
 
 
+@pytest.mark.any_user
 @pytest.mark.skipif(sys.platform != "linux", reason="the kernel lists children on Linux only")
 def test_kill_all_does_not_scan_the_process_table() -> None:
     """A full scan would take CPU time from the election that the node's death causes."""

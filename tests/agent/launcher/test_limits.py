@@ -31,7 +31,7 @@ from swarmtui.util.descriptors import PREFERRED_LIMIT
 from tests.agent.helpers import ROOT, running_launcher
 from tests.agent.launcher.spawning import spawn
 
-pytestmark = pytest.mark.cluster
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 PROCESSES_MAX = 500
 OWN_USER = 200_000  # plus the test's PID, so that no other process counts against the limit
@@ -103,7 +103,6 @@ only_root = pytest.mark.skipif(
 )
 
 
-@pytest.mark.slow
 @only_root
 @pytest.mark.parametrize("what", ["processes", "threads"])
 def test_a_fork_bomb_is_killed_and_other_tasks_survive(what: str, own_directory: Path) -> None:
@@ -130,6 +129,7 @@ def refuse(number: int) -> Callable[..., int]:
     return refused
 
 
+@pytest.mark.any_user
 @pytest.mark.skipif(sys.platform != "linux", reason="only Linux tells when threads began")
 def test_only_recently_started_processes_and_threads_are_counted(monkeypatch: pytest.MonkeyPatch) -> None:
     """An old server with many processes or threads is not blamed for what a new task started."""
@@ -152,6 +152,7 @@ def test_only_recently_started_processes_and_threads_are_counted(monkeypatch: py
     done.set()
 
 
+@pytest.mark.any_user
 def test_a_larger_task_is_killed_sooner_in_a_process_shortage(monkeypatch: pytest.MonkeyPatch) -> None:
     shortage = Shortage()
     assert shortage.check(10.0) == 0
@@ -164,6 +165,7 @@ def test_a_larger_task_is_killed_sooner_in_a_process_shortage(monkeypatch: pytes
     assert [is_fork_bomb(5000, 0.1), is_fork_bomb(200, 4), is_fork_bomb(200, 6)] == [False, False, True]
 
 
+@pytest.mark.any_user
 @pytest.mark.parametrize("call", ["fork", "pipe"])
 def test_a_failed_spawn_leaks_no_descriptor(call: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(os, call, refuse(errno.EAGAIN))
@@ -176,6 +178,7 @@ def test_a_failed_spawn_leaks_no_descriptor(call: str, monkeypatch: pytest.Monke
     assert os.listdir("/dev/fd") == before
 
 
+@pytest.mark.any_user
 async def test_tasks_have_the_users_own_limit_of_open_files(tmp_path: Path) -> None:
     """Only the launcher raises its limit, because it needs three descriptors per task."""
     given, most = resource.getrlimit(resource.RLIMIT_NOFILE)
@@ -200,7 +203,6 @@ time.sleep(60)
 """
 
 
-@pytest.mark.slow
 @only_root
 async def test_a_task_that_became_root_is_reported_as_unkillable(own_directory: Path) -> None:
     """The launcher runs as an ordinary user, and cannot signal a task that became root, as with sudo."""
@@ -243,7 +245,6 @@ trio.run(main)
 """
 
 
-@pytest.mark.slow
 async def test_a_failed_launcher_restart_is_retried(tmp_path: Path, monkeypatch) -> None:
     """The launcher dies while the system is out of processes, and the node survives that."""
     start, refusals = launcher_module._start, [1, 2, 3]
@@ -264,7 +265,6 @@ async def test_a_failed_launcher_restart_is_retried(tmp_path: Path, monkeypatch)
         assert not refusals
 
 
-@pytest.mark.slow
 async def test_a_launcher_works_and_restarts_after_its_package_is_removed(own_directory: Path) -> None:
     """Upgrading the package does not affect a running cluster, because the launcher's code was read at the start."""
     copy = own_directory / "swarmtui"

@@ -23,7 +23,7 @@ from tests.support.shell import PYTHON
 from tests.support.tiers import linux_only
 from tests.support.waiting import until
 
-pytestmark = pytest.mark.cluster
+pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.any_user]
 
 MB = 1024**2
 CLUSTER = f"limits{os.getpid()}"

@@ -13,7 +13,7 @@ from tests.agent.helpers import Sleepers
 from tests.agent.processes.helpers import executor, shell, stored_output
 from tests.support.waiting import until
 
-pytestmark = pytest.mark.cluster
+pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.any_user]
 
 WORKER = "trap 'echo worker told; exit' TERM; echo up; while :; do sleep 0.01; done"
 

@@ -28,7 +28,7 @@ from tests.agent.processes.helpers import executor, shell, stored_output, task_e
 from tests.support.tiers import linux_only
 from tests.support.waiting import until
 
-pytestmark = pytest.mark.cluster
+pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.any_user]
 
 
 async def test_a_task_runs_in_the_project_directory_and_has_a_private_one(tmp_path: Path) -> None:

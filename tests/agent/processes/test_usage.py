@@ -5,8 +5,12 @@ from __future__ import annotations
 import subprocess
 import sys
 
+import pytest
+
 from swarmtui.agent.processes.usage import measure_usage
 from tests.support.tiers import linux_only
+
+pytestmark = [pytest.mark.slow, pytest.mark.any_user]
 
 MIB = 1024 * 1024
 PROGRAM = """

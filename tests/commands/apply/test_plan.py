@@ -81,6 +81,7 @@ def test_an_ended_service_runs_again_unless_a_backup_has_it_as_completed(state, 
     assert operation_for(decision).record.spec.task_template.force_update == (0 if stays else 1)
 
 
+@pytest.mark.slow
 def test_up_starts_a_stopped_service_only_if_it_is_named_or_compose_stopped_them_all() -> None:
     files = [web(), attrs.evolve(web(), name="db")]
     for verb, is_named, is_compose, was_running, other in itertools.product(Verb, BOTH, BOTH, BOTH, RunState):
@@ -117,6 +118,7 @@ def test_a_fixed_port_is_rejected_for_a_service_that_was_scaled_by_hand() -> Non
     assert decide(fixed, scaled, reset=["web"]).spec.mode == ReplicatedMode(1)
 
 
+@pytest.mark.slow
 def test_no_service_is_written_before_its_dependencies_and_a_port_moves_in_one_transaction() -> None:
     chance = random.Random(1)
     names = "abcdef"

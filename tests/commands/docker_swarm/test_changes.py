@@ -25,6 +25,7 @@ CHANGES = (
 )
 
 
+@pytest.mark.slow
 def test_each_change_asks_for_confirmation_and_declining_writes_nothing(shell, fake_swarm):
     shell("--write service scale -d solo=2")
     fake_swarm.requests.clear()
@@ -54,6 +55,7 @@ def test_a_no_op_change_keeps_the_spec_for_a_rollback(shell, fake_swarm):
     assert not writes(fake_swarm)
 
 
+@pytest.mark.slow
 def test_one_wrong_name_changes_nothing(shell, fake_swarm):
     for line in (
         "service scale solo=2 nothing=1",
@@ -190,6 +192,7 @@ def test_a_paused_update_says_if_the_migration_has_completed(shell, fake_swarm, 
     assert "try again with" in error
 
 
+@pytest.mark.slow
 def test_an_ambiguous_host_name_is_rejected_with_both_nodes(shell, fake_swarm):
     old = fake_swarm.find("nodes", "n4")["ID"][:6]
     fake_swarm.kill_node("n4")
@@ -332,6 +335,7 @@ def test_a_warning_is_printed_if_no_question_is_asked(shell, fake_swarm, line, w
     assert warning not in result.out
 
 
+@pytest.mark.slow
 def test_a_harmless_change_prints_no_warning(shell):
     for line in ("service scale -d solo=2", "restart solo", "drain n4"):
         assert shell(f"--write {line}").err == "", line

@@ -19,6 +19,8 @@ def without_tags(text):
     return re.sub(r"<hidden \w+>", "<hidden>", text)
 
 
+@pytest.mark.slow
+@pytest.mark.any_user
 def test_a_dry_run_shows_the_whole_diff_and_writes_nothing(shell, fake_swarm):
     fake_swarm.add_service("shop_old", stack="shop")
     write_text(".env", "DB_PASSWORD=swordfish\n")
@@ -72,6 +74,8 @@ def test_a_task_that_an_update_has_not_reached_is_replaced_without_a_change(shel
     assert "  update service shop_web: some tasks are replaced\n  every update" in shell(DRY_RUN).out
 
 
+@pytest.mark.slow
+@pytest.mark.any_user
 def test_a_task_that_has_ended_is_replaced_only_by_a_change(shell, fake_swarm):
     for task in fake_swarm.tasks_of("shop_web"):
         fake_swarm.set_task(task, "failed")
@@ -118,6 +122,8 @@ def test_an_override_file_gets_a_warning_unless_it_was_asked_for(shell, monkeypa
     assert not shell(DRY_RUN).err
 
 
+@pytest.mark.slow
+@pytest.mark.any_user
 def test_without_a_terminal_the_diff_goes_to_standard_error(shell, fake_swarm):
     fake_swarm.intercept = lambda request: (201, {"Id": "id"}) if request.path == "/networks/create" else None
     write({"web": WEB | {"user": "nobody"}})
@@ -129,6 +135,8 @@ def test_without_a_terminal_the_diff_goes_to_standard_error(shell, fake_swarm):
     ]
 
 
+@pytest.mark.slow
+@pytest.mark.any_user
 def test_the_question_is_asked_again_if_the_diff_changes_while_it_is_open(shell, fake_swarm):
     def answer():
         fake_swarm.find("services", "shop_web")["Spec"]["Mode"]["Replicated"]["Replicas"] = 9
@@ -147,6 +155,8 @@ def test_a_file_that_docker_rejects_changes_nothing(shell, fake_swarm):
     assert not writes(fake_swarm)
 
 
+@pytest.mark.slow
+@pytest.mark.any_user
 def test_dockers_refusal_does_not_quote_a_credential(shell, fake_swarm):
     message = 'expanding env "KEY=hunter2{{": unclosed action; bad option swordfish'
     fake_swarm.intercept = lambda request: (
@@ -322,6 +332,8 @@ def test_a_constraint_that_no_node_meets_gets_a_warning(shell, constraint, is_wa
     assert [f"shop_{name}: no node meets {constraint}" in errors for name in ("web", "new")] == [is_warned] * 2
 
 
+@pytest.mark.slow
+@pytest.mark.any_user
 def test_a_port_that_moves_gets_a_warning_and_an_exchange_is_refused(shell, fake_swarm):
     fake_swarm.add_service("shop_api", stack="shop")
     for service, number in zip(

@@ -30,6 +30,7 @@ READS = (
 )
 
 
+@pytest.mark.slow
 def test_reading_sends_no_write_and_shows_no_environment_value(shell, fake_swarm):
     fake_swarm.log(fake_swarm.tasks_of("shop_web")[0], "listening")
     for line in READS:

@@ -115,6 +115,8 @@ def start_parent(script: str, before: str = "pass", left_s: str = "None", **opti
     return subprocess.Popen([sys.executable, "-c", program], env=environment, stdin=subprocess.DEVNULL, **options)
 
 
+@pytest.mark.slow
+@pytest.mark.any_user
 def test_the_exit_code_is_passed_on_if_sigchld_is_ignored():
     assert start_parent("exit 7", before="signal.signal(signal.SIGCHLD, signal.SIG_IGN)").wait(TIMEOUT_S) == 7
 
@@ -166,6 +168,8 @@ async def steps(directory: Path) -> list[int]:
     return [int(await read_when_written(directory / name)) for name in ("script", "step", "daemon")]
 
 
+@pytest.mark.slow
+@pytest.mark.any_user
 @pytest.mark.skipif(sys.platform != "linux", reason="only Linux tells of a parent's death")
 async def test_all_descendants_are_killed_when_the_parent_is_killed(tmp_path: Path):
     parent = start_parent(STEPS.format(tmp_path))

@@ -24,7 +24,7 @@ from tests.host.machine_fixture import machine as machine
 from tests.support.tiers import linux_only
 from tests.support.waiting import until, wait_for
 
-pytestmark = [pytest.mark.cluster, linux_only("an early host")]
+pytestmark = [pytest.mark.cluster, linux_only("an early host"), pytest.mark.slow]
 LIMIT_S = 60.0
 
 
@@ -52,6 +52,7 @@ async def start(machine: Machine) -> int:
     return (await ensure_host(machine.layout.directory, command=dummy_host_command, limit_s=LIMIT_S)).pid
 
 
+@pytest.mark.any_user
 async def test_an_early_host_serves_its_directory_and_can_be_found(machine: Machine, early: psutil.Process) -> None:
     assert await start(machine) == early.pid
     await machine.until_power("running")
@@ -61,7 +62,6 @@ async def test_an_early_host_serves_its_directory_and_can_be_found(machine: Mach
     assert os.readlink(f"/proc/{early.pid}/fd/0") == os.devnull
 
 
-@pytest.mark.slow
 async def test_an_early_host_is_killed_if_the_cluster_has_a_host(machine: Machine, early: psutil.Process) -> None:
     with subprocess.Popen(dummy_host_command(machine.layout.directory)) as other:  # noqa: ASYNC220
         try:
@@ -72,6 +72,7 @@ async def test_an_early_host_is_killed_if_the_cluster_has_a_host(machine: Machin
             other.kill()
 
 
+@pytest.mark.any_user
 async def test_an_early_host_is_killed_if_another_host_takes_the_lock_first(
     machine: Machine, early: psutil.Process
 ) -> None:
@@ -84,14 +85,12 @@ async def test_an_early_host_is_killed_if_another_host_takes_the_lock_first(
     assert not alive(early.pid)
 
 
-@pytest.mark.slow
 async def test_another_host_starts_if_the_early_host_was_killed(machine: Machine, early: psutil.Process) -> None:
     early.kill()
     await until(lambda: not alive(early.pid))
     assert await start(machine) != early.pid
 
 
-@pytest.mark.slow
 async def test_an_early_host_starts_nothing_after_the_command_has_stopped_waiting(
     machine: Machine, early: psutil.Process
 ) -> None:
@@ -106,7 +105,6 @@ async def test_an_early_host_starts_nothing_after_the_command_has_stopped_waitin
     assert machine.layout.host_log.read_text() == ""
 
 
-@pytest.mark.slow
 async def test_an_import_error_of_the_early_host_is_reported(machine: Machine, monkeypatch: pytest.MonkeyPatch) -> None:
     broken = "import sys; from swarmtui.host.main import main; main(sys.argv[1:], program='not_installed')"
     monkeypatch.setattr(
@@ -116,7 +114,6 @@ async def test_an_import_error_of_the_early_host_is_reported(machine: Machine, m
         await start(machine)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("ending", [None, signal.SIGINT, signal.SIGKILL], ids=["refusal", "Ctrl-C", "kill"])
 def test_nothing_is_left_of_an_up_that_ends_before_it_has_a_project(tmp_path: Path, ending: int | None) -> None:
     argv, pipe = command("swarmtui", "up", "-d", "-f", "-"), subprocess.PIPE
@@ -130,6 +127,7 @@ def test_nothing_is_left_of_an_up_that_ends_before_it_has_a_project(tmp_path: Pa
     assert list(tmp_path.iterdir()) == []
 
 
+@pytest.mark.any_user
 @pytest.mark.parametrize(
     ("line", "in_stopped_project", "in_running_project"),
     [
@@ -151,7 +149,6 @@ def test_only_commands_that_may_start_a_host_get_an_early_one(
     assert may_start_host(line.split()) == in_running_project
 
 
-@pytest.mark.slow
 def test_two_ups_at_once_leave_one_host_even_if_one_has_no_standard_streams(tmp_path: Path) -> None:
     (tmp_path / "cluster.toml").write_text("[cluster]\nmanagers = 1\nworkers = 0\n")
     up = command("swarmtui", "up", "-d")

@@ -418,6 +418,7 @@ async def test_a_host_that_has_ended_is_not_waited_for(run_command, empty, tmp_p
         await run_command("up -d")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("kind", "power", "since", "expected"),
     [

@@ -135,6 +135,7 @@ def states(run_command, name: str) -> list[str]:
     return list(dict.fromkeys(line.state for item in shown for line in item.lines if line.name == name))
 
 
+@pytest.mark.slow
 async def test_up_waits_as_long_as_a_health_check_allows(run_command, tasks, autojump_clock, tmp_path):
     (tmp_path / "cluster.toml").write_text(DATABASE + APP + AFTER_DATABASE)
     tasks.plans = {"db": Plan(healthy_after_s=70)}

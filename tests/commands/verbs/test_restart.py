@@ -33,6 +33,7 @@ def freeze_managers(cluster: FakeCluster) -> None:
     cluster.play = lambda cluster: None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("words", ["restart web", "restart", "restart web.1"])
 async def test_restart_waits_for_the_new_task_even_through_a_long_grace_period(
     run_command, cluster, autojump_clock, words

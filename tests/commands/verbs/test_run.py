@@ -192,6 +192,7 @@ async def test_run_updates_a_dependency_whose_config_has_changed(
     assert machine.cluster.store.get(Config, reference.id).data == b"new"
 
 
+@pytest.mark.slow
 async def test_a_chosen_port_is_not_a_change_of_a_dependency(run_command, output_file, tmp_path, autojump_clock):
     def write(command: str) -> None:
         db = f"{{command: {command}, ports: ['0:auto']}}"

@@ -29,6 +29,7 @@ from tests.console.support.driver import until, wait_for_text
 from tests.console.support.fake_nodes import fake_manifest
 
 
+@pytest.mark.slow
 def test_services_are_read_scaled_and_rolled_back_in_their_layout(ui, tmp_path):
     async def scene(app, cluster, pilot):
         web = [task for task in cluster.tasks.values() if task.service_name == "web"]

@@ -8,6 +8,8 @@ import pytest
 
 from swarmtui.interpreter.answer import Answer
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize(
     ("killed", "line", "waits"), [(3, "kv put a b", True), (0, "kv put a b", False), (3, "heal", False)]

@@ -36,6 +36,7 @@ def test_every_card_style_has_a_distinct_border_in_ascii() -> None:
     assert "?" not in "".join(tops)
 
 
+@pytest.mark.slow
 @given(st.text(max_size=30).filter(str.isprintable), st.integers(9, 30), st.integers(0, 10**12), st.integers(0, 9))
 def test_a_card_is_exactly_as_large_as_asked(name: str, width: int, term: int, tasks: int) -> None:
     card = Card(name, CardStyle.CANDIDATE, "▲ candidate", term, votes=(True,) * 7, tasks=((name, ""),) * tasks)

@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
+import pytest
+
 from swarmtui.console.modals.confirm import Confirm
 from tests.console.support.driver import press
 from tests.console.support.scenes import run_for
+
+pytestmark = pytest.mark.slow
 
 
 async def enter(app, pilot, sign: str, text: str) -> str:

@@ -38,6 +38,7 @@ from tests.console.support.timelines import ACTS, MANIFEST, folded, state_of, st
 FAILOVER = [("kill", "n1", 1.0), ("start", "n1", 1.0)]
 
 
+@pytest.mark.slow
 @settings(max_examples=8, deadline=None)
 @given(ACTS)
 def test_a_replay_shows_what_the_console_showed(tmp_path_factory, acts) -> None:
@@ -165,6 +166,7 @@ def test_a_recording_too_long_for_memory_plays_to_its_end_and_opens_anywhere(tmp
     assert Replay(reader, lambda: 0.0, at="event 890.").hold().event.text == "event 890."
 
 
+@pytest.mark.slow
 def test_a_replay_is_played_and_slowed_with_keys(tmp_path: Path) -> None:
     clock = [0.0]
     reader = record(tmp_path / "a.rec", stream_of(FAILOVER))
@@ -183,6 +185,7 @@ def test_a_replay_is_played_and_slowed_with_keys(tmp_path: Path) -> None:
     asyncio.run(scene())
 
 
+@pytest.mark.slow
 def test_a_jump_waits_for_the_part_that_is_still_loading(tmp_path: Path) -> None:
     record(tmp_path / "a.rec", stream_of(FAILOVER * 10))
     loaded = loaded_replay(RecordingReader(tmp_path / "a.rec"))

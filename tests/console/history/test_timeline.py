@@ -19,6 +19,7 @@ from tests.console.support.driver import settle
 from tests.console.support.timelines import ACTS, MANIFEST, folded, state_of, stream_of, timed_event, timeline_of
 
 
+@pytest.mark.slow
 @settings(max_examples=20, deadline=None)
 @given(ACTS, st.integers(5, 60), st.data())
 def test_seeking_in_any_order_gives_the_state_folded_from_the_start(acts, chunk_weight, data) -> None:

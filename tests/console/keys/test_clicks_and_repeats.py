@@ -66,6 +66,7 @@ def test_a_click_in_the_key_bar_presses_the_key(ui) -> None:
     ui(scene)
 
 
+@pytest.mark.slow
 def test_every_press_of_minus_counts_however_late_the_host_answers(ui) -> None:
     async def scene(app, cluster, pilot):
         answers, paces = asyncio.Event(), []
@@ -87,6 +88,7 @@ def test_every_press_of_minus_counts_however_late_the_host_answers(ui) -> None:
     ui(scene)
 
 
+@pytest.mark.slow
 def test_output_keeps_its_colours_also_where_it_wraps(ui) -> None:
     async def scene(app, cluster, pilot):
         await press(app, pilot, "4")
@@ -120,6 +122,7 @@ def test_a_colon_typed_while_the_console_starts_keeps_the_keys_after_it(monkeypa
     asyncio.run(main())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("sign", [":", "/"])
 def test_a_click_on_a_pane_closes_the_input_line(ui, sign) -> None:
     async def scene(app, cluster, pilot):

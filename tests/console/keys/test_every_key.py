@@ -72,6 +72,7 @@ def test_change_keys_toggle_with_the_nodes_state(ui) -> None:
     ui(scene)
 
 
+@pytest.mark.slow
 def test_undo_and_heal_run_only_if_there_is_a_fault(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("u", "H")
@@ -154,6 +155,7 @@ def test_stopping_the_last_replica_asks_for_confirmation(ui) -> None:
     ui(scene)
 
 
+@pytest.mark.slow
 def test_a_question_that_changes_while_it_is_answered_is_repeated_with_the_reason(ui, monkeypatch) -> None:
     monkeypatch.setattr("swarmtui.console.modals.confirm.UPDATE_S", 3600)
 
@@ -199,6 +201,7 @@ def test_a_harmless_command_needs_no_confirmation(ui) -> None:
     ui(scene)
 
 
+@pytest.mark.slow
 def test_the_partition_dialog_runs_the_command_and_both_sides_are_shown(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("X")
@@ -271,6 +274,7 @@ def test_enter_opens_the_details_of_a_node_task_or_service(ui) -> None:
     ui(scene)
 
 
+@pytest.mark.slow
 def test_a_held_view_does_not_change_with_the_cluster(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("space")
@@ -304,6 +308,7 @@ def test_a_held_view_is_not_healthy_once_no_node_answers(ui) -> None:
     ui(scene)
 
 
+@pytest.mark.slow
 def test_risk_is_assessed_on_the_live_cluster_not_the_held_view(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("space")
@@ -315,6 +320,7 @@ def test_risk_is_assessed_on_the_live_cluster_not_the_held_view(ui) -> None:
     ui(scene)
 
 
+@pytest.mark.slow
 def test_filter_shows_matching_rows_and_esc_shows_all(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("3", "slash")
@@ -440,6 +446,7 @@ def test_a_command_for_another_cluster_is_refused_before_any_question(ui, line) 
     ui(scene)
 
 
+@pytest.mark.slow
 def test_a_command_that_fails_says_why(ui) -> None:
     async def scene(app, cluster, pilot):
         cluster.answers["kill n1"] = Answer(4, (), "no quorum: 2 of 5 managers answer, 3 are needed")
@@ -557,6 +564,7 @@ def test_a_key_right_after_a_pane_switch_acts_on_the_new_pane(ui) -> None:
     ui(scene)
 
 
+@pytest.mark.slow
 def test_a_key_right_after_an_arrow_acts_on_the_new_row(ui) -> None:
     async def scene(app, cluster, pilot):
         for key in ("right", "right", "K"):
@@ -583,6 +591,7 @@ def test_a_click_chooses_a_task_also_after_another_was_chosen(ui) -> None:
     ui(scene)
 
 
+@pytest.mark.slow
 def test_a_key_right_after_tab_acts_on_the_new_pane(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("3", "home", "0")
@@ -594,6 +603,7 @@ def test_a_key_right_after_tab_acts_on_the_new_pane(ui) -> None:
     ui(scene)
 
 
+@pytest.mark.slow
 def test_a_key_pressed_twice_asks_once(ui) -> None:
     async def scene(app, cluster, pilot):
         for name in ("n4", "n5"):

@@ -36,6 +36,7 @@ def test_the_selection_stays_on_its_service_when_another_is_added(ui) -> None:
     ui(scene)
 
 
+@pytest.mark.slow
 def test_a_key_is_ignored_if_the_selected_service_has_disappeared(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("2", "down")
@@ -86,6 +87,7 @@ def test_change_keys_do_nothing_without_a_selection(ui) -> None:
     ui(scene)
 
 
+@pytest.mark.slow
 def test_kills_with_arrows_between_them_hit_different_nodes(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("right", "K", "right", "right", "K")
@@ -136,6 +138,7 @@ def test_exactly_one_title_is_highlighted_whatever_has_the_focus(ui) -> None:
     ui(scene)
 
 
+@pytest.mark.slow
 def test_esc_leaves_the_target_as_it_is(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("2", "end")

@@ -23,7 +23,7 @@ from tests.console.support.screen_helpers import costs_of
 from tests.support.ports import free_port
 from tests.system.cluster.real_cluster import RealCluster, ended
 
-pytestmark = pytest.mark.cluster
+pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.any_user]
 
 FILE = """
 [cluster]

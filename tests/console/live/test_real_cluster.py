@@ -30,7 +30,7 @@ from tests.console.support.live_console import PATIENCE_S, Console, run_console
 from tests.support.waiting import wait_for
 from tests.system.cluster.real_cluster import RealCluster, ended
 
-pytestmark = pytest.mark.cluster
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 FILE = """
 [cluster]
@@ -55,6 +55,7 @@ def live(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RealCluster]:
     ended(real)
 
 
+@pytest.mark.any_user
 @pytest.mark.parametrize("fault", ["pause", "partition"])
 def test_the_question_of_a_second_command_counts_the_fault_of_the_first(live: RealCluster, fault: str) -> None:
     async def scene(console: Console) -> None:
@@ -69,6 +70,7 @@ def test_the_question_of_a_second_command_counts_the_fault_of_the_first(live: Re
         live.run("heal")
 
 
+@pytest.mark.any_user
 def test_a_leader_is_killed_and_brought_back_by_two_keys(live: RealCluster) -> None:
     async def scene(console: Console) -> None:
         leader, term = console.snapshot.leadership.name, console.snapshot.leadership.term
@@ -94,6 +96,7 @@ def test_a_leader_is_killed_and_brought_back_by_two_keys(live: RealCluster) -> N
     run_console(live, scene)
 
 
+@pytest.mark.any_user
 def test_every_managers_log_is_fetched(live: RealCluster) -> None:
     async def scene(console: Console) -> None:
         def all_told(snapshot: Any) -> bool:
@@ -106,6 +109,7 @@ def test_every_managers_log_is_fetched(live: RealCluster) -> None:
     run_console(live, scene)
 
 
+@pytest.mark.any_user
 def test_task_output_is_followed(live: RealCluster) -> None:
     async def scene(console: Console) -> None:
         await console.pilot.press("2", "l")
@@ -120,7 +124,6 @@ def test_task_output_is_followed(live: RealCluster) -> None:
     run_console(live, scene)
 
 
-@pytest.mark.slow
 def test_typed_commands_run_on_the_cluster(live: RealCluster) -> None:
     async def scene(console: Console) -> None:
         for replicas in (3, 4):
@@ -139,6 +142,7 @@ def test_typed_commands_run_on_the_cluster(live: RealCluster) -> None:
     run_console(live, scene)
 
 
+@pytest.mark.any_user
 def test_an_observer_sees_the_host_but_cannot_kill_a_node(live: RealCluster) -> None:
     async def scene(console: Console) -> None:
         await console.until("the host", lambda p: p.host_responds)
@@ -149,7 +153,6 @@ def test_an_observer_sees_the_host_but_cannot_kill_a_node(live: RealCluster) -> 
     run_console(live, scene, watch=True)
 
 
-@pytest.mark.slow
 def test_the_console_stays_live_while_the_host_is_stopped(live: RealCluster) -> None:
     async def scene(console: Console) -> None:
         os.kill(live.host_pid(), signal.SIGSTOP)
@@ -204,7 +207,6 @@ class Terminal:
 LEFT = b"\x1b[?1049l"  # the sequence that leaves the alternate screen
 
 
-@pytest.mark.slow
 def test_leaving_says_that_the_cluster_keeps_running(live: RealCluster) -> None:
     terminal = Terminal(live)
     terminal.until(b"HEALTHY")
@@ -215,7 +217,6 @@ def test_leaving_says_that_the_cluster_keeps_running(live: RealCluster) -> None:
     assert live.status()["leader"]
 
 
-@pytest.mark.slow
 def test_ctrl_z_gives_the_terminal_back_until_the_console_is_continued(live: RealCluster) -> None:
     terminal = Terminal(live)
     terminal.until(b"HEALTHY")
@@ -230,7 +231,6 @@ def test_ctrl_z_gives_the_terminal_back_until_the_console_is_continued(live: Rea
     assert terminal.ends() == 0
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGHUP])
 def test_a_signal_leaves_the_terminal_clean(live: RealCluster, number: signal.Signals) -> None:
     terminal = Terminal(live)
@@ -241,7 +241,6 @@ def test_a_signal_leaves_the_terminal_clean(live: RealCluster, number: signal.Si
     assert b"Traceback" not in terminal.output
 
 
-@pytest.mark.slow
 def test_a_terminal_that_is_closed_leaves_no_console_behind(live: RealCluster) -> None:
     """The process has its own session and gets no SIGHUP, so it must notice that its writes fail."""
     terminal = Terminal(live)
@@ -253,6 +252,7 @@ def test_a_terminal_that_is_closed_leaves_no_console_behind(live: RealCluster) -
         terminal.process.kill()  # clean up if the test fails
 
 
+@pytest.mark.any_user
 def test_opening_without_a_cluster_exits_with_a_hint(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert open_console(tmp_path / ".swarmtui") == 4
     assert "create a cluster with swarmtui up" in capsys.readouterr().err

@@ -61,6 +61,7 @@ def test_quorum_figures_are_consistent_after_any_faults(script) -> None:
                 assert effect.loses_quorum == (is_live_voter and quorum.up < 3)
 
 
+@pytest.mark.slow
 @given(st.integers(1, 9), st.data())
 def test_the_size_of_the_largest_side_matches_a_naive_count(size: int, data) -> None:
     names = [f"n{number}" for number in range(size)]
@@ -86,6 +87,7 @@ def test_the_health_label_agrees_with_the_quorum_sentence(voters: int, up: int, 
         assert text.endswith(f" {quorum.may_fail} may fail")
 
 
+@pytest.mark.slow
 @given(
     st.lists(st.tuples(st.floats(0, 200), st.sampled_from(list(NodeCondition)), st.integers(0, 9)), max_size=40),
     st.integers(0, 120),

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -27,6 +28,7 @@ def state_at(history: list[tuple[str, bool]], index: int) -> dict[str, int]:
     return state
 
 
+@pytest.mark.slow
 @given(st.lists(st.tuples(st.sampled_from("abcd"), st.booleans()), max_size=12), st.data())
 def test_a_lagging_manager_does_not_roll_records_back(history: list[tuple[str, bool]], data) -> None:
     """Each manager in turn sends its full state at a random index, and then some changes."""

@@ -18,6 +18,8 @@ from swarmtui.console.model.observations import EventSeen, MarkSeen
 from swarmtui.console.stories.election_messages import election_exchanges, elections_in
 from tests.console.support.simulated_run import LATE_S_MAX, SimulatedRun
 
+pytestmark = pytest.mark.slow
+
 QUICK_RUNS, SOAK_RUNS, SOAK_BATCH = 12, 3000, 100
 LEADS = re.compile(r"(n\d) (?:still )?leads term (\d+)")
 SUBJECTS = re.compile(r"((?:n\d |web\.1 |all nodes )*)(.*)")

@@ -90,6 +90,7 @@ def test_a_paused_task_that_died_with_its_node_is_no_fault(observed) -> None:
     assert [fault.text for fault in observed.snapshot().faults] == [f"{node} killed"]
 
 
+@pytest.mark.slow
 def test_the_key_bar_says_how_to_resume(ui) -> None:
     async def scene(app, cluster, pilot):
         pause(cluster, "web.2")

@@ -15,6 +15,7 @@ from tests.console.support.scenes import run_for
 from tests.manager.job_cluster import Jobs
 
 
+@pytest.mark.slow
 def test_completed_tasks_are_hidden_when_rows_are_scarce(ui):
     jobs = Jobs(ReplicatedJobMode(30, 2))
     jobs.run(12.5)

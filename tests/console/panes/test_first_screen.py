@@ -30,6 +30,7 @@ from tests.console.support.raft_rules import forbidden_statements, frame_of
 from tests.console.support.scenes import troubled
 
 
+@pytest.mark.slow
 def test_80x24_shows_the_leader_the_tasks_the_log_and_the_first_key(ui) -> None:
     async def scene(app, cluster, pilot):
         lines = await lines_after(app, cluster, pilot)
@@ -65,6 +66,7 @@ def test_a_partition_shows_a_divider_and_the_index_where_the_logs_diverge(ui) ->
     ui(scene)
 
 
+@pytest.mark.slow
 def test_a_node_that_catches_up_does_not_scroll_the_log_back(ui) -> None:
     async def scene(app, cluster, pilot):
         await lines_after(app, cluster, pilot)
@@ -80,6 +82,7 @@ def test_a_node_that_catches_up_does_not_scroll_the_log_back(ui) -> None:
     ui(scene)
 
 
+@pytest.mark.slow
 def test_panes_that_a_wider_window_reveals_are_current(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.resize_terminal(80, 24)
@@ -93,6 +96,7 @@ def test_panes_that_a_wider_window_reveals_are_current(ui) -> None:
     ui(scene, size=(160, 48))
 
 
+@pytest.mark.slow
 def test_a_service_in_trouble_is_shown_once_beside_a_fault_at_80x24(ui) -> None:
     async def scene(app, cluster, pilot):
         await troubled(app, cluster, pilot)
@@ -106,6 +110,7 @@ def test_a_service_in_trouble_is_shown_once_beside_a_fault_at_80x24(ui) -> None:
     ui(scene)
 
 
+@pytest.mark.slow
 def test_earlier_faults_stay_in_the_timeline_of_a_large_screen(ui) -> None:
     async def scene(app, cluster, pilot):
         for order in (("kill", "n1"), ("heal",), ("pause", "n5")):
@@ -117,6 +122,7 @@ def test_earlier_faults_stay_in_the_timeline_of_a_large_screen(ui) -> None:
     ui(scene, size=(160, 48))
 
 
+@pytest.mark.slow
 def test_one_manager_shows_no_raft_until_asked_and_a_crash_once() -> None:
     async def scene(app, cluster, pilot):
         cluster.end_without_restart("ticker", TaskState.FAILED, "task: non-zero exit (1): KeyError: 'SMTP_HOST'", 1)
@@ -133,6 +139,7 @@ def test_one_manager_shows_no_raft_until_asked_and_a_crash_once() -> None:
     on_cluster(scene, 1, 0)
 
 
+@pytest.mark.slow
 def test_more_than_seven_managers_get_a_table() -> None:
     async def scene(app, cluster, pilot):
         await lines_after(app, cluster, pilot)
@@ -158,6 +165,7 @@ def test_colon_describes_commands_before_anything_is_typed(ui) -> None:
     ui(scene)
 
 
+@pytest.mark.slow
 def test_help_opens_with_an_introduction_and_ends_with_the_legend(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("question_mark")
@@ -264,6 +272,7 @@ def test_a_pre_vote_has_the_same_label_on_every_card_with_cut_off_as_a_note(obse
     assert build_card(attrs.evolve(node, cut_off=False), snapshot).role == "△ pre-vote"
 
 
+@pytest.mark.slow
 def test_the_keys_always_offer_explain_and_no_drain_of_a_dead_node(ui) -> None:
     async def scene(app, cluster, pilot):
         for order in (("partition", "n4", "n5"), ("kill", "n1")):
@@ -276,6 +285,7 @@ def test_the_keys_always_offer_explain_and_no_drain_of_a_dead_node(ui) -> None:
     ui(scene)
 
 
+@pytest.mark.slow
 def test_the_write_rate_shown_is_that_of_the_last_bar(ui) -> None:
     async def scene(app, cluster, pilot):
         await lines_after(app, cluster, pilot, 3)
@@ -366,6 +376,7 @@ def test_locating_a_hit_gives_up_on_a_slow_pattern() -> None:
     assert search.problem == "pattern too slow"
 
 
+@pytest.mark.slow
 @given(st.data(), st.sampled_from(ScreenLayout), st.integers(60, 220), st.integers(7, 60), st.sampled_from(PANES))
 def test_panes_fill_the_screen_without_overlap(
     data, layout: ScreenLayout, width: int, height: int, active: int

@@ -82,6 +82,7 @@ def test_an_overwritten_entry_is_struck_out_and_the_cursor_stays_in_place(ui):
     ui(scene)
 
 
+@pytest.mark.slow
 def test_a_held_view_has_rows_up_to_the_highest_last_index(ui):
     async def scene(app, cluster, pilot):
         node = cluster.nodes["n1"]

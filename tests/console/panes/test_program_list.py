@@ -30,6 +30,7 @@ def crash(cluster, service: str) -> None:
     cluster.emit_records()
 
 
+@pytest.mark.slow
 def test_the_output_follows_the_selection_under_a_row_for_all_services(ui):
     async def scene(app, cluster, pilot):
         assert "▸   all services" in await press(app, pilot, "v")
@@ -45,6 +46,7 @@ def test_the_output_follows_the_selection_under_a_row_for_all_services(ui):
     ui(scene)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("keys", "selected"), [((), "flaky"), (("down",), "agent"), (("l",), None)])
 def test_a_crash_is_selected_unless_the_user_is_busy_with_something_else(ui, keys, selected):
     async def scene(app, cluster, pilot):
@@ -116,6 +118,7 @@ def test_escape_clears_the_outputs_filter_and_then_leads_back(ui, keys):
     ui(scene)
 
 
+@pytest.mark.slow
 def test_the_output_is_paged_and_cleared_from_the_list(ui):
     async def scene(app, cluster, pilot):
         await press(app, pilot, "v", "down", "down")
@@ -223,6 +226,7 @@ def test_a_service_is_not_stopping_while_its_replaced_task_is_unreachable(observ
     assert state_text(observed.snapshot().service("web"), observed.snapshot()) == "stopping"
 
 
+@pytest.mark.slow
 def test_a_restart_has_the_time_of_the_start_or_none(ui):
     async def scene(app, cluster, pilot):
         lost, ended = (task for task in cluster.tasks.values() if task.name in ("web.2", "web.3"))
@@ -240,6 +244,7 @@ def test_a_restart_has_the_time_of_the_start_or_none(ui):
     ui(scene)
 
 
+@pytest.mark.slow
 def test_the_notice_hides_a_banner_that_is_older_than_a_crash(ui):
     async def scene(app, cluster, pilot):
         data = {"signal": "resume", "task": "web.1"}
@@ -279,6 +284,7 @@ def test_a_full_output_says_where_the_older_lines_are(ui):
     ui(scene)
 
 
+@pytest.mark.slow
 def test_after_down_the_key_bar_offers_to_start_the_cluster(ui):
     async def scene(app, cluster, pilot):
         await press(app, pilot, "v", "down")

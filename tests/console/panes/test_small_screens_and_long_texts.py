@@ -20,6 +20,7 @@ from swarmtui.interpreter.answer import Answer
 from tests.console.support.driver import settle, shown, until, wait_for_dialog
 
 
+@pytest.mark.slow
 def test_the_log_is_current_after_a_partition_while_it_was_hidden(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("2")  # hides the log
@@ -64,6 +65,7 @@ def test_the_help_fits_80_columns_and_offers_scrolling(ui) -> None:
     ui(scene, size=(80, 24))
 
 
+@pytest.mark.slow
 def test_three_broken_nodes_are_all_named_on_a_narrow_screen(ui) -> None:
     async def scene(app, cluster, pilot):
         for name in ("n4", "n5", "n6"):
@@ -103,6 +105,7 @@ def test_the_filter_and_the_last_command_are_both_shown(ui) -> None:
     ui(scene, size=(100, 30))
 
 
+@pytest.mark.slow
 def test_a_click_on_the_name_of_a_hidden_pane_shows_it(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("slash", *"a filter", "enter")
@@ -114,6 +117,7 @@ def test_a_click_on_the_name_of_a_hidden_pane_shows_it(ui) -> None:
     ui(scene, size=(60, 20))
 
 
+@pytest.mark.slow
 def test_the_selected_row_has_a_pointer_only_in_the_focused_pane(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.press("3", "down", "down")
@@ -139,6 +143,7 @@ def test_every_key_in_the_bar_is_whole_on_the_narrowest_screen(ui) -> None:
     ui(scene, size=(60, 20))
 
 
+@pytest.mark.slow
 def test_a_command_is_echoed_for_as_long_as_it_runs(ui) -> None:
     async def scene(app, cluster, pilot):
         waiting = asyncio.Event()
@@ -162,6 +167,7 @@ def test_a_command_is_echoed_for_as_long_as_it_runs(ui) -> None:
     ui(scene)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("size", [(60, 20), (80, 24), (160, 48)])
 def test_a_long_cluster_name_leaves_room_for_the_header_status(ui, size) -> None:
     async def scene(app, cluster, pilot):
@@ -215,6 +221,7 @@ def test_a_long_name_of_a_task_keeps_its_slot(name: str, width: int, fitted: str
     assert cell_len(fit_name(name, width)) <= width
 
 
+@pytest.mark.slow
 def test_arrow_keys_scroll_a_long_row_sideways(ui) -> None:
     async def scene(app, cluster, pilot):
         cluster.event("n1", "refused", "n1 refused n4: " + "why " * 30 + "that is the end")
@@ -270,6 +277,7 @@ def test_the_focus_is_restored_after_a_typed_command_unless_it_opened_a_pane(ui)
     ui(scene)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("size", [(60, 16), (80, 24)])
 def test_a_confirmation_about_many_services_keeps_its_buttons_visible(ui, size) -> None:
     async def scene(app, cluster, pilot):

@@ -1,6 +1,7 @@
 """Only changed cells are sent, and the terminal shows the same as with the full output."""
 
 import pyte
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 from textual._compositor import LayoutUpdate
@@ -22,6 +23,7 @@ def shown(outputs):
     return [[screen.buffer[row][column] for column in range(50)] for row in range(3)], screen.cursor.attrs
 
 
+@pytest.mark.slow
 @settings(max_examples=60)
 @given(UPDATES)
 def test_a_terminal_shows_the_same_as_if_everything_were_sent(updates):

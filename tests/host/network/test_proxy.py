@@ -56,6 +56,8 @@ async def test_an_unmarked_child_belongs_to_its_parents_task(scene: Scene) -> No
     await scene.until_received(b"x")  # an unknown caller would still be held
 
 
+@pytest.mark.slow
+@pytest.mark.any_user
 async def test_none_of_200_calls_that_send_and_close_crosses_a_cut(scene: Scene) -> None:
     app = await scene.start("app")
     await scene.cut("app", "web")
@@ -139,6 +141,8 @@ async def test_only_a_connection_that_was_both_opened_and_closed_during_a_cut_is
     assert sorted(data for _, data in scene.received) == [b"before", b"established", b"half-closed"]
 
 
+@pytest.mark.slow
+@pytest.mark.any_user
 async def test_the_outside_is_cut_off_only_by_name(scene: Scene) -> None:
     app = await scene.start("app")
     await scene.set(scene.table.add_traffic_fault(TrafficRule((*sides("web"), ()), has_rest=True), 0.0))
@@ -366,6 +370,8 @@ async def test_no_caller_is_looked_up_unless_a_fault_concerns_the_target(scene: 
     await scene.until_received(b"one", b"two")
 
 
+@pytest.mark.slow
+@pytest.mark.any_user
 async def test_a_direct_connection_from_outside_is_reported_once_it_outlasts_a_probe(scene: Scene, monkeypatch) -> None:
     outsider, db = await scene.start("other", "none"), await scene.start("db")
     del scene.web.view.tasks["other"], scene.web.view.services["other"]

@@ -127,6 +127,7 @@ def test_an_update_restarts_dependents_that_ask_for_it_once_it_is_healthy() -> N
     assert since >= cluster.running("db")[0].status.timestamp
 
 
+@pytest.mark.slow
 def test_an_update_that_fills_its_first_transaction_still_restarts_every_dependent() -> None:
     cluster = MiniCluster()
     all_at_once = UpdateConfig(parallelism=0)

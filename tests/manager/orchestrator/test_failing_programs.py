@@ -130,6 +130,7 @@ def test_a_node_that_is_slow_to_report_does_not_prove_a_new_version_healthy(clus
     assert versions(cluster).count("old") == (3 if order is UpdateOrder.START_FIRST else 2)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("limit", "is_kept"), [(5, True), (4, True), (3, False)])
 def test_the_history_keeps_the_task_that_began_the_failures(cluster, limit, is_kept):
     cluster.edit_cluster(task_history_limit=limit)
@@ -147,6 +148,7 @@ def test_the_history_keeps_the_task_that_began_the_failures(cluster, limit, is_k
     assert (began.id in {task.id for task in cluster.tasks()}) == is_kept
 
 
+@pytest.mark.slow
 def test_the_first_failure_does_not_displace_an_attempt_in_the_window(cluster):
     cluster.programs["web"] = Program(ends=20.0, code=1)
     cluster.service("web", 1, restart=RestartPolicy(max_attempts=5, window_ns=60 * SECOND_NS))

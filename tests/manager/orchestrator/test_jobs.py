@@ -38,6 +38,7 @@ def test_each_slot_runs_once_and_no_more_at_a_time_than_allowed(max_concurrent, 
     assert list_exits(account_for_slots(jobs.job, jobs.tasks("job"))) == []  # otherwise it would count as a crash loop
 
 
+@pytest.mark.slow
 def test_a_job_with_more_slots_than_fit_one_transaction_completes():
     jobs = Jobs(ReplicatedJobMode(250))
     jobs.run(3)

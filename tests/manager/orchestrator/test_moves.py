@@ -44,6 +44,7 @@ def all_on_n1(cluster: MiniCluster, replicas: int, **options: object) -> None:
     cluster.run(1)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("order", "fewest"), [(UpdateOrder.START_FIRST, 1), (UpdateOrder.STOP_FIRST, 0)])
 def test_only_a_start_first_drain_avoids_downtime_even_across_a_leader_change(cluster, order, fewest):
     cluster.programs["web"] = Program(starts_s=2.0)

@@ -213,6 +213,7 @@ def test_restarts_follow_the_condition_attempts_and_window(
     assert started is None or len(cluster.placed) == started
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("delay_s", "ends_s", "attempts", "window_s"),
     [(5, 0.2, 2, 3), (3, 2.0, 1, 4), (None, 19.0, 10, 60)],
@@ -293,6 +294,7 @@ def test_paused_node_is_down_after_silence_and_its_processes_are_stopped_when_it
     assert cluster.store.get(Node, "n2").status.state is NodeState.READY
 
 
+@pytest.mark.slow
 def test_docker_profile_waits_for_the_timeout_and_the_delay_after_a_death() -> None:
     cluster = MiniCluster(
         3,

@@ -180,6 +180,7 @@ def test_an_interrupted_update_still_completes_or_fails(
     assert state is UpdateState.PAUSED or versions(cluster) == [left] * 3
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("pause", "resume"), [(apply_stop, apply_start), (scale(0), scale(3))])
 @pytest.mark.parametrize(("program", "state"), [(CRASHES, UpdateState.PAUSED), (Program(), UpdateState.COMPLETED)])
 def test_a_paused_update_is_over_only_when_its_version_works(

@@ -28,6 +28,7 @@ from tests.manager.orchestrator.update_helpers import (
 )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("replicas", [3, None])
 def test_a_failed_update_pauses_and_the_other_slots_keep_running(cluster: MiniCluster, replicas: int | None) -> None:
     start_old_version(cluster, replicas)
@@ -58,6 +59,7 @@ def test_a_failed_update_has_the_whole_error_in_its_message_and_a_brief_one_in_i
     assert brief_update_message(status) == f"{words}: web.1: exit 3: boom"
 
 
+@pytest.mark.slow
 def test_a_paused_update_resumes_for_a_new_version_but_not_for_scaling(cluster: MiniCluster) -> None:
     start_old_version(cluster)
     deploy(cluster, "bad")
@@ -112,6 +114,7 @@ def test_a_failed_update_is_rolled_back(cluster: MiniCluster, replicas: int | No
     assert status_of(cluster).state is UpdateState.ROLLBACK_COMPLETED
 
 
+@pytest.mark.slow
 def test_a_failing_rollback_pauses_and_is_not_rolled_back(cluster: MiniCluster) -> None:
     start_old_version(cluster)
     deploy(cluster, "bad", update=ROLL_BACK)

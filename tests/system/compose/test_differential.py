@@ -24,6 +24,8 @@ from tests.system.compose.differences import INTENDED, unintended
 from tests.system.compose.runner import Project, why_no_compose
 from tests.system.compose.snapshot import PROJECT, Snapshot, take_snapshot
 
+pytestmark = pytest.mark.slow
+
 CASES = Path(__file__).with_name("cases")
 PORTS = [f"PORT_{number}" for number in range(1, 7)]
 
@@ -54,7 +56,6 @@ def observe(project: Project, engine: OwnEngine) -> Snapshot:
     return snapshot
 
 
-@pytest.mark.slow
 @pytest.mark.cluster
 @pytest.mark.skipif(bool(why_no_compose()), reason=why_no_compose())
 @pytest.mark.parametrize("case", sorted(CASES.glob("*.yaml")), ids=lambda path: path.stem)

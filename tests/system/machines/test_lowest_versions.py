@@ -26,4 +26,5 @@ def test_the_default_tests_pass_on_the_lowest_versions(tmp_path: Path) -> None:
     subprocess.run(install, env=pip_environment(), check=True)
     environment = {name: value for name, value in os.environ.items() if not name.startswith("PYTEST_")}
     command = [python, "-m", "pytest", "-q", "-n", "2", "--tb=short", f"--ignore={SNAPSHOTS}"]
+    command += ["-m", "(any_user or not slow) and not soak"]
     assert subprocess.run(command, cwd=ROOT, env=environment, check=False).returncode == 0

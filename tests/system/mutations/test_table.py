@@ -9,6 +9,8 @@ from collections import Counter
 from functools import cache
 from pathlib import Path
 
+import pytest
+
 from tests.system.mutations.__main__ import load
 from tests.system.mutations.mutation import Mutation
 
@@ -77,6 +79,7 @@ def faults_of(mutation: Mutation) -> list[str]:
     return faults
 
 
+@pytest.mark.slow
 def test_every_mutation_can_be_planted_and_noticed():
     assert not {mutation.name: faults for mutation in load() if (faults := faults_of(mutation))}
 

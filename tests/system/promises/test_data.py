@@ -13,7 +13,7 @@ from tests.system.cluster.real_cluster import RealCluster, ended
 from tests.system.promises.released import FORMAT_1, expected
 from tests.system.promises.surface import json_fields, released
 
-pytestmark = pytest.mark.cluster
+pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.any_user]
 
 
 @pytest.fixture(scope="module")

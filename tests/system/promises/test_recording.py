@@ -14,6 +14,8 @@ from swarmtui.console.history.replay import Replay
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.health.quorum import QuorumHealth
 
+pytestmark = pytest.mark.slow
+
 KEPT = Path(__file__).parents[2] / "data" / "recording-1.rec"
 
 
@@ -37,7 +39,6 @@ def test_the_recording_replays_its_partition_and_failover() -> None:
     assert replay.show(replay.ends).snapshot.quorum.health is QuorumHealth.HEALTHY
 
 
-@pytest.mark.slow
 def test_the_recordings_frames_and_events_can_be_exported(tmp_path: Path, capfd, monkeypatch) -> None:
     monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path))
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path))

@@ -68,11 +68,15 @@ def test_the_manual_lists_each_difference_from_compose(difference: Difference) -
     assert difference.quote in " ".join(page.split())
 
 
+@pytest.mark.slow
+@pytest.mark.any_user
 def test_the_model_imports_no_product_code() -> None:
     program = "import sys, tests.system.sequences.__main__; print([name for name in sys.modules if 'swarmtui' in name])"
     assert subprocess.check_output([sys.executable, "-c", program], cwd=ROOT, text=True) == "[]\n"
 
 
+@pytest.mark.slow
+@pytest.mark.any_user
 @pytest.mark.parametrize("variant", Variant)
 def test_a_seed_gives_the_same_valid_script_in_every_interpreter(variant: Variant) -> None:
     words = ["-m", "tests.system.sequences", "--print", "--first-seed", "7", "--variant", variant.value]

@@ -12,6 +12,7 @@ from tests.system.virtual.tasks import Program, TaskProcess
 from tests.system.virtual.world import World, simulated
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_stopped", [False, True])
 @simulated
 async def test_down_with_a_second_file_deletes_only_that_files_volumes(world: World, is_stopped: bool) -> None:
@@ -32,6 +33,7 @@ async def test_down_with_a_second_file_deletes_only_that_files_volumes(world: Wo
     assert "scratch" in volumes(world)
 
 
+@pytest.mark.slow
 @simulated
 async def test_a_second_file_deletes_nothing_while_the_first_is_unreadable(world: World) -> None:
     compose(world, db="data")
@@ -42,6 +44,7 @@ async def test_a_second_file_deletes_nothing_while_the_first_is_unreadable(world
     assert volumes(world) == ["data"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", ["down", "down -v", "rm -sf"])
 @simulated
 async def test_a_second_file_cannot_remove_a_service_of_the_first(world: World, command: str) -> None:
@@ -56,6 +59,7 @@ async def test_a_second_file_cannot_remove_a_service_of_the_first(world: World, 
     assert (running(world), volumes(world)) == (["db"], ["data"])
 
 
+@pytest.mark.slow
 @simulated
 async def test_rm_with_a_second_file_removes_only_that_files_services(world: World) -> None:
     compose(world, db="", web="")
@@ -65,6 +69,7 @@ async def test_rm_with_a_second_file_removes_only_that_files_services(world: Wor
     assert running(world) == ["db", "web"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("first", ["up -d", "up -d -p ci"])
 @simulated
 async def test_a_name_in_the_clusters_own_file_means_that_cluster(world: World, first: str) -> None:
@@ -86,6 +91,7 @@ async def test_a_name_that_a_kept_file_overrides_is_another_project(world: World
     assert "is named test" in await world.must_fail("-f compose.yaml up -d")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("keys", "kept"),
     [
@@ -121,6 +127,7 @@ async def test_down_deletes_nothing_while_the_file_has_a_misspelt_key(world: Wor
     assert (volumes(world), running(world)) == (["data"], ["db"])
 
 
+@pytest.mark.slow
 @simulated
 async def test_an_included_directory_stops_the_services_that_it_names(world: World) -> None:
     compose(world, "api/compose.yaml", api="")
@@ -132,6 +139,7 @@ async def test_an_included_directory_stops_the_services_that_it_names(world: Wor
     assert running(world) == ["web"]
 
 
+@pytest.mark.slow
 @simulated
 async def test_a_stack_changes_a_shared_secret_only_from_its_owners_file(world: World) -> None:
     for file in ("token", "other"):
@@ -201,6 +209,7 @@ async def _end_jobs(program: Program, task: TaskProcess) -> int:
     return 0 if task.service == "job" else await program(task)
 
 
+@pytest.mark.slow
 @simulated
 async def test_run_gives_a_dependency_the_value_that_an_earlier_up_has_stored(world: World) -> None:
     uses_key = {"configs": ["key"]}

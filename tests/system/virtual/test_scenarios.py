@@ -32,6 +32,8 @@ from tests.system.virtual.tasks import TaskProcess
 from tests.system.virtual.world import World, simulate
 
 SCENARIOS = sorted(Path(__file__).with_name("scenarios").rglob("*.txt"))
+QUICK = ("dead_nodes", "lost_quorum", "leadership_transfer", "spread")  # the others are slow tests
+CASES = [pytest.param(path, id=path.stem, marks=() if path.stem in QUICK else pytest.mark.slow) for path in SCENARIOS]
 SEEDS = [1, *(pytest.param(seed, marks=pytest.mark.soak) for seed in range(2, 11))]
 ID = re.compile(r"\b[a-z0-9]{25}\b")
 
@@ -122,7 +124,7 @@ async def carry_out(world: World, line: str) -> list[str]:
 
 
 @pytest.mark.parametrize("seed", SEEDS)
-@pytest.mark.parametrize("path", SCENARIOS, ids=lambda path: path.stem)
+@pytest.mark.parametrize("path", CASES)
 def test_a_scenario_has_exactly_the_expected_effects(path, seed):
     async def scenario(world):
         world.write("cluster.toml", "[cluster]\n")

@@ -11,6 +11,8 @@ from swarmtui.wire.codec import decode_message
 from swarmtui.wire.frames import FrameReader
 from tests.system.virtual.world import World, simulated
 
+pytestmark = pytest.mark.slow
+
 PROJECT = """
 [cluster]
 managers = 5
@@ -69,7 +71,6 @@ async def test_a_worker_does_not_register_through_a_manager_that_answers_first_b
     assert tried in ({"n4"}, {"n5"})
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("sent", [[Register], [Register, Beat]], ids=["registration", "first heartbeat"])
 @simulated
 async def test_a_worker_stays_up_if_its_next_manager_is_paused_while_the_session_opens(world, sent):
@@ -90,7 +91,6 @@ async def test_a_worker_stays_up_if_its_next_manager_is_paused_while_the_session
     assert not awaited
 
 
-@pytest.mark.slow
 @simulated
 async def test_a_worker_changes_its_manager_within_the_shortest_node_timeout(world):
     await start(world, 'node_timeout = "2s"')
@@ -100,7 +100,6 @@ async def test_a_worker_changes_its_manager_within_the_shortest_node_timeout(wor
     await assert_worker_keeps_its_task(world)
 
 
-@pytest.mark.slow
 @simulated
 async def test_a_worker_finds_a_new_leader_over_slow_links(world):
     await start(world)
@@ -109,7 +108,6 @@ async def test_a_worker_finds_a_new_leader_over_slow_links(world):
     await assert_worker_keeps_its_task(world)
 
 
-@pytest.mark.slow
 @simulated
 async def test_a_leader_that_regains_its_quorum_marks_no_node_down(world):
     """The nodes' timeouts run out before the leader steps down."""
@@ -123,7 +121,6 @@ async def test_a_leader_that_regains_its_quorum_marks_no_node_down(world):
     assert world.running() == world.tasks
 
 
-@pytest.mark.slow
 @simulated
 async def test_a_worker_finds_a_leader_of_an_earlier_release(world, monkeypatch):
     """Up to 0.8.0, only the wording shows that the answer to a probe is the leader's."""
@@ -132,7 +129,6 @@ async def test_a_worker_finds_a_leader_of_an_earlier_release(world, monkeypatch)
     assert world.nodes["n6"].node.agent.connected
 
 
-@pytest.mark.slow
 @simulated
 async def test_a_dead_node_is_marked_down_although_the_quorum_comes_and_goes(world):
     await start(world, '[raft]\nelection_timeout = "10s"')

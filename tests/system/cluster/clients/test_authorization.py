@@ -22,7 +22,7 @@ from swarmtui.wire.rpc import Caller, CallRefused
 from tests.support.waiting import wait_for
 from tests.system.cluster.real_cluster import RealCluster
 
-pytestmark = pytest.mark.cluster
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 STOLEN = Transaction((Put("stolen", b"1"),))
 ONE_PUT = Propose.of(STOLEN, timeout_s=2.0)
@@ -65,7 +65,6 @@ RUBBISH = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("what", sorted(RUBBISH))
 def test_invalid_data_at_any_port_is_refused_and_the_nodes_keep_running(guarded: RealCluster, what: str):
     pids = {node["name"]: node["pid"] for node in guarded.status()["nodes"]}
@@ -92,6 +91,7 @@ def read_host_address(real: RealCluster):
     return read
 
 
+@pytest.mark.any_user
 def test_a_client_without_a_certificate_is_refused(guarded: RealCluster):
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname = False
@@ -129,6 +129,7 @@ def call_with(real: RealCluster, certificate: Path, call, node: str = "n1"):
     return trio.run(ask)
 
 
+@pytest.mark.any_user
 @pytest.mark.parametrize("call", [ONE_PUT, SetLinkFaults(()), StopNode()], ids=lambda call: type(call).__name__)
 @pytest.mark.parametrize("who", ["observer", "worker"])
 def test_observers_and_workers_cannot_change_anything(guarded: RealCluster, worker: Path, who: str, call):
@@ -139,16 +140,19 @@ def test_observers_and_workers_cannot_change_anything(guarded: RealCluster, work
     wait_for(lambda: f"may not make the call {type(call).__name__}" in refusals(guarded), "the refusal")
 
 
+@pytest.mark.any_user
 def test_an_observer_may_read_the_status(guarded: RealCluster):
     assert call_with(guarded, guarded.data / "observer.pem", GetStatus()).name == "n1"
 
 
+@pytest.mark.any_user
 def test_an_admin_of_another_cluster_is_refused(guarded: RealCluster, cluster: RealCluster):
     cluster.up(managers=1)
     with pytest.raises(Exception, match="belongs to cluster"):
         call_with(guarded, cluster.data / "admin.pem", GetStatus())
 
 
+@pytest.mark.any_user
 def test_a_worker_may_not_send_raft_messages(guarded: RealCluster, worker: Path):
     credentials = load_credentials(worker, guarded.data / "ca" / "ca.pem")
     entry = guarded.node("n1")

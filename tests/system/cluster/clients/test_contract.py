@@ -24,7 +24,7 @@ from swarmtui.objects.operations import Remove, Transaction
 from tests.system.cluster.clients.styles import Asyncio, Plain, Trio
 from tests.system.cluster.real_cluster import PATIENCE_S, RealCluster, ended
 
-pytestmark = pytest.mark.cluster
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 LONG_S = 3000
 
 
@@ -93,6 +93,7 @@ async def hold_until_lost(kv, body):
             await body(fence)
 
 
+@pytest.mark.any_user
 @in_every_style
 async def test_an_old_holder_cannot_change_a_key(style, kv, other, rare_renewals):
     async def try_each_write(version):
@@ -117,6 +118,7 @@ async def test_an_old_holder_cannot_change_a_key(style, kv, other, rare_renewals
     assert other.kv.get("key").value == b"new"
 
 
+@pytest.mark.any_user
 @in_every_style
 async def test_a_write_needs_the_outer_lock_too(style, kv, other, rare_renewals):
     async def body(fence):
@@ -128,6 +130,7 @@ async def test_a_write_needs_the_outer_lock_too(style, kv, other, rare_renewals)
     assert other.kv.get("key").value == b"first"
 
 
+@pytest.mark.any_user
 @in_styles(Trio, Asyncio)
 async def test_a_task_that_the_holder_starts_is_protected(style, kv, other, rare_renewals):
     async def write():
@@ -142,6 +145,7 @@ async def test_a_task_that_the_holder_starts_is_protected(style, kv, other, rare
     await hold_until_lost(kv, body)
 
 
+@pytest.mark.any_user
 @in_every_style
 async def test_the_holders_own_mistakes_keep_their_errors(style, kv, other):
     async with kv.lock("job") as fence:
@@ -155,6 +159,7 @@ async def test_the_holders_own_mistakes_keep_their_errors(style, kv, other):
     assert fence.left_s() <= 0
 
 
+@pytest.mark.any_user
 @in_every_style
 async def test_unrelated_and_later_writes_succeed_after_a_loss(style, kv, other, rare_renewals):
     lost, written, left = threading.Event(), threading.Event(), threading.Event()
@@ -185,6 +190,7 @@ async def test_unrelated_and_later_writes_succeed_after_a_loss(style, kv, other,
     assert other.kv.get("key").value == b"later"
 
 
+@pytest.mark.any_user
 @in_every_style
 async def test_clean_up_after_lock_lost_succeeds(style, kv, other, rare_renewals):
     async def body(fence):
@@ -198,6 +204,7 @@ async def test_clean_up_after_lock_lost_succeeds(style, kv, other, rare_renewals
     assert other.kv.get("key") is None
 
 
+@pytest.mark.any_user
 @in_styles(Trio, Asyncio)
 async def test_clean_up_after_the_cancellation_succeeds(style, kv, other, frequent_renewals):
     async def clean_up():
@@ -229,6 +236,7 @@ RUNNERS = {
 with_each_runner = pytest.mark.parametrize("run", RUNNERS.values(), ids=RUNNERS)
 
 
+@pytest.mark.any_user
 @with_each_runner
 @in_styles(Asyncio)
 async def test_the_holders_tasks_can_clean_up_in_further_tasks(style, kv, other, frequent_renewals, run):
@@ -247,6 +255,7 @@ async def test_the_holders_tasks_can_clean_up_in_further_tasks(style, kv, other,
     assert asyncio.get_running_loop().get_task_factory() is None
 
 
+@pytest.mark.any_user
 @with_each_runner
 @in_styles(Asyncio)
 async def test_a_holder_that_absorbs_the_cancellation_gets_lock_lost(style, kv, other, frequent_renewals, run):
@@ -274,6 +283,7 @@ async def test_a_holder_that_absorbs_the_cancellation_gets_lock_lost(style, kv, 
     assert other.kv.get("key").version == (await anext(changes)).version == version
 
 
+@pytest.mark.any_user
 @with_each_runner
 @in_styles(Asyncio)
 async def test_a_task_that_was_not_cancelled_can_read_but_not_write(style, kv, other, frequent_renewals, run):
@@ -303,6 +313,7 @@ async def test_a_task_that_was_not_cancelled_can_read_but_not_write(style, kv, o
     assert other.kv.get("key").value == b"first"
 
 
+@pytest.mark.any_user
 @in_styles(Trio)
 async def test_handling_a_timeout_is_no_clean_up(style, kv, other, frequent_renewals):
     async def write_after_timeout():
@@ -322,6 +333,7 @@ async def test_handling_a_timeout_is_no_clean_up(style, kv, other, frequent_rene
     assert other.kv.get("key").value == b"first"
 
 
+@pytest.mark.any_user
 @in_every_style
 async def test_handling_an_earlier_loss_is_no_clean_up(style, kv, other, rare_renewals):
     async def body(fence):
@@ -338,6 +350,7 @@ async def test_handling_an_earlier_loss_is_no_clean_up(style, kv, other, rare_re
     assert other.kv.get("key").value == b"first"
 
 
+@pytest.mark.any_user
 @in_styles(Asyncio)
 async def test_a_loss_after_a_failed_task_group_ends_as_lock_lost(style, kv, other, frequent_renewals):
     async def fail():
@@ -352,6 +365,7 @@ async def test_a_loss_after_a_failed_task_group_ends_as_lock_lost(style, kv, oth
     await hold_until_lost(kv, body)
 
 
+@pytest.mark.any_user
 @in_styles(Asyncio)
 async def test_a_holder_that_was_cancelled_before_its_loss_stays_cancelled(style, kv, other, frequent_renewals):
     async def hold():
@@ -368,6 +382,7 @@ async def test_a_holder_that_was_cancelled_before_its_loss_stays_cancelled(style
     assert holder.cancelled()
 
 
+@pytest.mark.any_user
 @in_every_style
 async def test_a_named_fence_guards_clean_up_and_other_connections(style, kv, other, rare_renewals):
     async def body(fence):
@@ -386,6 +401,7 @@ async def test_a_named_fence_guards_clean_up_and_other_connections(style, kv, ot
     assert other.kv.get("key").value == b"held"
 
 
+@pytest.mark.any_user
 @in_every_style
 async def test_a_named_fence_guards_another_task_until_its_release(style, kv, other):
     async with kv.lock("job") as fence, style.background() as start:
@@ -396,6 +412,7 @@ async def test_a_named_fence_guards_another_task_until_its_release(style, kv, ot
         assert (await kv.get("key")).value == b"held"
 
 
+@pytest.mark.any_user
 @in_styles(Plain)
 async def test_a_holder_that_waits_in_a_watch_gets_lock_lost(style, kv, other, frequent_renewals):
     changes = kv.watch("key")
@@ -409,6 +426,7 @@ async def test_a_holder_that_waits_in_a_watch_gets_lock_lost(style, kv, other, f
     assert (await anext(changes)).version == version
 
 
+@pytest.mark.any_user
 @in_styles(Trio)
 async def test_each_read_of_a_backlog_is_a_checkpoint(style, kv, other):
     versions = [await kv.put("key", "next") for _ in range(4)]
@@ -419,6 +437,7 @@ async def test_each_read_of_a_backlog_is_a_checkpoint(style, kv, other):
         assert (await anext(changes)).version == version
 
 
+@pytest.mark.any_user
 def test_following_events_start_at_the_call(other):
     events = other.events(until=time.time() + PATIENCE_S)
     other.host.power("n1", "pause")
@@ -426,6 +445,7 @@ def test_following_events_start_at_the_call(other):
     assert any(event.text.startswith("pause n1") for event in events)
 
 
+@pytest.mark.any_user
 def test_ctrl_c_in_a_task_of_the_connection_releases_its_locks(other):
     async def interrupted():
         raise KeyboardInterrupt
@@ -440,6 +460,7 @@ def test_ctrl_c_in_a_task_of_the_connection_releases_its_locks(other):
     assert other.kv.get("locks/job") is None
 
 
+@pytest.mark.any_user
 @pytest.mark.parametrize("call", [lambda kv: kv.put("key", "new"), lambda kv: kv.get("key")], ids=["put", "get"])
 def test_ctrl_c_at_any_step_of_a_concurrent_call_releases_the_lock(other, call):
     async def interrupt_call(kv, steps):
@@ -478,6 +499,7 @@ def test_ctrl_c_at_any_step_of_a_concurrent_call_releases_the_lock(other, call):
     assert step_count > 3
 
 
+@pytest.mark.any_user
 def test_a_lock_decorates_a_function_for_every_call(other):
     @other.kv.lock("job")
     def token():
@@ -486,6 +508,7 @@ def test_a_lock_decorates_a_function_for_every_call(other):
     assert token() < token()
 
 
+@pytest.mark.any_user
 @in_every_style
 async def test_a_write_changes_several_keys_or_none(style, kv, other):
     async with kv.lock("job") as fence:
@@ -498,6 +521,7 @@ async def test_a_write_changes_several_keys_or_none(style, kv, other):
     assert [(found.value, found.version) for found in other.kv.list("pair/")] == [(b"1", version)] * 2
 
 
+@pytest.mark.any_user
 @in_every_style
 async def test_cas_always_compares(style, kv, other):
     with pytest.raises(Conflict):
@@ -517,6 +541,7 @@ async def test_cas_always_compares(style, kv, other):
     await kv.cas("key", None, "second")
 
 
+@pytest.mark.any_user
 @in_every_style
 async def test_concurrent_increments_are_each_applied_once(style, kv, other):
     async def increment():
@@ -530,6 +555,7 @@ async def test_concurrent_increments_are_each_applied_once(style, kv, other):
     assert other.kv.get("key").value == b"first" + 9 * b"+"
 
 
+@pytest.mark.any_user
 @in_every_style
 async def test_closing_the_connection_ends_its_locks_and_watches(style, kv, other):
     fences = []
@@ -554,6 +580,7 @@ async def test_closing_the_connection_ends_its_locks_and_watches(style, kv, othe
         await anext(changes)
 
 
+@pytest.mark.any_user
 @in_every_style
 async def test_a_watch_has_the_writes_after_its_call_and_outlasts_an_interrupted_read(style, kv, other):
     changes = kv.watch("key")
@@ -569,6 +596,7 @@ async def test_a_watch_has_the_writes_after_its_call_and_outlasts_an_interrupted
         await anext(changes)
 
 
+@pytest.mark.any_user
 @in_styles(Trio, Asyncio)
 async def test_a_worker_thread_can_create_a_watch(style, kv, other):
     changes = await style.run_blocking(kv.watch, "key")
@@ -576,6 +604,7 @@ async def test_a_worker_thread_can_create_a_watch(style, kv, other):
     assert (await anext(changes)).version == version
 
 
+@pytest.mark.any_user
 @in_every_style
 async def test_closing_a_watch_ends_a_read_elsewhere(style, kv, other):
     changes = kv.watch("key")
@@ -595,7 +624,6 @@ async def test_closing_a_watch_ends_a_read_elsewhere(style, kv, other):
         await changes.aclose()
 
 
-@pytest.mark.slow
 @in_every_style
 async def test_a_timeout_ends_the_wait_for_a_holder_and_for_a_paused_cluster(style, kv, other):
     async def try_lock():
@@ -612,7 +640,6 @@ async def test_a_timeout_ends_the_wait_for_a_holder_and_for_a_paused_cluster(sty
         other.host.heal()
 
 
-@pytest.mark.slow
 @in_every_style
 async def test_a_watch_ends_with_its_cluster_and_a_release_outlasts_it(style, kv, other, request):
     real = request.getfixturevalue("real")

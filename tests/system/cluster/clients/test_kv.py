@@ -6,9 +6,10 @@ from swarmtui.wire.node_calls import ListRecords
 from tests.support.waiting import wait_for
 from tests.system.cluster.real_cluster import RealCluster
 
-pytestmark = pytest.mark.cluster
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 
+@pytest.mark.any_user
 def test_large_values_are_listed_whole_or_left_out(cluster: RealCluster):
     cluster.up(managers=1)
     values = {f"big/{number}": bytes([number]) * 1_000_000 for number in range(3)}
@@ -23,7 +24,6 @@ def test_large_values_are_listed_whole_or_left_out(cluster: RealCluster):
     assert cluster.run("kv", "ls", "-q", "big/").stdout.split() == list(values)
 
 
-@pytest.mark.slow
 def test_a_restarted_manager_catches_up_by_snapshot(cluster: RealCluster):
     cluster.up(
         '[cluster]\nname = "short"\nmanagers = 3\n[raft]\nsnapshot_every = 50\nkeep_entries = 10\n',

@@ -13,7 +13,7 @@ import pytest
 from tests.support.waiting import wait_for
 from tests.system.cluster.real_cluster import RealCluster
 
-pytestmark = pytest.mark.cluster
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 
 class Holder:
@@ -55,7 +55,6 @@ class Holder:
         self.process.communicate()
 
 
-@pytest.mark.slow
 def test_a_lock_has_one_holder_when_the_leader_or_the_holder_dies(cluster: RealCluster):
     cluster.up(managers=3)
     assert cluster.run("lock", "once", "--", "sh", "-c", "exit 5", expect=5).stderr == ""
@@ -97,7 +96,6 @@ def lock_keys(cluster: RealCluster) -> list[str]:
     return [row["key"] for row in cluster.run("kv", "ls", "locks/deploy", "--format", "json").json]
 
 
-@pytest.mark.slow
 def test_a_holder_that_cannot_renew_its_lease_stops_its_command(cluster: RealCluster):
     cluster.up(managers=3)
     holder = Holder(cluster, "holder")
@@ -116,7 +114,6 @@ def test_a_holder_that_cannot_renew_its_lease_stops_its_command(cluster: RealClu
         holder.end()
 
 
-@pytest.mark.slow
 def test_a_killed_holders_children_are_gone_before_the_next_holder_starts(cluster: RealCluster):
     cluster.up(managers=1)
     step = Path(cluster.directory) / "step"
@@ -134,6 +131,7 @@ def test_a_killed_holders_children_are_gone_before_the_next_holder_starts(cluste
     assert cluster.run("lock", "--timeout", "30s", "deploy", "--", "sh", "-c", alive).stdout == ""
 
 
+@pytest.mark.any_user
 def test_the_manuals_fenced_write_works_only_under_its_lock(cluster: RealCluster):
     manual = (Path(__file__).parents[4] / "docs/guides/python.md").read_text()
     write = re.search(r"^swarmtui kv write .*SWARMTUI_LOCK.*", manual, re.MULTILINE)[0]

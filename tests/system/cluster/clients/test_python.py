@@ -23,7 +23,7 @@ from swarmtui.objects.operations import Remove, Transaction
 from tests.support.waiting import wait_for
 from tests.system.cluster.real_cluster import RealCluster, ended
 
-pytestmark = pytest.mark.cluster
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 ROOT = Path(__file__).parents[4]
 SHORT = {"ttl_s": 3, "grace_s": 0}
 
@@ -46,6 +46,7 @@ def end_lease(client: swarmtui.BlockingCluster, lock: str) -> None:
     client.transact(Transaction((Remove("lease", client.kv.get(f"locks/{lock}").lease),)))
 
 
+@pytest.mark.any_user
 @pytest.mark.parametrize("heading", ["Plain scripts", "asyncio", "Registering members"])
 def test_the_manuals_examples_print_the_documented_output(heading, place, monkeypatch, capsys) -> None:
     monkeypatch.chdir(place)
@@ -56,6 +57,7 @@ def test_the_manuals_examples_print_the_documented_output(heading, place, monkey
     assert capsys.readouterr().out.splitlines() == re.findall(r"print\(.*  # (.*)", text) != []
 
 
+@pytest.mark.any_user
 def test_every_method_has_its_blocking_type(client) -> None:
     classes = {
         one.name: one for one in ast.walk(ast.parse(inspect.getsource(blocking))) if isinstance(one, ast.ClassDef)
@@ -65,6 +67,7 @@ def test_every_method_has_its_blocking_type(client) -> None:
         assert {line.targets[0].id for line in body} == set(dir(getattr(client, part))), "see client/blocking.py"
 
 
+@pytest.mark.any_user
 def test_blocking_calls_raise_the_original_errors_and_work_from_many_threads(client, place) -> None:
     with ThreadPoolExecutor(4) as pool:
         versions = list(pool.map(lambda n: client.kv.put(f"many/{n}", "x"), range(10)))
@@ -81,6 +84,7 @@ def test_blocking_calls_raise_the_original_errors_and_work_from_many_threads(cli
         client.services.update("idle", lambda spec: client.status())
 
 
+@pytest.mark.any_user
 def test_closing_ends_pending_calls_and_releases_locks(client, place) -> None:
     with ThreadPoolExecutor(1) as pool, swarmtui.connect(place) as cluster:
         waiting = pool.submit(next, cluster.kv.watch("never"))
@@ -93,6 +97,7 @@ def test_closing_ends_pending_calls_and_releases_locks(client, place) -> None:
     wait_for(lambda: [one.name for one in threading.enumerate()].count("swarmtui") == 1, "its thread to end")
 
 
+@pytest.mark.any_user
 def test_a_lost_lock_stops_a_blocking_body_at_its_next_call(client) -> None:
     def body() -> None:
         with client.kv.lock("plain", **SHORT):
@@ -104,6 +109,7 @@ def test_a_lost_lock_stops_a_blocking_body_at_its_next_call(client) -> None:
     assert client.kv.get("never") is None
 
 
+@pytest.mark.any_user
 def test_under_asyncio_a_lost_lock_cancels_only_its_body(client, place) -> None:
     async def body(cluster: swarmtui.Cluster) -> None:
         async with cluster.kv.lock("lost", **SHORT):
@@ -119,6 +125,7 @@ def test_under_asyncio_a_lost_lock_cancels_only_its_body(client, place) -> None:
     assert asyncio.run(main()) == 0
 
 
+@pytest.mark.any_user
 def test_under_asyncio_cancelled_holders_and_waiters_leave_nothing(place) -> None:
     async def hold(cluster: swarmtui.Cluster) -> None:
         async with cluster.kv.lock("wanted"):
@@ -139,7 +146,6 @@ def test_under_asyncio_cancelled_holders_and_waiters_leave_nothing(place) -> Non
     asyncio.run(main())
 
 
-@pytest.mark.slow
 def test_ctrl_c_ends_a_script_and_frees_its_lock(client, place) -> None:
     script = (
         "import signal, swarmtui; signal.signal(signal.SIGINT, signal.default_int_handler)\n"
@@ -151,7 +157,6 @@ def test_ctrl_c_ends_a_script_and_frees_its_lock(client, place) -> None:
     assert (process.returncode, client.kv.get("locks/script")) == (-signal.SIGINT, None)
 
 
-@pytest.mark.slow
 def test_an_unclosed_connection_keeps_working_and_does_not_block_exit(place) -> None:
     script = (
         "import swarmtui; c = swarmtui.connect().__enter__(); lock = c.kv.lock('left'); lock.__enter__()\n"
@@ -161,7 +166,6 @@ def test_an_unclosed_connection_keeps_working_and_does_not_block_exit(place) -> 
     assert (done.returncode, done.stderr) == (0, b"")
 
 
-@pytest.mark.slow
 def test_a_type_checker_knows_parameters_and_results(tmp_path: Path) -> None:
     pytest.importorskip("mypy")
     (tmp_path / "user.py").write_text("""

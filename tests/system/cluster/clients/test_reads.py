@@ -14,7 +14,7 @@ from swarmtui.wire.rpc import Caller
 from tests.support.waiting import wait_for
 from tests.system.cluster.real_cluster import PATIENCE_S, RealCluster
 
-pytestmark = pytest.mark.cluster
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 WARM_READS = 30
 QUICKLY_S = 1.0
@@ -50,7 +50,6 @@ async def run(real: RealCluster, *words: str) -> None:
     await trio.to_thread.run_sync(lambda: real.run(*words))
 
 
-@pytest.mark.slow
 def test_a_read_from_any_manager_sees_the_latest_write(cluster: RealCluster, counted: dict[str, int]):
     cluster.up(managers=3)
     names = [cluster.leader(), *cluster.followers()]
@@ -75,7 +74,6 @@ def test_a_read_from_any_manager_sees_the_latest_write(cluster: RealCluster, cou
 
 
 @pytest.mark.parametrize("managers", [1, 5])
-@pytest.mark.slow
 def test_reads_are_attested_with_five_managers_but_not_with_one(
     cluster: RealCluster, counted: dict[str, int], managers: int
 ):
@@ -120,6 +118,7 @@ def test_a_paused_follower_delays_reads_only_briefly(cluster: RealCluster, count
     cluster.ask(use)
 
 
+@pytest.mark.any_user
 def test_a_client_that_still_believes_in_a_deposed_leader_reads_nothing_stale(cluster: RealCluster):
     """The leader is paused, deposed and resumed. For a moment, both it and the client believe that it still leads."""
     cluster.up(managers=3)
@@ -157,7 +156,6 @@ def test_a_client_that_still_believes_in_a_deposed_leader_reads_nothing_stale(cl
     wait_for(lambda: cluster.node(old)["state"] == "follower", "the old leader follows")
 
 
-@pytest.mark.slow
 def test_a_read_from_a_resumed_follower_is_not_stale(cluster: RealCluster):
     cluster.up(managers=3)
     follower = cluster.followers()[0]

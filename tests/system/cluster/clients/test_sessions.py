@@ -16,7 +16,7 @@ from swarmtui.wire.node_calls import Fate, GetStatus, NodeReport, Outcome, Propo
 from tests.support.waiting import wait_for
 from tests.system.cluster.real_cluster import PATIENCE_S, RealCluster
 
-pytestmark = pytest.mark.cluster
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 SESSION = 2**62 + 7
 WRITERS = 40
@@ -63,7 +63,6 @@ def take_snapshots(cluster: RealCluster) -> None:
     cluster.ask(ask)
 
 
-@pytest.mark.slow
 def test_S51_a_repeat_over_a_leader_change_a_snapshot_and_a_restart_is_applied_once(cluster: RealCluster):
     cluster.up(SHORT)
     cluster.run("kv", "put", "color", "green")
@@ -100,6 +99,7 @@ def test_S51_a_repeat_over_a_leader_change_a_snapshot_and_a_restart_is_applied_o
     assert cluster.run("kv", "get", "lock", "--format", "json").json[0]["version"] == version
 
 
+@pytest.mark.any_user
 def test_no_write_is_lost_or_applied_twice_while_leaders_die(cluster: RealCluster):
     """Each key is created with compare-and-swap, so a write that was applied twice would conflict with itself."""
     cluster.up(managers=3)

@@ -7,7 +7,7 @@ import trio
 
 import swarmtui
 
-pytestmark = pytest.mark.cluster
+pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.any_user]
 
 KEYS = 100
 

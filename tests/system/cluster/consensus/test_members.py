@@ -25,7 +25,7 @@ from tests.support.ports import free_port
 from tests.support.waiting import wait_for
 from tests.system.cluster.real_cluster import FILE, RealCluster, ended, is_whole
 
-pytestmark = pytest.mark.cluster
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 
 @pytest.fixture(scope="module")
@@ -115,6 +115,7 @@ def events(real: RealCluster) -> str:
     return real.run("events", "--since", "2m", "--no-follow").stdout
 
 
+@pytest.mark.any_user
 def test_a_fourth_and_a_fifth_manager_join_under_writes(shared: RealCluster):
     with writing(shared):
         assert shared.run("swarm", "join", "--role", "manager").stdout == "n5 joined the swarm as a manager.\n"
@@ -128,7 +129,6 @@ def test_a_fourth_and_a_fifth_manager_join_under_writes(shared: RealCluster):
     )
 
 
-@pytest.mark.slow
 def test_promotion_and_demotion_leave_a_nodes_tasks_running(shared: RealCluster):
     only_there = ("--replicas", "2", "--constraint", "node.hostname==n4")
     shared.run("service", "create", "-d", "--name", "stays", *only_there, "--", "sleep", "3600")
@@ -148,6 +148,7 @@ def test_promotion_and_demotion_leave_a_nodes_tasks_running(shared: RealCluster)
     shared.run("node", "demote", "n4")
 
 
+@pytest.mark.any_user
 def test_the_leader_is_demoted_under_writes_and_removed(shared: RealCluster):
     ensure_managers(shared, 4)
     leader = shared.leader()
@@ -160,7 +161,6 @@ def test_the_leader_is_demoted_under_writes_and_removed(shared: RealCluster):
     assert not (shared.data / "nodes" / leader).exists()
 
 
-@pytest.mark.slow
 def test_a_demotion_completes_after_the_leader_is_killed(shared: RealCluster):
     """The next leader completes the demotion."""
     ensure_managers(shared, 4)
@@ -176,7 +176,6 @@ def test_a_demotion_completes_after_the_leader_is_killed(shared: RealCluster):
     shared.run("node", "promote", victim)
 
 
-@pytest.mark.slow
 def test_the_suggested_commands_replace_a_manager_with_a_lost_directory(shared: RealCluster):
     ensure_managers(shared, 3)
     lost = shared.followers()[0]
@@ -193,7 +192,6 @@ def test_the_suggested_commands_replace_a_manager_with_a_lost_directory(shared: 
     wait_for(lambda: is_whole(shared), "a whole cluster")
 
 
-@pytest.mark.slow
 def test_a_demoted_manager_with_its_old_directory_becomes_a_worker_without_an_election(
     shared: RealCluster, tmp_path: Path
 ):
@@ -214,7 +212,6 @@ def test_a_demoted_manager_with_its_old_directory_becomes_a_worker_without_an_el
     shared.run("node", "promote", removed)
 
 
-@pytest.mark.slow
 def test_managers_move_to_other_addresses_and_the_cluster_heals(cluster: RealCluster):
     cluster.up(managers=3, workers=1)
     moved = cluster.followers()[0]
@@ -244,7 +241,6 @@ def test_managers_move_to_other_addresses_and_the_cluster_heals(cluster: RealClu
     wait_for(lambda: set(_member_addresses(cluster)) == addresses, "every seat moved")
 
 
-@pytest.mark.slow
 def test_a_manager_whose_port_is_taken_finds_another_without_a_quorum(cluster: RealCluster):
     """The fix that `up` suggests must not need the quorum that the taken port prevents."""
     with socket.create_server(("127.0.0.1", free_port())) as other:
@@ -271,6 +267,7 @@ def _member_addresses(real: RealCluster) -> list[str]:
     return [member.address for member in decode_configuration(newest).members]
 
 
+@pytest.mark.any_user
 def test_a_follower_leaves_it_to_the_leader_to_decide_on_a_demotion(shared: RealCluster):
     follower = shared.followers()[0]
 

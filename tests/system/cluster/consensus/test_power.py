@@ -10,9 +10,10 @@ import pytest
 from tests.support.waiting import wait_for
 from tests.system.cluster.real_cluster import FILE, RealCluster, is_whole
 
-pytestmark = pytest.mark.cluster
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 
+@pytest.mark.any_user
 def test_after_a_power_cut_the_same_cluster_is_back_with_every_acknowledged_write(cluster: RealCluster):
     cluster.up(FILE.format(name="cut", managers=3, workers=1, web=4))
     before = cluster.status()
@@ -29,7 +30,6 @@ def test_after_a_power_cut_the_same_cluster_is_back_with_every_acknowledged_writ
     cluster.wait_running("web", 4)
 
 
-@pytest.mark.slow
 def test_a_manager_whose_directory_is_gone_is_refused_and_the_others_start(cluster: RealCluster):
     cluster.up(managers=3)
     cluster.run("kv", "put", "kept", "yes")
@@ -46,7 +46,6 @@ def test_a_manager_whose_directory_is_gone_is_refused_and_the_others_start(clust
     assert not (cluster.data / "nodes" / "n2" / "raft").exists()
 
 
-@pytest.mark.slow
 def test_killing_the_host_acts_like_a_power_cut(cluster: RealCluster):
     cluster.up(FILE.format(name="host", managers=3, workers=1, web=4))
     psutil.Process(cluster.host_pid()).send_signal(signal.SIGKILL)
@@ -79,7 +78,6 @@ def _let_time_pass(seconds: float) -> None:
     psutil.cpu_percent(interval=seconds)
 
 
-@pytest.mark.slow
 def test_a_killed_leader_is_replaced_even_while_the_host_is_stopped(cluster: RealCluster):
     cluster.up(FILE.format(name="stopped", managers=3, workers=1, web=4))
     before = cluster.wait_running("web", 4)
@@ -96,7 +94,6 @@ def test_a_killed_leader_is_replaced_even_while_the_host_is_stopped(cluster: Rea
     host.send_signal(signal.SIGCONT)
 
 
-@pytest.mark.slow
 def test_a_task_that_another_program_has_stopped_is_a_problem_until_it_is_resumed(cluster: RealCluster):
     cluster.up(FILE.format(name="frozen", managers=1, workers=0, web=1))
     (task,) = cluster.wait_running("web", 1).values()

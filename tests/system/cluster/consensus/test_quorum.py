@@ -5,7 +5,7 @@ import pytest
 from tests.support.waiting import wait_for
 from tests.system.cluster.real_cluster import RealCluster
 
-pytestmark = pytest.mark.cluster
+pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.any_user]
 
 
 def test_without_a_quorum_nothing_is_scheduled_and_running_tasks_go_on(healed: RealCluster):

@@ -12,7 +12,7 @@ from swarmtui.storage.recovery import INDEXES_SKIPPED
 from tests.support.waiting import wait_for
 from tests.system.cluster.real_cluster import FILE, RealCluster, ended
 
-pytestmark = pytest.mark.cluster
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 
 def put(cluster: RealCluster, value: str) -> int:
@@ -25,7 +25,6 @@ def get(cluster: RealCluster) -> str:
     return record.value.decode()
 
 
-@pytest.mark.slow
 def test_force_new_cluster_works_twice_and_removed_managers_stay_out(cluster: RealCluster):
     """In swarmkit#2670, recovery worked only once."""
     cluster.up(FILE.format(name="lost", managers=3, workers=1, web=3))
@@ -70,6 +69,7 @@ def test_force_new_cluster_works_twice_and_removed_managers_stay_out(cluster: Re
     assert [node["name"] for node in cluster.status()["nodes"]] == ["n3", "n4"]
 
 
+@pytest.mark.any_user
 def test_a_backup_becomes_a_new_cluster(cluster: RealCluster, tmp_path_factory: pytest.TempPathFactory):
     cluster.up(FILE.format(name="saved", managers=3, workers=0, web=2))
     version = put(cluster, "green")

@@ -10,7 +10,7 @@ from tests.support.ports import free_port, free_ports
 from tests.support.waiting import wait_for
 from tests.system.cluster.real_cluster import RealCluster
 
-pytestmark = pytest.mark.cluster
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 SERVER = "python -m tests.support.web_server $PORT"
 
@@ -29,6 +29,7 @@ def page_or_empty(port: int) -> str:
         return ""
 
 
+@pytest.mark.any_user
 def test_a_compose_file_comes_up_and_is_changed_by_the_next_up(cluster: RealCluster) -> None:
     """The program listens on its published port itself, and responds as soon as `up` returns."""
     port = free_port()
@@ -57,7 +58,6 @@ services:
     assert page(port) == "below"
 
 
-@pytest.mark.slow
 def test_a_procfile_comes_up_and_is_scaled(cluster: RealCluster) -> None:
     port = free_ports(2)
     (cluster.directory / "page.txt").write_text("hello")

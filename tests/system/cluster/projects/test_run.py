@@ -15,7 +15,7 @@ from tests.support.ports import free_port
 from tests.support.waiting import wait_for
 from tests.system.cluster.real_cluster import PATIENCE_S, RealCluster
 
-pytestmark = pytest.mark.cluster
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 PROJECT = """
 [cluster]
@@ -28,7 +28,6 @@ ports = ["{port}:auto"]
 """
 
 
-@pytest.mark.slow
 def test_a_stopped_service_frees_its_port_and_starts_again_after_down(cluster: RealCluster) -> None:
     """A developer stops a service to run it in a debugger on the same port."""
     port = free_port()
@@ -44,7 +43,6 @@ def test_a_stopped_service_frees_its_port_and_starts_again_after_down(cluster: R
     cluster.wait_running("web", 1)
 
 
-@pytest.mark.slow
 def test_attach_can_drive_a_debugger_at_a_breakpoint(cluster: RealCluster) -> None:
     (cluster.directory / "app.py").write_text("answer = 41\nbreakpoint()\nraise SystemExit(answer)\n")
     service = 'command = ["python", "app.py"]\ntty = true\nrestart = "no"\n'
@@ -64,7 +62,6 @@ def test_attach_can_drive_a_debugger_at_a_breakpoint(cluster: RealCluster) -> No
     os.close(ours)
 
 
-@pytest.mark.slow
 def test_attach_shows_the_last_lines_and_detaches_from_a_program_without_a_terminal(cluster: RealCluster) -> None:
     (cluster.directory / "Procfile").write_text("ask: echo ready; printf 'name? '; read x; echo hello $x; cat\n")
     cluster.run("up", "-d")
@@ -85,6 +82,7 @@ def read_until(terminal: int, text: bytes) -> None:
         said += os.read(terminal, 4096)
 
 
+@pytest.mark.any_user
 def test_run_reaches_the_cluster_and_returns_the_programs_exit_code(cluster: RealCluster) -> None:
     cluster.up(PROJECT.format(port=free_port()))
     ran = cluster.run("run", "web", "--", "swarmtui", "kv", "put", "by", "hand")

@@ -45,6 +45,8 @@ services:
 """
 
 
+@pytest.mark.slow
+@pytest.mark.any_user
 def test_a_project_runs_inside_the_block_and_an_exception_removes_it(project: RealCluster) -> None:
     def use() -> None:
         with swarmtui.start("compose.yaml") as cluster:
@@ -412,6 +414,8 @@ def test_build_runs_the_current_source_and_the_default_the_existing_image(projec
         assert version_run("version 2", build=True) == ["version 2"]
 
 
+@pytest.mark.slow
+@pytest.mark.any_user
 def test_a_server_that_exits_with_0_fails_the_start(project: RealCluster) -> None:
     Path("compose.yaml").write_text('services: {db: {command: [echo, usage], ports: ["0:auto"]}}')
     with pytest.raises(StartFailed, match=r"(?s)db exited with code 0.*usage"), swarmtui.start():

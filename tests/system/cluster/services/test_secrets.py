@@ -25,7 +25,7 @@ from tests.support.waiting import wait_for
 from tests.system.cluster.real_cluster import RealCluster, ended
 from tests.system.promises.released import FORMAT_1
 
-pytestmark = pytest.mark.cluster
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 FIRST, SECOND, TOKEN = "first-3f9a1c77e0b24d68", "second-b81d04c6a95e7f23", "token-6c20e8d1f47b39a5"
 PROJECT = """
@@ -84,6 +84,7 @@ def other(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RealCluster]:
     ended(real)
 
 
+@pytest.mark.any_user
 def test_a_secret_is_on_disk_only_in_its_tasks_directory_and_only_while_it_runs(cluster: RealCluster) -> None:
     (cluster.directory / "compose.yaml").write_text(PROJECT)
     (cluster.directory / "password.txt").write_text(FIRST)
@@ -112,7 +113,6 @@ def test_a_secret_is_on_disk_only_in_its_tasks_directory_and_only_while_it_runs(
         assert [one.name for one in client.records("secret").records] == ["token"]
 
 
-@pytest.mark.slow
 def test_up_applies_a_changed_secret_once_and_no_output_shows_its_value(cluster: RealCluster) -> None:
     (cluster.directory / "compose.yaml").write_text(PROJECT)
     said = cluster.run("up", "-d", expect=1).stderr
@@ -152,7 +152,6 @@ def test_up_applies_a_changed_secret_once_and_no_output_shows_its_value(cluster:
     assert base64.b64decode(json.loads(cluster.run("config", "inspect", "site").stdout)[0]["Spec"]["Data"]) == b"listen"
 
 
-@pytest.mark.slow
 def test_a_secret_update_survives_a_leader_failure_and_concurrent_updates_converge(cluster: RealCluster) -> None:
     cluster.up(managers=3)
     create_api(cluster, "--replicas", "3", "--update-delay", "1s", "--update-monitor", "100ms")
@@ -172,7 +171,6 @@ def test_a_secret_update_survives_a_leader_failure_and_concurrent_updates_conver
     wait_given(cluster, TOKEN, 3)
 
 
-@pytest.mark.slow
 def test_only_managers_hold_the_secrets_key_and_it_survives_a_lost_majority(cluster: RealCluster) -> None:
     cluster.up(managers=2, workers=1)
     create_api(cluster)
@@ -186,7 +184,6 @@ def test_only_managers_hold_the_secrets_key_and_it_survives_a_lost_majority(clus
     wait_given(cluster, FIRST, 2)
 
 
-@pytest.mark.slow
 def test_a_copy_keeps_secret_values_and_a_backup_only_with_its_key(cluster: RealCluster, other: RealCluster) -> None:
     cluster.up(managers=1)
     create_api(cluster)
@@ -209,14 +206,12 @@ def test_a_copy_keeps_secret_values_and_a_backup_only_with_its_key(cluster: Real
     wait_given(other, FIRST)
 
 
-@pytest.mark.slow
 def test_a_cluster_of_the_first_release_accepts_secrets(tmp_path: Path) -> None:
     with FORMAT_1.running(tmp_path) as old:
         create_api(old)
         wait_given(old, FIRST)
 
 
-@pytest.mark.slow
 def test_configs_larger_than_one_message_reach_a_worker(cluster: RealCluster) -> None:
     cluster.up(managers=1, workers=1)
     values = {f"c{number}": os.urandom(1000 * 1024) for number in range(20)}
@@ -229,7 +224,6 @@ def test_configs_larger_than_one_message_reach_a_worker(cluster: RealCluster) ->
     assert all(given(cluster, name).pop().read_bytes() == value for name, value in values.items())
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable())
 def test_a_container_reads_secrets_and_configs_as_its_own_user(cluster: RealCluster) -> None:
     (cluster.directory / "password.txt").touch(0o600)  # a private source stays private
@@ -257,7 +251,6 @@ configs: {{site: {{content: listen}}}}
     assert holders(cluster, FIRST) == set()
 
 
-@pytest.mark.slow
 def test_a_stacks_secrets_are_prefixed_and_removed_with_it(cluster: RealCluster) -> None:
     cluster.up(managers=1, workers=1)
     (cluster.directory / "stack.yaml").write_text(PROJECT)
@@ -280,7 +273,6 @@ def memory_of(pid: int) -> bytes:
     return b"".join(parts)
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
 def test_the_console_after_up_holds_no_secret_value_in_memory(cluster: RealCluster) -> None:
     (cluster.directory / "compose.yaml").write_text(PROJECT)

@@ -11,7 +11,7 @@ from tests.support.ports import free_port
 from tests.support.waiting import wait_for
 from tests.system.cluster.real_cluster import RealCluster, is_alive
 
-pytestmark = pytest.mark.cluster
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 FORKING = (
     "import os, subprocess, sys, time\n"
@@ -24,6 +24,7 @@ FORKING = (
 )
 
 
+@pytest.mark.any_user
 def test_a_drained_node_has_no_task_and_all_replicas_run_elsewhere(healed: RealCluster):
     healed.run("drain", "n2")
     others = {node["name"] for node in healed.status()["nodes"]} - {"n2"}
@@ -33,6 +34,7 @@ def test_a_drained_node_has_no_task_and_all_replicas_run_elsewhere(healed: RealC
     assert healed.node("n2")["availability"] == "active"
 
 
+@pytest.mark.any_user
 def test_a_service_scales_up_and_down(healed: RealCluster):
     healed.run("service", "scale", "web=9")
     assert set(healed.running("web")) == {f"web.{slot}" for slot in range(1, 10)}
@@ -40,6 +42,7 @@ def test_a_service_scales_up_and_down(healed: RealCluster):
     healed.wait_running("web", 7)
 
 
+@pytest.mark.any_user
 def test_no_process_of_a_task_outlives_its_node_whatever_it_forks(healed: RealCluster):
     healed.run(
         "service", "create", "--name", "forking", "--constraint", "node.hostname==n6", "--", "python", "-c", FORKING
@@ -53,7 +56,6 @@ def test_no_process_of_a_task_outlives_its_node_whatever_it_forks(healed: RealCl
     healed.run("start", "n6")
 
 
-@pytest.mark.slow
 def test_an_updated_service_gets_new_tasks_slot_by_slot(healed: RealCluster):
     sleep = "import time; time.sleep(3600)"
     healed.run("service", "create", "--name", "old", "--replicas", "2", "--", "python", "-c", sleep)
@@ -65,12 +67,14 @@ def test_an_updated_service_gets_new_tasks_slot_by_slot(healed: RealCluster):
     wait_for(lambda: "old" not in healed.run("ps", "--format", "json").stdout, "no task of it left")
 
 
+@pytest.mark.any_user
 def test_logs_show_what_tasks_print(healed: RealCluster):
     text = healed.run("logs", "web.3").stdout
     assert "web.3@" in text
     assert "up" in text
 
 
+@pytest.mark.any_user
 def test_a_failed_task_shows_its_exit_code_and_last_output(healed: RealCluster):
     script = "import sys; print('disk full of sand', file=sys.stderr); sys.exit(3)"
     healed.run("service", "create", "-d", "--name", "sand", "--restart-delay", "1s", "--", "python", "-c", script)
@@ -82,7 +86,6 @@ def test_a_failed_task_shows_its_exit_code_and_last_output(healed: RealCluster):
     healed.run("service", "rm", "sand")
 
 
-@pytest.mark.slow
 def test_a_service_that_fits_nowhere_says_why(healed: RealCluster):
     healed.run("service", "create", "-d", "--name", "picky", "--constraint", "node.labels.zone==moon", "--", "true")
     wait_for(

@@ -6,6 +6,8 @@ import pytest
 
 from tests.system.virtual.coordination.scenario import check
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize("seed", [1, 2, 3])
 def test_the_promises_hold_through_a_few_faults(seed):
