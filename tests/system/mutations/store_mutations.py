@@ -191,8 +191,8 @@ MUTATIONS = (
         name="entries-of-before-not-read",
         rule="entries in the older format are still read",
         file="swarmtui/objects/transactions.py",
-        old="    if data[:1] == _OLD_FORMAT:",
-        new="    if False:",
+        old="    if data[:1] == _OLD_FORMAT:\n        return _decode_format_1(data)\n",
+        new="",
         tests=("tests/objects/test_transactions.py",),
     ),
     Mutation(
