@@ -214,10 +214,12 @@ class Timeline:
         count = 0  # of the marks up to the leader's oldest that has the entry
         for chunk in reversed(self._chunks):
             for _, seen in reversed(chunk.observations()):
-                if not isinstance(seen, MarkSeen) or seen.mark.term != term:
+                if not isinstance(seen, MarkSeen):
                     continue
-                newest_first.append(seen)
-                if seen.mark.raft_role == RaftRole.LEADER and seen.mark.last >= index:
+                mark = seen.mark
+                if mark.term == term:
+                    newest_first.append(seen)
+                if mark.term == term and mark.raft_role == RaftRole.LEADER and mark.last >= index:
                     count = len(newest_first)
                 elif count and seen.node == newest_first[count - 1].node:
                     return newest_first[:count][::-1]

@@ -210,7 +210,10 @@ class LessonPanel(Vertical):
         next_label = "answer" if self.answer.display else "next"
         if page.commands:
             next_label = "reset" if page.step is course.lesson.reset else "run it"
-        return [("PgDn", next_label), ("PgUp", "back")]
+        hints = [("PgDn", next_label), ("PgUp", "back")]
+        if page.messages is not None and page.messages.index and (key := self.key_hint.shown["time.change"]):
+            hints.append((key, "replay"))
+        return hints
 
     def _turn_hints(self, exercise: Exercise) -> list[KeyHint]:
         labels = help_labels(exercise)

@@ -37,7 +37,8 @@ class StatusLine(LineWidget):
         snapshot = view.snapshot
         pen = _draw_cluster_name(view, width)
         corner = _corner_spans(view, shows_live=self.shows_raft)
-        if view.story is not None and view.story.scene.conditions:  # the history may not show this fault yet
+        # The snapshot may be of another time than the story, or may not show its fault yet.
+        if view.story is not None and (view.story.scene.conditions or not view.story.has_history):
             return [header_row(pen.line(), [], corner, width)]
         if not self.shows_health and snapshot.connection is ConnectionState.LIVE:
             clauses = [_leader_clause(snapshot)] if snapshot.leadership.name else []

@@ -86,6 +86,8 @@ def entry_facts(index: int, reports: Reports, term: int = 0) -> EntryFacts | Non
     commits = {name: log.commits[index] for name, log in holders.items() if index in log.commits}
     committer = min(commits, key=lambda name: commits[name][2], default="")
     counted, _, counted_term = commits.get(committer, NO_COMMIT)
+    voters = () if _members_changed_since(index, reports) else reports.snapshot.voters
+    counted = tuple(name for name in counted if name in voters or not voters)  # the list also has learners
     applied_by = [node.name for node in reports.snapshot.managers if node.applied >= index]
     return EntryFacts(
         index=index,
@@ -93,7 +95,7 @@ def entry_facts(index: int, reports: Reports, term: int = 0) -> EntryFacts | Non
         text=without_condition(texts[term]),
         write_count=max((log.write_counts.get(index, 1) for log in holders.values()), default=1),
         leader=leader,
-        voter_count=0 if _members_changed_since(index, reports) else len(reports.snapshot.voters),
+        voter_count=len(voters),
         appended_at=appended_at,
         committed_at=committed_at,
         is_committed=term == committed_term or bool(counted or commit_times),

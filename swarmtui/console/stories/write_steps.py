@@ -149,7 +149,7 @@ class _Narrator:
         self._mark([self._leader], EntryState.COMMITTED, "committed", "good")
         text = f"now the entry is safe: {join_names(entry.counted)} had it, so {self._leader} committed it"
         rule = "Any later leader needs a vote from one of them, and gets it only if it has the entry."
-        why = f"{copies} is a majority. {rule}"
+        why = f"{copies} is a majority. {rule}" if entry.voter_count else f"They included a majority. {rule}"
         self._add(Phase.COMMIT, text, why, event_at(self._leader, "committed:", "leader", copies, "◆"))
 
     def _apply(self) -> None:

@@ -159,3 +159,14 @@ async def test_what_is_no_longer_known_is_said_to_be_missing(world: World):
         compacted.update_bounds("n1", term=9, first=index + 1, last=index + 1, commit=index + 1)
         with pytest.raises(NoStory, match="part of a snapshot"):
             entry_story(index, attrs.evolve(reports, log=compacted))
+
+
+@simulated
+async def test_a_single_manager_commits_without_a_message(world: World):
+    async with story_console(world, 1) as console:
+        await console.run("kv put colour red")
+        assert phases(console.own_story) == "append commit apply"
+        assert "1 of 1" in console.own_story.steps[1].why
+        await world.must("node promote n2")
+        await trio.sleep(2)
+        assert not any("of 2" in step.why for step in console.own_story.steps)
