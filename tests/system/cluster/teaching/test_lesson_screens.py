@@ -17,7 +17,7 @@ pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 ANSWER = r"The answer is (\d+)"
 LAST_MAJORITY = r"AT RISK.*2 of 3"
-REPAIR = ["◂.* AppendEntries with another entry", "n1 discards its own: put colour = red"]
+REPAIR = ["◀─+.*●", "AppendEntries with another entry", "n1 discards its own: put colour = red"]
 IN_PRE_VOTE = r"△ pre-vote|△ n\d"  # a card or a row of the log; the messages may show an earlier pre-vote
 NO_ALARMS = rf"(?s)\A(?!.*(NO QUORUM|no quorum|NO LEADER|LEADER\?|AT RISK|writes stopped|{IN_PRE_VOTE}))"
 
@@ -61,7 +61,7 @@ CLAIMS = {
             "▲ candidate",
             "1 vote, needs 2",
             r"║ timer [▮▯]+ \d\.\d\ds",
-            r"╌▹.*╌▹│ +RequestVote \(no answer\)",
+            r"RequestVote \(no answer\).*\n +●╌+▷╌+▷",
             NO_ALARMS,
         ],
         ANSWER: ["▲ candidate", "═ term {0} "],
@@ -69,8 +69,8 @@ CLAIMS = {
             "n1 leads term {0}",
             "won 2 of 3 votes",
             "voted for n1",
-            "▸│ +RequestVote",
-            "▹.* RequestVote",
+            "●─+ RequestVote ─+▶│",
+            "●╌.*╌▷╎",
             NO_ALARMS,
         ],
         "resets them with heartbeats": ["( ▮.*){{2}}"],
