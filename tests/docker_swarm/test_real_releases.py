@@ -63,6 +63,8 @@ def test_a_deploy_reports_a_stall_and_waits_until_a_remedy_ends_it(tmp_path, rem
                 worker.start()
                 read_until(deploy, "update paused")  # Docker counts the lost task as failed
                 assert deploy.wait() == 1
+                # Docker may have begun the next slot, and ignores an unchanged spec until it has finished that.
+                wait_until(lambda: len(swarm.running_tasks("app_web")) == 3, "the last replacement")
                 project.run(*project.options, "service", "update", "app_web")
             else:
                 project.run(*project.options, "service", "update", "--force", "app_web")

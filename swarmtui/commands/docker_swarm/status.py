@@ -60,6 +60,9 @@ def _describe_updates(verdicts: Sequence[ServiceVerdict]) -> Iterator[str]:
         running = [generation for id, generation in generations.items() if id in running_ids]
         if progress := update_progress(verdict, running, verdict.convergence.wanted):
             yield f"{verdict.service.name}: {progress.summary}"
+        elif verdict.convergence.outdated:  # a write of the same spec erases the status of a running update
+            counts = f"{verdict.convergence.running}/{verdict.convergence.wanted}"
+            yield f"{verdict.service.name}: {counts} updated, but Docker reports no update in progress"
 
 
 def judge_swarm(

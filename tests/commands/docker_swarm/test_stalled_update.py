@@ -52,3 +52,10 @@ NEIGHBOURS = {
 def test_an_update_has_stalled_only_if_every_sign_is_there(shell, release, difference):
     NEIGHBOURS[difference](release)
     assert "stalled" not in shell("status").out.lower()
+
+
+def test_old_tasks_are_shown_after_a_repeated_deploy_has_erased_the_status(shell, release):
+    del release.service["UpdateStatus"]
+    assert "shop_web: 1/4 updated, but Docker reports no update in progress" in shell("status").out
+    replace_old_tasks(release)
+    assert "updated" not in shell("status").out
