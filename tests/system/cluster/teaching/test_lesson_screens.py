@@ -18,7 +18,8 @@ pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 ANSWER = r"The answer is (\d+)"
 LAST_MAJORITY = r"AT RISK.*2 of 3"
 REPAIR = ["◀─+.*●", "AppendEntries with another entry", "n1 discards its own: put colour = red"]
-IN_PRE_VOTE = r"△ pre-vote|△ n\d"  # a card or a row of the log; the messages may show an earlier pre-vote
+# A card or a row of the log; the messages may show an earlier pre-vote.
+IN_PRE_VOTE = r"△ pre-vote|△ n\d(?! starts)"
 NO_ALARMS = rf"(?s)\A(?!.*(NO QUORUM|no quorum|NO LEADER|LEADER\?|AT RISK|writes stopped|{IN_PRE_VOTE}))"
 
 
