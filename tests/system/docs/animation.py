@@ -42,10 +42,10 @@ async def play(console: Console) -> None:
     await asyncio.sleep(1.5)
     await console.pilot.press("i")
     assert console.app.view().story is not None, "the takeover has no replay"
+    await asyncio.sleep(1)
     while console.app.view().story is not None:
+        console.app.simulate_key("pagedown")  # the pilot would also wait until the process is idle
         await asyncio.sleep(STEP_S)
-        await console.pilot.press("pagedown")
-    await asyncio.sleep(1.5)
 
 
 async def until_moved(console: Console, node: str) -> None:
