@@ -40,7 +40,8 @@ class StatusLine(LineWidget):
         # The snapshot may be of another time than the story, or may not show its fault yet.
         if view.story is not None and (view.story.scene.conditions or not view.story.has_history):
             return [header_row(pen.line(), [], corner, width)]
-        if not self.shows_health and snapshot.connection is ConnectionState.LIVE:
+        is_ahead_of_counts = view.story is not None and view.story.scene.task is not None
+        if (is_ahead_of_counts or not self.shows_health) and snapshot.connection is ConnectionState.LIVE:
             clauses = [_leader_clause(snapshot)] if snapshot.leadership.name else []
             return [header_row(pen.line(), clauses, corner, width)]
         trouble = None if self.shows_raft else trouble_badge(view, width)

@@ -49,7 +49,7 @@ class StoryPane(LineWidget):
 
 
 def story_rows(frame: StoryFrame, snapshot: ClusterSnapshot, width: int, height: int) -> list[Line]:
-    caption = _caption(frame, width)
+    caption = _caption(frame, width, explains_brackets=height < ROOMY_HEIGHT)
     height -= len(caption)
     participants = frame.story.participants
     nodes = [node for node in snapshot.nodes if node.is_manager or node.name in participants]
@@ -164,7 +164,7 @@ def _transcript_lines(frame: StoryFrame, position: int) -> list[Line]:
     return lines
 
 
-def _caption(frame: StoryFrame, width: int) -> list[Line]:
+def _caption(frame: StoryFrame, width: int, *, explains_brackets: bool) -> list[Line]:
     steps = frame.story.steps
     height = max(len(_caption_text(step, width)) for step in steps) + FRAME_CELLS
     title = [(f" step {frame.position + 1} of {len(steps)} ", "title-focus")]
@@ -173,6 +173,8 @@ def _caption(frame: StoryFrame, width: int) -> list[Line]:
     if frame.step.is_timed and frame.step is not first:
         detail = [(f" {frame.step.moment - first.moment:.3f} s after step {steps.index(first) + 1} ", "quiet")]
     notes = legend(frame.step.exchanges)
+    if explains_brackets and frame.step.scene.entry is not None:
+        notes.append("( ) in its log  [ ] committed")
     if not frame.has_history:
         notes.insert(0, "older than the history: the nodes' states are not known")
     footer = [(f" {note} ", "quiet") for note in notes]

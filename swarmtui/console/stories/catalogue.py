@@ -16,7 +16,7 @@ from swarmtui.console.stories.own_changes import OwnChange
 from swarmtui.console.stories.reports import Reports
 from swarmtui.console.stories.story import EntryCopies, FollowedTask, Phase, Scene, Step, Story
 from swarmtui.console.stories.task_steps import SHUTDOWN, NewTask, follow_one, new_tasks, stop_step
-from swarmtui.console.stories.write_steps import APPEND_ENTRIES, write_steps
+from swarmtui.console.stories.write_steps import APPEND_ENTRIES, STORED, write_steps
 from swarmtui.explain.entries import truncations_in
 from swarmtui.explain.event_fields import is_replacement, new_availability
 from swarmtui.explain.explanation import join_names
@@ -110,6 +110,7 @@ def entry_story(index: int, reports: Reports, term: int = 0, own_write: str = ""
         steps = [step for step in steps if step.moment <= max(change.time, entry.committed_at)]
         steps = [attrs.evolve(step, moment=min(step.moment or change.time, change.time)) for step in steps]
     if new_availability(change) == Availability.DRAIN:
+        name += ", to move its tasks to other nodes"
         task, sequel = _after_drain(change, reports)
         steps = _with_drained_note(steps, reports.snapshot.facts.node_name(change.object))
     else:
@@ -248,14 +249,16 @@ def _first_commit(win: Event, reports: Reports) -> list[Step]:
         return []
     text = f"{win.node} committed the first entry of term {win.term}: writes work"
     committed = event_at(win.node, "committed", "leader", glyph="◆")
-    entry = entry_facts(leading.index, reports, win.term)
+    # The event has the index that the leader had applied by then, which can be a later one.
+    entry = entry_facts(reports.log.term_starts.get(win.term, 0), reports, win.term)
     if entry is None or entry.counted_term != win.term or len(entry.counted) < 2:
         return [Step(Phase.LEAD, text, leading.time, (committed,))]
     sent = messages(APPEND_ENTRIES, (Arrow(win.node, name) for name in entry.counted if name != win.node), "key")
+    stored = messages(STORED, (Arrow(arrow.target, win.node) for arrow in sent.arrows), "good")
     states = dict.fromkeys(entry.counted, EntryState.UNCOMMITTED) | {win.node: EntryState.COMMITTED}
     scene = Scene({win.node: ("", "")}, EntryCopies(entry.index, entry.term, "new leader", states))
-    why = f"{join_names(entry.counted)} had stored it, which is a majority."
-    return [Step(Phase.LEAD, text, leading.time, (sent, committed), why, scene)]
+    why = f"It is committed like any write. Only the majority that counted is drawn: {join_names(entry.counted)}."
+    return [Step(Phase.LEAD, text, leading.time, (sent, stored, committed), why, scene)]
 
 
 def _after_faults(faults: Sequence[Event], reports: Reports) -> Sequel:
@@ -302,7 +305,7 @@ def _detection(task: NewTask, since: float, reports: Reports) -> list[Step]:
         return []
     name = reports.snapshot.facts.node_name(node_id)
     text = f"the leader {change.node} concluded that the tasks on {name} are lost"
-    why = f"Every node must keep reporting to the leader, which noted: “{change.text}”."
+    why = f"Nodes also send heartbeats to the leader, which waits in case one is only slow: “{change.text}”."
     lost = event_at(change.node, f"{name}'s tasks lost", "bad", glyph="!")
     return [Step(Phase.DETECT, text, change.time, (lost,), why)]
 

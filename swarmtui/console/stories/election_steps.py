@@ -60,10 +60,12 @@ PROMPT_ANSWER_S = 1.0  # a later answer may be to a repeated request, or from a 
 AGE_MAX_S = 30.0  # an older fault or attempt is not counted as a cause of the election
 
 RULES: Mapping[str, str] = {
-    RaftRole.PRE_CANDIDATE: "This trial round is called a pre-vote. It changes nothing yet.",
-    EventName.PRE_VOTE_GRANTED: "A manager agrees if it hears no leader either, and the asker's log is not behind.",
+    RaftRole.PRE_CANDIDATE: "This trial round is called a pre-vote.",
+    EventName.PRE_VOTE_GRANTED: (
+        "They hear no leader either. The arrows are dashed because the asker does not report which answers it got."
+    ),
     RaftRole.CANDIDATE: "Each election has a new number, the term. The winner needs a majority of the managers.",
-    EventName.VOTE_GRANTED: "Each manager has one vote per term, for the first candidate whose log is not behind.",
+    EventName.VOTE_GRANTED: "Each manager has one vote per term, for the first to ask whose log is up to date.",
 }
 HALTING_FAULTS: Mapping[str, NodeCondition] = {
     FaultKind.KILL: NodeCondition.KILLED,
@@ -162,7 +164,8 @@ def _campaign_steps(campaign: Sequence[Event], win: Event, events: Sequence[Even
     position = next((position for position, step in enumerate(steps) if step.phase is Phase.PRE_VOTE), None)
     if redundant_askers and position is not None:
         text = f"{steps[position].text}; {join_names(redundant_askers)} asked too"
-        steps[position] = attrs.evolve(steps[position], text=text)
+        why = f"{steps[position].why} The other rounds led to no win."
+        steps[position] = attrs.evolve(steps[position], text=text, why=why)
     # An election with many split votes would take too long to watch.
     del steps[1 : 1 - STEPS_MAX]  # keep the first step and the last ones
     return steps
@@ -327,6 +330,8 @@ def _scene(events: Sequence[Event], win: Event) -> Scene:
     if votes := winning_votes(first):
         voters = dict.fromkeys(votes, (f"voted {first.node}", "good"))
         return Scene({**voters, first.node: (f"won {_votes_won(first)}", "strong")})
+    if new_role(first) == RaftRole.CANDIDATE:
+        return Scene({event.node: ("1 vote", "strong") for event in events})
     if not _is_answer(first):
         return Scene()
     note = "refused", "bad"

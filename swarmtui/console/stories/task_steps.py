@@ -15,6 +15,7 @@ from swarmtui.console.stories.reports import Reports
 from swarmtui.console.stories.story import FollowedTask, Phase, Scene, Step, TaskStage
 from swarmtui.explain.services import placement_counts
 from swarmtui.explain.tasks import tasks_in_slot, why_waiting
+from swarmtui.objects.constraints import node_attribute
 from swarmtui.objects.events import Event, EventKind
 from swarmtui.objects.events.data import RaftRole, RecordChange, Replacement, new_role, recorded_state, reported_state
 from swarmtui.objects.records import Task
@@ -102,13 +103,13 @@ def stop_step(task_id: str, name: str, reports: Reports) -> Step | None:
 def _creation(task: NewTask, other_count: int, reports: Reports) -> Step:
     created = task.created
     text = f"the leader {created.node} created the task {task.name}"
-    why = "The leader compares the tasks that a service should have with those that exist."
+    why = "A task is one running copy of a service's program."
     replacement = Replacement.from_event(task.replacement) if task.replacement else None
     if replacement is not None and replacement.node:
         source = reports.snapshot.facts.node_name(replacement.node)
         text = f"the leader {created.node} created a new task {task.name}, to replace the one on {source}"
-        why = "A task never moves: a new one takes its place."
-    why += f" A majority committed this too, as entry {created.index}."
+        why = "A task is one running copy of a program; to move it is to start a new one."
+    why += f" This was committed as entry {created.index}."
     if other_count:
         why += f" It also created {other_count} more."
     return Step(Phase.SCHEDULE, text, created.time, (event_at(created.node, f"new {task.name}", "strong"),), why)
@@ -149,10 +150,14 @@ def _why_chosen(record: Task | None, node: str, reports: Reports) -> str:
     if record is None or counts is None:
         return "The task counts on which it based that choice are no longer kept."
     service = record.service_name
-    groups = "".join(f"the {key.rpartition('.')[2]} and then " for key in spread_keys(record))
-    of_service, in_total = counts
-    rule = f"It spreads a service, so it takes {groups}the node with the fewest {service} tasks."
-    return f"{rule} {node} had {of_service} of {service}, and {in_total} in total."
+    chosen = facts.nodes.get(record.node_id)
+    groups = ""
+    for key in spread_keys(record):
+        value = node_attribute(chosen, key) if chosen else None
+        groups += f"the {key.rpartition('.')[2]} ({value or 'none'}), and in it "
+    of_service, _ = counts
+    rule = f"To spread {service}, it looks for the fewest {service} tasks when it picks {groups}the node"
+    return f"{rule}. {node} had {of_service or 'none'}."
 
 
 def _start(task: NewTask, started: Event, reports: Reports) -> Step:

@@ -99,7 +99,7 @@ class _Narrator:
         entry = self._entry
         self._mark([self._leader], EntryState.UNCOMMITTED, "appended")
         text = f"the leader {self._leader} appended entry {entry.index} to its log: {entry.text}"
-        why = "Every change starts as an entry in the leader's log. It has no effect yet, and could still be lost."
+        why = "The leader and its followers, the managers, each keep a log of changes. This one is not safe yet."
         self._add(Phase.APPEND, text, why, event_at(self._leader, entry.text, "strong"))
 
     def _send(self, receivers: Sequence[str]) -> None:
@@ -116,9 +116,7 @@ class _Narrator:
         text = f"{self._leader} sent the entry to its followers; {join_names(receivers)} stored it on disk"
         if not receivers:
             text = f"no follower is known to have got the entry from {self._leader}"
-        notes = (
-            [f"{join_names(unsure)} stored it too, but no report says if that was before the commit."] if unsure else []
-        )
+        notes = [f"Whether it had reached {join_names(unsure)} by then is not known."] if unsure else []
         for reason in dict.fromkeys(absent.values()):
             names = [name for name in absent if absent[name] == reason]
             notes.append(f"{join_names(names)} {'was' if len(names) == 1 else 'were'} {reason}.")

@@ -104,7 +104,7 @@ async def test_a_scale_and_a_drain_follow_one_task_until_it_runs(world: World):
             assert ("stop" in phases(story)) == (line == "drain n4")
             *_, created, chosen, _, running = (step for step in story.steps if step.phase != "stop")
             assert re.search(rf"entry \d+\.{count}$", created.why)
-            assert re.search(r"had \d of web", chosen.why)
+            assert re.search(r"fewest web tasks.* n\d had \d", chosen.why)
             assert running.text.endswith(console.reports.snapshot.task(story.task.new_id).node)
             assert banner_story(console.reports.snapshot.banner, console.reports) == story
         await console.run("service scale web=2")

@@ -113,6 +113,8 @@ def check_copies(story: Story, step: Step, tap: Wiretap) -> None:
                 message for (_, target), timed in tap.received.items() if target == name for _, message in timed
             )
             assert any(carries(message, entry.index, entry.term) for message in received), (name, step)
+    if step.phase is Phase.LEAD:
+        assert entry.index == min(index for _, index, term in tap.committed_at if term == entry.term), step
     if step.phase is Phase.REPAIR:
         assert not any(key[1:] == (entry.index, entry.term) for key in tap.committed_at), step
 

@@ -71,7 +71,7 @@ CLAIMS = {
             "won 2 of 3 votes",
             "voted for n1",
             "●─+ RequestVote ─+▶│",
-            "●╌.*╌▷╎",
+            "●╌+▷│ RequestVote",
             NO_ALARMS,
         ],
         "resets them with heartbeats": ["( ▮.*){{2}}"],
