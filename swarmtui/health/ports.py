@@ -36,23 +36,23 @@ def unbound_port_troubles(report: HostReport, services: Iterable[Service]) -> li
 
 def port_troubles(report: HostReport, service: Service) -> list[Trouble]:
     """Return all troubles of the service's ports. Of those that do not answer, only the first is reported."""
-    unanswered = [trouble for _, trouble in _unanswered_ports(report, service.name)]
+    unanswered = list(_unanswered_ports(report, service.name))
     return [*unbound_port_troubles(report, [service]), *_unforwarded_port_troubles(report, service), *unanswered[:1]]
 
 
 def troubled_port(report: HostReport, service_name: str) -> int:
     """Return the port of the service's tasks that `port_troubles` names, or 0."""
-    return next((port for port, _ in _unanswered_ports(report, service_name)), 0)
+    return next((trouble.port for trouble in _unanswered_ports(report, service_name)), 0)
 
 
-def _unanswered_ports(report: HostReport, name: str) -> Iterator[tuple[int, Trouble]]:
+def _unanswered_ports(report: HostReport, name: str) -> Iterator[Trouble]:
     for port in report.published:
         if port.service == name and port.listening and port.trouble:
-            trouble = Trouble(name, TroubleKind.NOT_ANSWERING, port_trouble_text(port), f"see: swarmtui logs {name}")
-            yield port.refusing_port, trouble
+            text = port_trouble_text(port)
+            yield Trouble(name, TroubleKind.NOT_ANSWERING, text, f"see: swarmtui logs {name}", port=port.refusing_port)
     for silent in report.silent_ports:
         if silent.service == name:
-            yield silent.port, silent_port_trouble(silent)
+            yield silent_port_trouble(silent)
 
 
 def _unforwarded_port_troubles(report: HostReport, service: Service) -> Iterator[Trouble]:
@@ -69,7 +69,8 @@ def silent_port_trouble(silent: SilentPort) -> Trouble:
     name = silent.service
     if silent.holder:
         text = f"port {silent.port} of {silent.task} is taken by {silent.holder}"
-        return Trouble(name, TroubleKind.UNREACHABLE, text, f"free it and restart {name}, or use another one")
+        advice = f"free it and restart {name}, or use another one"
+        return Trouble(name, TroubleKind.UNREACHABLE, text, advice, port=silent.port)
     text = f"nothing is listening on port {silent.port} of {silent.task}"
     if silent.is_assigned:
         text = f"nothing is listening on $PORT ({silent.port}) of {silent.task}: the program must listen there"
@@ -77,7 +78,7 @@ def silent_port_trouble(silent: SilentPort) -> Trouble:
         text = describe_unreachable_address(silent)
     elif silent.has_waiting_callers:
         text = f"callers wait on port {silent.port} of {silent.task}, as after a failed reload or at a breakpoint"
-    return Trouble(name, TroubleKind.NOT_ANSWERING, text, f"see: swarmtui logs {name}")
+    return Trouble(name, TroubleKind.NOT_ANSWERING, text, f"see: swarmtui logs {name}", port=silent.port)
 
 
 def describe_unreachable_address(silent: SilentPort) -> str:

@@ -58,6 +58,7 @@ class Trouble(Struct, frozen=True):
     detail: str
     see: str
     wording: Wording = Wording.WHOLE
+    port: int = 0  # the port of its tasks that does not answer, if that is the problem
 
     @property
     def text(self) -> str:

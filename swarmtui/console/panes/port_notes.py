@@ -18,8 +18,8 @@ def row_text(notes: Sequence[HealthNote]) -> str:
     return " · ".join(map(_fact, notes))
 
 
-def brief_text(note: HealthNote) -> str:
-    return f"no :{note.port}"
+def brief_text(port: int) -> str:
+    return f"no :{port}"
 
 
 def header_text(notes: Sequence[HealthNote], room: int) -> str:

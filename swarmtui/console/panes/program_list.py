@@ -43,7 +43,7 @@ def program_line(service: ServiceRow, snapshot: ClusterSnapshot, look: Span, pen
     if service.state is not ServiceState.RUNNING:
         pen.write_padded(state_text(service, snapshot), STATE_WIDTH, ink)
     elif notes := snapshot.notes_on(service):
-        pen.write_padded(brief_text(notes[0]), STATE_WIDTH, NOTE_INK)
+        pen.write_padded(brief_text(notes[0].port), STATE_WIDTH, NOTE_INK)
     elif marks := snapshot.traffic_summary(tasks):
         pen.write_padded(marks, STATE_WIDTH, "warn")
     else:
@@ -64,6 +64,8 @@ def uses_its_port(service: ServiceRow, snapshot: ClusterSnapshot) -> bool:
 def state_text(service: ServiceRow, snapshot: ClusterSnapshot) -> str:
     if service.update is not None and (service.trouble is None or service.update.state.is_paused):
         return service.update.fitting_summary(STATE_WIDTH)
+    if service.trouble is not None and service.trouble.port:
+        return brief_text(service.trouble.port)
     if service.trouble is not None:
         code = next((task.exit_code for task in snapshot.tasks_by_service[service.name]), None)
         return f"exit {code}" if code and not service.running else str(service.trouble.kind.value)

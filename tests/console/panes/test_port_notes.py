@@ -6,7 +6,7 @@ import pytest
 from swarmtui.console.model.observations import HostSeen
 from swarmtui.console.panes.port_notes import header_text
 from swarmtui.health.notes import HealthNote
-from swarmtui.wire.host_calls import PortNote
+from swarmtui.wire.host_calls import PortNote, SilentPort
 from tests.console.support.driver import press
 from tests.console.support.fake_cluster import ScriptedCluster
 from tests.console.support.recordings import loaded_replay, record
@@ -45,6 +45,19 @@ def test_a_note_leaves_the_header_to_a_problem(ui):
         assert header in await press(app, pilot)
         await pilot.resize_terminal(200, 24)
         assert "web: port 3000 closed" in (await press(app, pilot)).splitlines()[0]
+
+    ui(scene)
+
+
+@pytest.mark.slow
+def test_each_service_that_does_not_answer_shows_its_port(ui):
+    async def scene(app, cluster, pilot):
+        silent = (SilentPort("web", "web.1", 3000), SilentPort("ticker", "ticker.1", 4000))
+        app.state.drain_buffer()
+        cluster.emit(HostSeen(attrs.evolve(app.state.model.host, silent_ports=silent)))
+        screen = await press(app, pilot, "v")
+        assert "✗ web     no :3000" in screen
+        assert "✗ ticker  no :4000" in screen
 
     ui(scene)
 
