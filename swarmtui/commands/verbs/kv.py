@@ -45,7 +45,7 @@ def check_key(text: str) -> str:
 def parse_version(text: str) -> int:
     if not text.isdecimal() or len(text) > VERSION_DIGITS_MAX:
         raise ValueError(
-            f"invalid version {text!r}: expected the version shown by kv get, or 0 if the key must not exist"
+            f"invalid version {text!r}: expected the version shown by kv ls, or 0 if the key must not exist"
         )
     return int(text)
 
@@ -160,6 +160,9 @@ async def run_write(context: Context, arguments: Arguments) -> None:
             requests.enter_context(context.request_log.track("delete" if value is None else "write", key, value))
         version = await context.cluster.kv.write(changes, expected=expected)
     context.out.show(Document({"keys": list(changes), "version": version}, str(version)))
+    for key, text in texts.items():
+        if "=" in key and text is not None and "=" in text:  # as in `a=1 b=2`, which may also be meant as it is
+            context.out.show(Note(f"wrote the key {key!r}; a space, not =, separates a key from its value"))
 
 
 def _expected_versions(arguments: Arguments) -> dict[str, int]:
