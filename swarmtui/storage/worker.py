@@ -1,23 +1,19 @@
 """Runs a node's disk I/O on a dedicated thread, so that a slow fsync does not block the event loop.
 
-Jobs run one at a time, in submission order. Every write must wait for a job, so this module uses its own thread, which
-has less latency than trio's thread pool. A fast disk can even finish sooner than the event loop can sleep and wake, so
-an otherwise idle caller may block briefly for the result.
-
-The thread and the event loop wake each other through two pipes, with one byte for each job. Writing to a pipe releases
-Python's global interpreter lock. A `threading` lock or queue does not, so the other side would wake up only to go back
-to sleep until it is free.
+Jobs run one at a time, in submission order. Every write must wait for a job, so this module uses its own thread and
+wake-up pipe, which have less latency than trio's thread pool. A fast disk can even finish sooner than the event loop
+can sleep and wake, so an otherwise idle caller may block briefly for the result.
 """
 
 from __future__ import annotations
 
 import logging
 import os
-import select
 import threading
 from collections import deque
 from collections.abc import AsyncIterator, Callable
 from contextlib import AbstractAsyncContextManager, asynccontextmanager
+from queue import SimpleQueue
 from typing import Any, TypeVar
 
 import attrs
@@ -42,26 +38,64 @@ Done = Callable[[outcome.Outcome[Any]], None]
 """Called in the event loop with a job's result or exception."""
 
 
+class Rendezvous:
+    """Passes a job's result from the thread to the blocked event loop, unless the loop times out first.
+
+    Both sides try to pop a single token. Popping is atomic, so exactly one side wins.
+    """
+
+    __slots__ = ("_delivered", "_result", "_token")
+
+    def __init__(self) -> None:
+        self._token = [None]
+        self._delivered = threading.Lock()
+        self._delivered.acquire()
+        self._result: outcome.Outcome[Any] | None = None
+
+    def deliver(self, result: outcome.Outcome[Any]) -> bool:
+        """Deliver the result from the disk thread. Return False if the event loop has stopped waiting."""
+        self._result = result
+        if not self._try_claim_handoff():
+            return False
+        self._delivered.release()
+        return True
+
+    def wait(self, timeout_s: float) -> outcome.Outcome[Any] | None:
+        """Block until the result is delivered, or return None after the timeout."""
+        if self._delivered.acquire(timeout=timeout_s):
+            return self._result
+        if self._try_claim_handoff():
+            return None
+        self._delivered.acquire()  # the thread has taken the token and is about to release the lock
+        return self._result
+
+    def _try_claim_handoff(self) -> bool:
+        """Take the token. Return False if the other side already has it."""
+        try:
+            self._token.pop()
+        except IndexError:
+            return False
+        return True
+
+
 @attrs.define(eq=False)
 class DiskJob:
     work: Callable[..., Any]
     arguments: tuple[Any, ...]
     done: Done
+    rendezvous: Rendezvous | None = None  # set if the caller blocks for the result first
 
 
 class DiskWorker:
     """The disk thread and its queue of jobs. `open_disk_worker` creates one."""
 
     def __init__(self, name: str) -> None:
-        self._jobs: deque[DiskJob] = deque()
+        self._jobs: SimpleQueue[DiskJob | None] = SimpleQueue()  # None tells the thread to stop
         self._waiting = 0  # the number of unfinished jobs
         self._finished: deque[tuple[DiskJob, outcome.Outcome[Any]]] = deque()
-        self._jobs_read_fd, self._jobs_write_fd = os.pipe()
-        self._results_read_fd, self._results_write_fd = os.pipe()
-        os.set_blocking(self._results_read_fd, False)
-        self._results_poll = select.poll()
-        self._results_poll.register(self._results_read_fd, select.POLLIN)
-        self._is_stopped = False
+        # The thread writes to this pipe to wake the event loop.
+        self._wake_read_fd, self._wake_write_fd = os.pipe()
+        os.set_blocking(self._wake_read_fd, False)
         self._name = name
 
     async def _start_thread(self) -> None:
@@ -76,7 +110,7 @@ class DiskWorker:
             try:
                 await trio.sleep(THREAD_RETRY_S)
             except BaseException:
-                self._close_thread_ends()  # the thread never started
+                os.close(self._wake_write_fd)  # the thread never started, so close its end of the pipe here
                 raise
 
     @property
@@ -103,12 +137,7 @@ class DiskWorker:
 
     def begin(self, done: Done, work: Callable[..., Any], *arguments: Any) -> None:
         """Submit a job. The event loop calls `done`, which must not raise, with its outcome. Raises DiskOverloaded."""
-        if self._waiting >= JOBS_MAX:
-            raise DiskOverloaded(f"{self._waiting} jobs are waiting for the disk, the limit is {JOBS_MAX}")
-        self._waiting += 1
-        if not self._is_stopped:
-            self._jobs.append(DiskJob(work, arguments, done))
-            os.write(self._jobs_write_fd, b"!")  # never blocks, because a pipe holds more than JOBS_MAX bytes
+        self._submit(DiskJob(work, arguments, done))
 
     def attempt(
         self, done: Done, timeout_s: float, work: Callable[..., Any], *arguments: Any
@@ -117,48 +146,44 @@ class DiskWorker:
 
         Return the outcome if it arrives in time, in which case `done` is not called.
         """
-        self.begin(done, work, *arguments)
-        if self._waiting > 1 or self._is_stopped:
+        if self._waiting:
+            self.begin(done, work, *arguments)
             return None
-        if not self._results_poll.poll(timeout_s * 1000):
-            return None
-        os.read(self._results_read_fd, 1)
-        _, result = self._take_finished()
+        rendezvous = Rendezvous()
+        self._submit(DiskJob(work, arguments, done, rendezvous))
+        result = rendezvous.wait(timeout_s)
+        if result is not None:
+            self._waiting -= 1
         return result
 
-    def _take_finished(self) -> tuple[DiskJob, outcome.Outcome[Any]]:
-        self._waiting -= 1
-        return self._finished.popleft()
-
-    def _stop(self) -> None:
-        """Let the thread exit. Jobs that are submitted later never run."""
-        self._is_stopped = True
-        os.close(self._jobs_write_fd)
+    def _submit(self, job: DiskJob) -> None:
+        if self._waiting >= JOBS_MAX:
+            raise DiskOverloaded(f"{self._waiting} jobs are waiting for the disk, the limit is {JOBS_MAX}")
+        self._waiting += 1
+        self._jobs.put(job)
 
     def _run_jobs(self) -> None:
-        """Run jobs until stopped. The thread may outlive the event loop, so it closes its own ends of the pipes."""
+        """Run jobs until stopped. The thread may outlive the event loop, so it closes its own end of the pipe."""
         try:
-            while os.read(self._jobs_read_fd, 1):
-                job = self._jobs.popleft()
+            while (job := self._jobs.get()) is not None:
                 result = outcome.capture(job.work, *job.arguments)
-                self._finished.append((job, result))
-                os.write(self._results_write_fd, b"!")
+                if job.rendezvous is None or not job.rendezvous.deliver(result):
+                    self._finished.append((job, result))
+                    os.write(self._wake_write_fd, b"!")
         except BrokenPipeError:
             pass  # the event loop has stopped listening
         finally:
-            self._close_thread_ends()
-
-    def _close_thread_ends(self) -> None:
-        os.close(self._jobs_read_fd)
-        os.close(self._results_write_fd)
+            os.close(self._wake_write_fd)
 
     async def _collect_results(self, scope: trio.CancelScope) -> None:
-        """Run the callback of each finished job whose result `attempt` has not returned."""
-        with scope, open(self._results_read_fd, "rb", buffering=0) as pipe:  # noqa: ASYNC230 - the pipe does not block
+        """Run the callbacks of all finished jobs each time the thread writes to the pipe."""
+        with scope, open(self._wake_read_fd, "rb", buffering=0) as pipe:  # noqa: ASYNC230 - the pipe does not block
             while True:
                 await trio.lowlevel.wait_readable(pipe)
-                for _ in pipe.read(JOBS_MAX) or b"":
-                    job, result = self._take_finished()
+                pipe.read(JOBS_MAX)
+                while self._finished:
+                    job, result = self._finished.popleft()
+                    self._waiting -= 1
                     job.done(result)
 
 
@@ -176,5 +201,5 @@ async def open_disk_worker(name: str = "disk") -> AsyncIterator[DiskWorker]:
             await worker._start_thread()
             yield worker
         finally:
-            worker._stop()
+            worker._jobs.put(None)
             collecting.cancel()

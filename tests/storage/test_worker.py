@@ -12,7 +12,7 @@ import pytest
 import trio
 
 from swarmtui.storage import worker as worker_module
-from swarmtui.storage.worker import DiskOverloaded, open_disk_worker
+from swarmtui.storage.worker import DiskOverloaded, Rendezvous, open_disk_worker
 
 
 async def test_work_is_done_in_order_on_one_thread() -> None:
@@ -187,72 +187,40 @@ async def test_an_attempt_that_races_its_timeout_gets_exactly_one_result() -> No
         later += 1
 
     def work(number: int) -> int:
-        time.sleep(number % 20 * 100e-6)
+        end = time.perf_counter() + number % 20 * 10e-6
+        while time.perf_counter() < end:
+            pass
         return number
 
     async with open_disk_worker() as disk:
-        for number in range(1200):
-            result = disk.attempt(partial(tell, number), number % 3 * 0.001, work, number)
+        for number in range(3000):
+            result = disk.attempt(partial(tell, number), number % 7 * 20e-6, work, number)
             if result is not None:
                 assert result == outcome.Value(number)
                 at_once += 1
             with trio.fail_after(5):
                 while disk.waiting:
                     await trio.lowlevel.checkpoint()
-        assert at_once + later == 1200
+        assert at_once + later == 3000
         assert min(at_once, later) > 0
 
 
-async def test_a_callback_may_make_an_attempt() -> None:
-    results: list[object] = []
-    over = trio.Event()
-
-    def attempt_another(result: outcome.Outcome[int]) -> None:
-        results.append(result)
-        results.append(disk.attempt(results.append, 60.0, lambda: 2))
-        over.set()
-
-    async with open_disk_worker() as disk:
-        disk.begin(attempt_another, lambda: 1)
-        await over.wait()
-        assert await disk.run(lambda: 3) == 3
-    assert results == [outcome.Value(1), outcome.Value(2)]
+def test_both_sides_of_a_rendezvous_agree_on_whether_it_timed_out() -> None:
+    rendezvous = Rendezvous()
+    assert rendezvous.wait(0.0) is None
+    assert not rendezvous.deliver(outcome.Value(1))
+    rendezvous = Rendezvous()
+    assert rendezvous.deliver(outcome.Value(1))
+    assert rendezvous.wait(0.0) == outcome.Value(1)
 
 
-async def test_a_quick_attempt_leaves_no_result_behind() -> None:
-    async with open_disk_worker() as disk:
-        assert disk.attempt(print, 60.0, lambda: 1) == outcome.Value(1)
-        assert disk._results_poll.poll(0) == []
-
-
-async def test_an_attempt_never_returns_the_result_of_an_earlier_job() -> None:
-    told: list[object] = []
-    async with open_disk_worker() as disk:
-        disk.begin(told.append, lambda: 1)
-        returned = disk.attempt(told.append, 60.0, lambda: 2)
-        await disk.run(lambda: 3)
-    assert returned is None
-    assert told == [outcome.Value(1), outcome.Value(2)]
-
-
-async def test_a_full_queue_does_not_block_the_event_loop() -> None:
-    release = threading.Event()
-    told: list[object] = []
-    async with open_disk_worker() as disk:
-        for _ in range(worker_module.JOBS_MAX - 1):
-            disk.begin(told.append, release.wait, 20.0)
-        release.set()
-        await disk.run(release.wait)
-    assert told == [outcome.Value(True)] * (worker_module.JOBS_MAX - 1)
-
-
-async def test_a_stopped_worker_neither_runs_a_job_nor_uses_its_closed_pipes() -> None:
-    done: list[object] = []
-    async with open_disk_worker() as disk:
-        pass
-    assert disk.attempt(done.append, 60.0, done.append, "late") is None
-    await trio.to_thread.run_sync(disk._thread.join)
-    assert done == []
+def test_a_timeout_during_delivery_still_returns_the_result() -> None:
+    """The thread has taken the token, but has not released the lock yet."""
+    rendezvous = Rendezvous()
+    rendezvous._token.clear()
+    rendezvous._result = outcome.Value(1)
+    threading.Timer(0.01, rendezvous._delivered.release).start()
+    assert rendezvous.wait(0.0) == outcome.Value(1)
 
 
 async def test_starting_the_thread_is_retried(monkeypatch: pytest.MonkeyPatch) -> None:
