@@ -8,7 +8,7 @@ import pytest
 
 from swarmtui.client.errors import NoQuorum, Refused, Unknown
 from swarmtui.commands.framework.errors import CommandFailed, SomeFailed, WrongUsage
-from swarmtui.commands.framework.output import Document, Line, Note
+from swarmtui.commands.framework.output import Document, Line
 from swarmtui.interpreter.grammar import UsageProblem
 from swarmtui.objects.records import KeyValue
 
@@ -145,11 +145,3 @@ async def test_ls_quiet_fetches_no_values(run_command, cluster, monkeypatch):
 async def test_write_rejects_an_unclear_line(run_command, words, message):
     with pytest.raises((WrongUsage, UsageProblem), match=message):
         await run_command(f"kv write {words}")
-
-
-@pytest.mark.parametrize(("words", "warns"), [("a=1 b=2", True), ("a=1 2", False), ("a b=2", False)])
-async def test_write_warns_if_a_key_and_its_value_both_look_like_assignments(run_command, cluster, words, warns):
-    items = (await run_command(f"kv write {words}")).items
-    assert any(isinstance(item, Note) and "wrote the key" in item.text for item in items) == warns
-    key, value = words.split()
-    assert (await cluster.kv.get(key)).value == value.encode()

@@ -103,3 +103,11 @@ async def test_the_manuals_transfer_pays_once_after_an_unknown_outcome(world, mo
         assert await example["transfer"](cluster, "7", "accounts/alice", "accounts/bob", 60)
         assert not await example["transfer"](cluster, "8", "accounts/alice", "accounts/bob", 60)
     assert values(world) == {"accounts/alice": "40", "accounts/bob": "160", "receipts/7": "60"}
+
+
+@simulated
+async def test_the_command_warns_if_a_key_and_its_value_both_look_like_assignments(world):
+    await world.must("up -d --managers 1")
+    assert "wrote the key 'a=1'" in (await world.run("kv write a=1 b=2")).error
+    assert "wrote the key" not in (await world.run("kv write c=1 2 d e=3")).error
+    assert values(world) == {"a=1": "b=2", "c=1": "2", "d": "e=3"}
