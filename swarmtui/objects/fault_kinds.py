@@ -40,6 +40,7 @@ class FaultTraits(Struct, frozen=True, kw_only=True):
     word: str  # its status word
     glyph: str  # its symbol in the console
     ends_process: bool
+    halts_at_once: bool  # the process gets no time to tell the other nodes
     drops_all_messages: bool  # between the sides that it separates
     ended_by: str  # the command that ends only this fault; for a process, it takes the node's name
     ending: str  # what that does, if the console's question should say more than the command's name
@@ -76,6 +77,7 @@ FAULT_KINDS: Mapping[str, FaultTraits] = {
         word="KILLED",
         glyph="✗",
         ends_process=True,
+        halts_at_once=True,
         drops_all_messages=False,
         ended_by="start",
         ending="starts it again with its data",
@@ -85,6 +87,7 @@ FAULT_KINDS: Mapping[str, FaultTraits] = {
         word="PAUSED",
         glyph="‖",
         ends_process=False,
+        halts_at_once=True,
         drops_all_messages=False,
         ended_by="resume",
         ending="resumes it",
@@ -94,6 +97,7 @@ FAULT_KINDS: Mapping[str, FaultTraits] = {
         word="STOPPED",
         glyph="■",
         ends_process=True,
+        halts_at_once=False,
         drops_all_messages=False,
         ended_by="start",
         ending="starts it again with its data",
@@ -103,6 +107,7 @@ FAULT_KINDS: Mapping[str, FaultTraits] = {
         word="PARTITIONED",
         glyph="╳",
         ends_process=False,
+        halts_at_once=False,
         drops_all_messages=True,
         ended_by="undo",
         ending="heals the partition",
@@ -112,6 +117,7 @@ FAULT_KINDS: Mapping[str, FaultTraits] = {
         word="LINK CUT",
         glyph="╳",
         ends_process=False,
+        halts_at_once=False,
         drops_all_messages=True,
         ended_by="undo",
         ending="restores the link",
@@ -121,6 +127,7 @@ FAULT_KINDS: Mapping[str, FaultTraits] = {
         word="BAD LINK",
         glyph="~",
         ends_process=False,
+        halts_at_once=False,
         drops_all_messages=False,
         ended_by="undo",
         ending="",
@@ -130,6 +137,7 @@ FAULT_KINDS: Mapping[str, FaultTraits] = {
         word="SLOW MOTION",
         glyph="~",
         ends_process=False,
+        halts_at_once=False,
         drops_all_messages=False,
         ended_by="undo",
         ending="",
@@ -141,6 +149,7 @@ _OF_LATER_RELEASE = FaultTraits(
     word="1 FAULT",
     glyph="!",
     ends_process=False,
+    halts_at_once=False,
     drops_all_messages=False,
     ended_by="undo",
     ending="",

@@ -49,7 +49,7 @@ from swarmtui.objects.events.data import (
     new_role,
     reason_code,
 )
-from swarmtui.objects.fault_kinds import FaultKind
+from swarmtui.objects.fault_kinds import traits_of
 
 STEPS_MAX = 8  # split votes can repeat any number of times
 LATER_FAULTS_MAX = 3
@@ -66,10 +66,6 @@ RULES: Mapping[str, str] = {
     ),
     RaftRole.CANDIDATE: "Each election has a new number, the term. The winner needs a majority of the managers.",
     EventName.VOTE_GRANTED: "Each manager has one vote per term, for the first to ask whose log is up to date.",
-}
-HALTING_FAULTS: Mapping[str, NodeCondition] = {
-    FaultKind.KILL: NodeCondition.KILLED,
-    FaultKind.PAUSE: NodeCondition.PAUSED,
 }
 
 TimedExchanges = Mapping[int, Sequence[tuple[float, Exchange]]]  # by the term that is contested
@@ -140,8 +136,9 @@ def fault_step(faults: Sequence[Event], moment: float) -> Step:
         nodes = tuple(fault.nodes) if fault is not None else (event.node,)
         glyph, ink = ("✓", "good") if fault is not None and fault.action == FaultAction.END else ("✗", "bad")
         marks.append(Exchange(event.text, ink=ink, nodes=nodes if len(nodes) == 1 else (), glyph=glyph))
-        if fault is not None and fault.action == FaultAction.BEGIN and fault.kind in HALTING_FAULTS:
-            conditions |= dict.fromkeys(nodes, HALTING_FAULTS[fault.kind])
+        if fault is not None and fault.action == FaultAction.BEGIN and traits_of(fault.kind).halts_at_once:
+            condition = NodeCondition.KILLED if traits_of(fault.kind).ends_process else NodeCondition.PAUSED
+            conditions |= dict.fromkeys(nodes, condition)
     why = "Nobody tells the other nodes. They have to find out." if conditions else ""
     return Step(Phase.FAULT, text, moment, tuple(marks), why, Scene(conditions=conditions))
 
