@@ -1,10 +1,11 @@
-"""`up` after all processes of a cluster or a node were killed. `tests/system/sequences` has many more moments."""
+"""Waits after all processes of a cluster or a node were killed. `tests/system/sequences` has many more moments."""
 
 from __future__ import annotations
 
 import pytest
 import trio
 
+from swarmtui.client.cluster import connect_to
 from tests.system.virtual.projects import compose, running
 from tests.system.virtual.world import World, simulated
 
@@ -55,3 +56,19 @@ async def test_a_task_that_waited_at_the_cut_does_not_start_before_the_file_is_a
     compose(world, db=database, web={"depends_on": {"db": {"condition": "service_healthy"}}})
     await world.must("up -d")
     assert [task.service for task in world.tasks if task.argv != ["true"]] == ["db", "web"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("fault", ["kill", "pause"])
+@simulated
+async def test_wait_healthy_does_not_count_a_task_that_died_with_a_node_that_is_back(world: World, fault: str):
+    await world.must("up -d --managers 1 --workers 1")
+    await world.must("service create --name web --constraint node.role==worker -- sleep infinity")
+    async with connect_to(world.cluster_directory) as cluster:
+        await world.must("partition n2 --for 1s")  # delays the node's report on its tasks
+        await world.must("pause --yes n1")  # the leader does not see that the node is gone
+        await cluster.host.power("n2", fault)
+        await cluster.host.power("n2", "start" if fault == "kill" else "resume")
+        await cluster.host.power("n1", "resume")
+        await cluster.services.wait_healthy("web")
+        assert len(world.running("web")) == 1
