@@ -345,9 +345,10 @@ async def _report_remaining_tasks(context: Context) -> None:
 ONE_WAY = flag("--one-way", "From A to B only")
 ENDS_HELP = (
     "Name either nodes, or services and tasks (web, web.2). A node's name or role (leader, follower, worker) always "
-    "means the node; write service/NAME for a service of that name. Tasks are affected when they connect through "
-    f"published ports, and a warning names the direct connections that are not. {OUTSIDE} stands for the callers "
-    "outside the cluster, such as a test or a browser, which are otherwise not affected."
+    "means the node; write service/NAME for a service of that name. Connections through published ports are affected. "
+    "Between containers, cuts and delays also apply on every other port. A warning names the direct connections that "
+    f"are not affected. {OUTSIDE} stands for the callers outside the cluster, such as a test or a browser, which are "
+    "otherwise not affected."
 )
 ENDS_OF_LINK = (
     positional("source", completes=Completes.TARGET, metavar="A"),

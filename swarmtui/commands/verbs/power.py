@@ -66,6 +66,10 @@ from swarmtui.wire.host_calls import PowerAction
 VIEW_TIMEOUT_S = 1.0  # timeout for checking whether a node name is also a service name
 _START_ACTIONS = ("start", "restart")
 
+TARGET_HELP = (
+    "TARGET is a node, a task (web.2), a service, an ID prefix, or one of leader, follower and worker. "
+    "If a node and a service have the same name, use node/NAME or service/NAME."
+)
 TARGETS = positional("targets", repeated=True, completes=Completes.TARGET, metavar="TARGET")
 _ANY_TARGETS = replace(TARGETS, required=False)
 _PARAMETERS_WITH_OPTIONAL_TARGETS: Mapping[str, tuple[Parameter, ...]] = {
@@ -249,10 +253,7 @@ def _power_command(action: PowerAction, summary: str, risk: Risk, undo: str, *, 
     """Define the command for one action. `takes_for` gives it the option --for."""
     effects = {"pause": pause_effect, "restart": restart_effect, "stop": stop_effect, "start": None, "resume": None}
     effect = effects.get(action, power_off_effect)
-    detail = (
-        "TARGET is a node, a task (web.2), a service, an ID prefix, or one of leader, follower and worker. "
-        "If a node and a service have the same name, use node/NAME or service/NAME."
-    )
+    detail = TARGET_HELP
     if action in ("stop", *_START_ACTIONS):
         detail += " Default: all services."
     parameters: list[Parameter] = []

@@ -11,6 +11,8 @@ from pathlib import Path
 from swarmtui.commands import index
 from swarmtui.commands.framework.command import Command, Parameter
 from swarmtui.commands.registry import GROUPS, REGISTRY
+from swarmtui.commands.verbs.faults import ENDS_HELP
+from swarmtui.commands.verbs.power import TARGET_HELP
 from swarmtui.interpreter.help_text import PROGRAM, SECTIONS, usage
 
 PAGE = Path(__file__).parents[3] / "docs/reference/commands.md"
@@ -39,15 +41,26 @@ you decline, nothing changes and
 the exit code is 1. `-y` skips the question. Scripts are never asked, but must pass `--yes` to `swarm init \
 --force-new-cluster`.
 
-A target is a node (`n1`), a task (`web.2`), a service (`web`), an ID prefix, or one of `leader`, `follower` and \
-`worker`. A service with one of these
-three names takes precedence.
-
 Two terms have two meanings each:
 
 - `up --watch` watches source files, like the `watch` command. `console --watch` is an alias for `console --read-only`.
 - A *Compose profile* (`--profile`) enables optional services. A *timing profile* (`up --timing`) sets the cluster's \
 heartbeats and timeouts.
+"""
+# The help of several commands has these texts. The page has each once, and links to it.
+SHARED_HELP = {
+    TARGET_HELP: "See [Targets](#targets).",
+    ENDS_HELP: "See [Targets of network faults](#targets-of-network-faults).",
+}
+TARGETS = f"""## Targets
+
+{TARGET_HELP}
+A service that is named `leader`, `follower` or `worker` takes precedence over that role, except in a network fault.
+
+### Targets of network faults
+
+{ENDS_HELP}
+[Network faults](network-faults.md) has the exact rules.
 """
 
 
@@ -59,6 +72,7 @@ def _lines() -> Iterator[str]:
     yield "\n| Purpose | Commands |\n|---|---|\n"
     for title, words in SECTIONS.items():
         yield f"| [{title}](#{title.lower().replace(' ', '-')}) | {', '.join(f'`{word}`' for word in words)} |\n"
+    yield TARGETS
     shown_rows: dict[str, list[Row]] = {}  # by command
     for title, words in SECTIONS.items():
         yield f"## {title}\n"
@@ -84,7 +98,7 @@ def _rows(command: Command, shown_rows: Mapping[str, Sequence[Row]]) -> list[Row
 def _described(command: Command, rows: Sequence[Row]) -> Iterator[str]:
     yield f"### {command.words}\n"
     yield f"\n`{usage(command)}`\n\n{_sentence(command.summary)}"
-    yield f" {' '.join(command.detail.split())}\n" if command.detail else "\n"
+    yield f" {_detail(command)}\n" if command.detail else "\n"
     if rows:
         yield "\n| | |\n|---|---|\n"
         yield from (f"| {_cell(words)} | {_cell(text)} |\n" for words, text in rows)
@@ -92,6 +106,13 @@ def _described(command: Command, rows: Sequence[Row]) -> Iterator[str]:
         yield f"\nUndo: `{command.undo}`\n"
     if command.examples:
         yield "\n```sh\n" + "".join(f"{PROGRAM} {example}\n" for example in command.examples) + "```\n"
+
+
+def _detail(command: Command) -> str:
+    text = " ".join(command.detail.split())
+    for shared, link in SHARED_HELP.items():
+        text = text.replace(shared, link)
+    return text
 
 
 def _words(parameter: Parameter) -> str:
