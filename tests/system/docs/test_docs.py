@@ -5,6 +5,7 @@ from __future__ import annotations
 import ast
 import re
 from pathlib import Path
+from string import Template
 
 import pytest
 
@@ -29,6 +30,22 @@ KEYS = {
     ("services.md", "Keys"): set(compose_keys.SERVICE_KEYS) - set(CONTAINER_KEYS),
     ("services.md", "`deploy`"): compose_keys.DEPLOY_KEYS,
 }
+FILE_AROUND_A_SETTING = """
+x-rule: &rule {path: src, action: sync+exec, target: /src, exec: {command: reload}}
+services:
+  db: {image: db}
+  web:
+    $program
+    $setting
+secrets: {db_password: {environment: TOKEN}}
+configs: {site: {content: text}}
+"""
+
+
+def section_of(file: str, heading: str) -> str:
+    sections = re.split(r"^## ", (ROOT / "docs/reference" / file).read_text(), flags=re.MULTILINE)
+    (section,) = [text for text in sections if text.startswith(f"{heading}\n")]
+    return section
 
 
 def test_the_commands_page_is_up_to_date() -> None:
@@ -48,8 +65,7 @@ def test_the_generated_tables_are_up_to_date() -> None:
 
 @pytest.mark.parametrize(("file", "heading"), KEYS)
 def test_the_manual_lists_exactly_the_cluster_file_keys(file: str, heading: str) -> None:
-    sections = re.split(r"^## ", (ROOT / "docs/reference" / file).read_text(), flags=re.MULTILINE)
-    (section,) = [text for text in sections if text.startswith(f"{heading}\n")]
+    section = section_of(file, heading)
     assert set(re.findall(r"^\| `(\w+)` \|", section, flags=re.MULTILINE)) == set(KEYS[file, heading])
 
 
@@ -100,6 +116,35 @@ def test_every_compose_file_and_procfile_of_the_manual_is_valid() -> None:
         file = parse_project([FileText(name, example)], environment={}, name="manual")
         assert "web" in file.services
         assert file.notes == ()
+
+
+def test_the_files_on_the_page_of_service_keys_load_without_a_warning() -> None:
+    examples = re.findall(r"```yaml\n(.*?)```", (ROOT / "docs/reference/services.md").read_text(), flags=re.DOTALL)
+    assert examples
+    for example in examples:
+        file = parse_project([FileText("compose.yaml", example)], environment={}, name="manual")
+        assert file.services
+        assert file.notes == ()
+
+
+@pytest.mark.parametrize(
+    ("heading", "template"),
+    [
+        ("Keys", "$key: $value"),
+        ("`deploy`", "deploy: {$key: $value}"),
+        ("Watching files", "develop: {watch: [{<<: *rule, $key: $value}]}"),
+    ],
+)
+def test_the_values_in_the_tables_of_service_keys_load_as_yaml(heading: str, template: str) -> None:
+    rows = re.findall(r"^\| `(\w+)`(.*)", section_of("services.md", heading), flags=re.MULTILINE)
+    examples = [(key, value) for key, cells in rows for value in re.findall(r" `([\[{].*?)`", cells)]
+    assert examples
+    for key, value in examples:
+        program = "command: serve" if ":auto" in value else "image: web"
+        setting = Template(template).substitute(key=key, value=value)
+        text = Template(FILE_AROUND_A_SETTING).substitute(program=program, setting=setting)
+        file = parse_project([FileText("compose.yaml", text)], environment={"TOKEN": "1"}, name="manual")
+        assert file.notes == (), setting
 
 
 @pytest.mark.parametrize("path", PAGES, ids=lambda path: path.name)
