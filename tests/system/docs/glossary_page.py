@@ -21,6 +21,14 @@ MANUAL_WORDS = {
     "job": "a service whose tasks are meant to finish",
     "spec": "a service's settings; each change makes a new version of the service",
     "healthy": "a task that passes its health check; a cluster with [no known problem](health.md)",
+    "ready task": "one that has passed its health check or, without a check, has run for a second; "
+    "[commands wait for this](health.md#what-each-command-waits-for)",
+    "ready node": "one whose heartbeats reach the leader; `node ls` shows it as `Ready`",
+    "`Ready` in `ps`": "Docker's name for [the state](scheduling.md#task-states) of a task that is prepared, "
+    "but has not started yet",
+    "server": "a service that is [expected to listen](health.md#the-rules) on a port",
+    "problem": "something that keeps the cluster from being healthy; each has a [status word](health.md#status-words)",
+    "note": "a report of a [closed or unreachable port](health.md#ports-that-do-not-answer) that may be harmless",
     "fault": "a failure that you cause on purpose, such as a kill or a partition",
     "host process": "the parent of the nodes, which forwards ports and injects faults",
     "published port": "a port of this machine that leads to a service",
