@@ -29,26 +29,47 @@ async def show(context: Context, arguments: Arguments) -> None:
     try:
         snapshot = await context.swarm.snapshot()
     except NoSwarmLeader as error:
-        unlocking = "; ".join(map(str, context.swarm.lock_errors))
-        next_step = unlocking or "wait for the election, or start the managers that are down"
-        problem = leaderless_swarm_problem(str(error), next_step)
-        values = status_json(swarm_status(context.swarm, Quorum(0, 0, 0, held=False, known=False)), [problem])
-        values["quorum"] |= dict.fromkeys(("voters", "needed", "reachable"))
-        note = "Docker lists no nodes or services until a leader is elected"
-        lines = [f"{context.swarm.context}: {problem.word}", str(error), note]
-        if hosts := sorted(context.swarm.info.manager_hosts.values(), key=natural_sort_key):
-            lines.append(f"the managers that {context.swarm.context} knows: {', '.join(hosts)}")
-        recovery = f"docker --context {context.swarm.context} swarm init --force-new-cluster"
-        text = "\n".join([*lines, problem.next_step, f"only if the managers are gone for good, use: {recovery}"])
+        document = _status_without_leader(context.swarm, error)
     else:
-        verdicts = judge_services(snapshot.services, snapshot.tasks, snapshot.nodes)
-        status, problems = judge_swarm(context.swarm, snapshot, verdicts)
-        problems = [
-            replace(problem, next_step=add_docker_flags(problem.next_step, context.swarm.name)) for problem in problems
-        ]
-        values = status_json(status, problems)
-        text = format_status(status, problems, waiting=list(_describe_updates(verdicts)), is_local=False)
-    context.out.show(Document({**values, "term": None}, text))
+        document = _status_with_leader(context.swarm, snapshot)
+    context.out.show(document)
+
+
+def _status_with_leader(swarm: DockerSwarm, snapshot: Snapshot) -> Document:
+    verdicts = judge_services(snapshot.services, snapshot.tasks, snapshot.nodes)
+    status, problems = judge_swarm(swarm, snapshot, verdicts)
+    problems = [replace(problem, next_step=add_docker_flags(problem.next_step, swarm.name)) for problem in problems]
+    updates = list(_describe_updates(verdicts))
+    text = format_status(status, problems, waiting=updates, is_local=False)
+    values = status_json(status, problems)
+    values["term"] = None
+    return Document(values, text)
+
+
+def _status_without_leader(swarm: DockerSwarm, error: NoSwarmLeader) -> Document:
+    if swarm.lock_errors:
+        next_step = "; ".join(map(str, swarm.lock_errors))
+    else:
+        next_step = "wait for the election, or start the managers that are down"
+    problem = leaderless_swarm_problem(str(error), next_step)
+    unknown_quorum = Quorum(0, 0, 0, held=False, known=False)
+    values = status_json(swarm_status(swarm, unknown_quorum), [problem])
+    values["term"] = None
+    values["quorum"].update(voters=None, needed=None, reachable=None)
+    text = "\n".join(_describe_missing_leader(swarm, error, problem))
+    return Document(values, text)
+
+
+def _describe_missing_leader(swarm: DockerSwarm, error: NoSwarmLeader, problem: Problem) -> Iterator[str]:
+    yield f"{swarm.context}: {problem.word}"
+    yield str(error)
+    yield "Docker lists no nodes or services until a leader is elected"
+    hosts = sorted(swarm.info.manager_hosts.values(), key=natural_sort_key)
+    if hosts:
+        yield f"the managers that {swarm.context} knows: {', '.join(hosts)}"
+    yield problem.next_step
+    recovery = f"docker --context {swarm.context} swarm init --force-new-cluster"
+    yield f"only if the managers are gone for good, use: {recovery}"
 
 
 def _describe_updates(verdicts: Sequence[ServiceVerdict]) -> Iterator[str]:
