@@ -7,6 +7,7 @@ From the public interface down:
 
     connection        `connect`; outside trio, asyncio_bridge or blocking_bridge passes calls to a trio_thread
     temporary         `start`, which runs a project on a temporary cluster and connects to it
+    start_protocol    its messages to and from the process that owns that cluster
     allowed_uses      collects the shared databases and ports that this cluster was allowed to use, and did
     discovery         finds the cluster's directory
     cluster           `Cluster`, whose methods are in kv, services, nodes, tasks, secrets, events and backup

@@ -46,12 +46,21 @@ if TYPE_CHECKING:
 
 @asynccontextmanager
 async def connect_to(
-    path: Path, role: str = "", *, prefers_socket: bool = False, warns: bool = False, is_temporary: bool = False
+    path: Path,
+    role: str = "",
+    *,
+    prefers_socket: bool = False,
+    warns: bool = False,
+    is_temporary: bool = False,
+    has_raised: Callable[[], bool] = lambda: False,
 ) -> AsyncIterator[Cluster]:
     """Connect to the cluster in a known `.swarmtui/` directory. For `prefers_socket`, see `wire.admin_socket`.
 
     `warns` turns on FaultMissedWarning. `is_temporary` says that the cluster is removed after the block. Its active
     faults then count as ended when the block exits, so that one which has affected nothing causes a warning too.
+
+    There is no warning at the exit if the block raised, because a filter could make it replace that exception.
+    A caller that does not pass the exception through this context manager reports it with `has_raised`.
     """
     manifest = read_manifest(path)
     role = role or _default_role(path)
@@ -68,7 +77,8 @@ async def connect_to(
             cluster.host._injected.warns = warns
             try:
                 yield cluster
-                await cluster.host._injected.warn_of_misses(scan=True, as_if_ended=is_temporary)
+                if not has_raised():
+                    await cluster.host._injected.warn_of_misses(scan=True, as_if_ended=is_temporary)
             finally:
                 await cluster._close()
     except BaseException as error:

@@ -1,9 +1,7 @@
 """`start`: runs a project on a temporary cluster and connects to it.
 
 A separate process, `swarmtui.commands.temporary`, creates and owns the cluster, so that it is removed even if the
-caller is killed. That process gets a `StartRequest` as its argument and prints a `StartReply` as one line of JSON,
-after one for each warning. When its standard input has a byte or is closed, or the caller exits, it removes the cluster
-and exits. If the removal fails, it prints another reply.
+caller is killed. `start_protocol` defines what the two say to each other.
 """
 
 from __future__ import annotations
@@ -26,9 +24,10 @@ from swarmtui.client.arguments import as_names, as_text, wrong_type
 from swarmtui.client.cluster import Cluster, connect_to
 from swarmtui.client.connection import Connection
 from swarmtui.client.errors import ClientError, OldPortWarning, StartFailed
+from swarmtui.client.start_protocol import OwnerFailed, Started, StartReply, StartRequest, StartWarning, decode_reply
 from swarmtui.datadir.markers.shell_variables import NAMES as PROGRAM_VARIABLES
 from swarmtui.datadir.old_port_uses import OldPortReader
-from swarmtui.objects.codec import decode_json, encode_json
+from swarmtui.objects.codec import encode_json
 from swarmtui.objects.templates import VOLUME_VARIABLE_PREFIX
 from swarmtui.program import command
 
@@ -36,53 +35,6 @@ if TYPE_CHECKING:
     from swarmtui.client.blocking import BlockingCluster
 
 OWNER_MODULE = "swarmtui.commands.temporary"
-
-
-@attrs.frozen(kw_only=True)
-class StartRequest:
-    """The arguments of `start`, as the owner process receives them."""
-
-    files: tuple[str, ...] = ()
-    services: tuple[str, ...] = ()
-    profiles: tuple[str, ...] = ()
-    managers: int | None = None
-    workers: int | None = None
-    free_ports: bool = True  # whether to replace the published ports with ones that are free
-    allow_volumes: tuple[str, ...] = ()
-    accept_ports: tuple[int, ...] = ()
-    strict: bool = False
-    timeout_s: float | None = None
-    build: bool = False
-    is_for_fixture: bool = False  # whether advice should name pytest's settings instead of the arguments of `start`
-    # The fixed ports of the caller's other temporary clusters, as in nested `with` blocks. Those clusters cannot end
-    # while the caller waits for this one, so it is useless to wait for their ports.
-    held_ports: tuple[int, ...] = ()
-
-
-@attrs.frozen
-class StartWarning:
-    """A warning from the owner process, which the caller issues as a Python warning."""
-
-    text: str
-    port: int = 0  # the first port that it is about, if any
-    served_ports: tuple[int, ...] = ()  # the replaced ports at which another program serves the tasks
-    is_allowed_use: bool = False  # it is about data that the user has allowed, and is issued only at the end
-
-    def as_warning(self) -> Warning:
-        return OldPortWarning(self.text, self.port) if self.port else UserWarning(self.text)
-
-
-@attrs.frozen(kw_only=True)
-class StartReply:
-    """The `.swarmtui/` of the healthy cluster, an error, or a warning that precedes one of these."""
-
-    directory: str = ""
-    error: str = ""
-    warning: StartWarning | None = None
-    fixed_ports: tuple[int, ...] = ()  # the ports that the cluster holds because they cannot be replaced
-    replaced_ports: tuple[int, ...] = ()  # the project's ports, in place of which the cluster has others
-    notes: tuple[str, ...] = ()  # what `up` would have printed to standard error
-    cautions: tuple[str, ...] = ()  # shown even if the test passes
 
 
 def start(
@@ -238,12 +190,35 @@ class TemporaryConnection(Connection):
 
     @asynccontextmanager
     async def _run_cluster(self, extra_variables: Mapping[str, str]) -> AsyncIterator[Cluster]:
+        owner = await self._start_owner(extra_variables)
+        try:
+            started = await self._wait_until_started(owner)
+            self._record_start(started)
+            directory = Path(started.directory)
+            async with connect_to(directory, warns=True, is_temporary=True, has_raised=self._has_raised) as cluster:
+                try:
+                    yield cluster
+                finally:
+                    self.allowed_uses.check_ports()
+                    await self._explain_failure(cluster)
+            if not self._has_raised():
+                self._warn_of_old_ports()
+        finally:
+            _callers_by_connection.pop(self, None)
+            with trio.CancelScope(shield=True):
+                failure = await _remove_cluster(owner)
+            self.report_allowed_uses(self.allowed_uses.lines)
+        if failure is not None:  # not reached if the block raised, so that its exception takes precedence
+            problem = "the temporary cluster was not removed, and the next start will try again"
+            raise ClientError(f"{problem}: {failure.error}")
+
+    async def _start_owner(self, extra_variables: Mapping[str, str]) -> trio.Process:
         held_ports: list[int] = []
         for connection, caller in _callers_by_connection.copy().items():
             if self._caller.blocks(caller):
                 held_ports += connection.fixed_ports
         request = attrs.evolve(self.request, held_ports=tuple(held_ports))
-        owner = await trio.lowlevel.open_process(
+        return await trio.lowlevel.open_process(
             command(OWNER_MODULE, encode_json(request)),
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
@@ -251,41 +226,47 @@ class TemporaryConnection(Connection):
             env={**without_volume_paths(self.inherited, self.directory), **extra_variables},
             start_new_session=True,  # Ctrl-C and a closed terminal must not interrupt the owner
         )
-        try:
-            while (reply := await _read_reply(owner)).warning is not None:
-                if reply.warning.is_allowed_use:
-                    self.allowed_uses.lines.add(reply.warning.text)
-                else:
-                    self.warn(reply.warning)
-            if reply.error:
-                raise StartFailed(reply.error)
-            for text in reply.cautions:
-                warn_without_failing(UserWarning(text))
-            self.fixed_ports = reply.fixed_ports
-            _callers_by_connection[self] = self._caller
-            self.notes = reply.notes
-            self.port_uses = OldPortReader(Path(reply.directory))
-            self.allowed_uses.watch_ports(Path(reply.directory), set(reply.replaced_ports) & set(request.accept_ports))
-            async with connect_to(Path(reply.directory), warns=True, is_temporary=True) as cluster:
-                try:
-                    yield cluster
-                finally:
-                    self.allowed_uses.check_ports()
-                    cluster.host._injected.warns = self._error is None  # a filter can make a warning replace the error
-                    if self._error is not None and _is_failure(self._error):
-                        notes = [f"note: {note}" for note in (*self.notes, *self.port_uses.take())]
-                        await _add_note(cluster, self._error, notes)
-            if self._error is None:
-                for use in self.port_uses.take():
-                    if use.port not in request.accept_ports:
-                        warnings.warn(OldPortWarning(str(use), use.port), stacklevel=1)
-        finally:
-            _callers_by_connection.pop(self, None)
-            with trio.CancelScope(shield=True):
-                error = await _remove_cluster(owner)
-            self.report_allowed_uses(self.allowed_uses.lines)
-        if error:  # not reached if the block raised, so that its exception takes precedence
-            raise ClientError(f"the temporary cluster was not removed, and the next start will try again: {error}")
+
+    async def _wait_until_started(self, owner: trio.Process) -> Started:
+        """Pass on the owner's warnings until the cluster is healthy. Raises StartFailed."""
+        while True:
+            reply = await _read_reply(owner)
+            match reply:
+                case StartWarning(is_allowed_use=True):
+                    self.allowed_uses.lines.add(reply.text)
+                case StartWarning():
+                    self.warn(reply)
+                case OwnerFailed():
+                    raise StartFailed(reply.error)
+                case Started():
+                    for text in reply.cautions:
+                        warn_without_failing(UserWarning(text))
+                    return reply
+
+    def _record_start(self, started: Started) -> None:
+        """Keep what the owner has reported, and begin to watch for uses of the replaced ports."""
+        self.fixed_ports = started.fixed_ports
+        self.notes = started.notes
+        _callers_by_connection[self] = self._caller
+        directory = Path(started.directory)
+        self.port_uses = OldPortReader(directory)
+        accepted_ports = set(started.replaced_ports) & set(self.request.accept_ports)
+        self.allowed_uses.watch_ports(directory, accepted_ports)
+
+    def _has_raised(self) -> bool:
+        """Whether an exception is leaving the caller's block."""
+        return self._error is not None
+
+    async def _explain_failure(self, cluster: Cluster) -> None:
+        """If the block has failed, add the notes and the services' last output to its exception."""
+        if self._error is not None and _is_failure(self._error):
+            notes = [f"note: {note}" for note in (*self.notes, *self.port_uses.take())]
+            await _add_note(cluster, self._error, notes)
+
+    def _warn_of_old_ports(self) -> None:
+        for use in self.port_uses.take():
+            if use.port not in self.request.accept_ports:
+                warnings.warn(OldPortWarning(str(use), use.port), stacklevel=1)
 
 
 def _is_failure(error: BaseException) -> bool:
@@ -312,20 +293,20 @@ async def _read_reply(owner: trio.Process) -> StartReply:
         data = await owner.stdout.receive_some(1)  # one byte, because the next reply may follow at once
         if not data:
             exit_code = await owner.wait()
-            return StartReply(error=f"{OWNER_MODULE} exited with code {exit_code}")
+            return OwnerFailed(f"{OWNER_MODULE} exited with code {exit_code}")
         line += data
-    return decode_json(line, StartReply)
+    return decode_reply(line)
 
 
-async def _remove_cluster(owner: trio.Process) -> str:
-    """Tell the owner process to remove the cluster, wait until it has, and return its error, if any."""
+async def _remove_cluster(owner: trio.Process) -> OwnerFailed | None:
+    """Tell the owner process to remove the cluster, wait until it has, and return its failure, if any."""
     assert owner.stdin is not None
     assert owner.stdout is not None
     async with owner.stdin, owner.stdout:
         with suppress(trio.BrokenResourceError):
             await owner.stdin.send_all(b"\n")  # closing is not enough if the caller has forked
         reply = await _read_reply(owner)
-        while not reply.error:  # skip the replies of a start that was interrupted
+        while not isinstance(reply, OwnerFailed):  # skip the replies of a start that was interrupted
             reply = await _read_reply(owner)
         exit_code = await owner.wait()
-        return reply.error if exit_code else ""
+        return reply if exit_code else None

@@ -10,7 +10,8 @@ from pathlib import Path
 
 from swarmtui.client import OldPortWarning
 from swarmtui.client.allowed_uses import connected_ports
-from swarmtui.client.temporary import StartWarning, warn_without_failing
+from swarmtui.client.start_protocol import StartWarning
+from swarmtui.client.temporary import warn_without_failing
 from swarmtui.datadir.old_port_uses import OldPortUse
 
 

@@ -11,7 +11,7 @@ from collections.abc import Mapping, Sequence
 from itertools import product
 from pathlib import Path
 
-from swarmtui.client.temporary import StartWarning
+from swarmtui.client.start_protocol import StartWarning
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.machine.port_holders import cluster_at_port, host_at_port

@@ -1,8 +1,7 @@
-"""The process that owns the cluster of one `swarmtui.start`. `client.temporary` starts it and defines the protocol."""
+"""The process that owns the cluster of one `swarmtui.start`. `client.start_protocol` defines its messages."""
 
 from __future__ import annotations
 
-import json
 import os
 import signal
 import sys
@@ -11,11 +10,10 @@ from contextlib import suppress
 from functools import partial
 from pathlib import Path
 
-import attrs
 import trio
 
 from swarmtui.client.errors import ClientError
-from swarmtui.client.temporary import StartReply, StartRequest, StartWarning
+from swarmtui.client.start_protocol import OwnerFailed, StartReply, StartRequest, encode_reply
 from swarmtui.commands.framework.command import Context, Place
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import CollectedOutput
@@ -49,13 +47,13 @@ def main(caller_pid: int) -> None:
             work = partial(_start_and_keep_cluster, context, request, project, base, reservations, reply)
             trio.run(_run_until_stopped, work, caller_pid)
     except (CommandFailed, ClientError) as error:
-        reply(StartReply(error=str(error)))
+        reply(OwnerFailed(str(error)))
         sys.exit(1)
 
 
 def _send_reply(descriptor: int, reply: StartReply) -> None:
     with suppress(BrokenPipeError), open(descriptor, "wb", closefd=False) as pipe:  # the caller may have been killed
-        pipe.write(json.dumps(attrs.asdict(reply)).encode() + b"\n")
+        pipe.write(encode_reply(reply))
 
 
 async def _start_and_keep_cluster(
@@ -71,11 +69,8 @@ async def _start_and_keep_cluster(
         record_origin(base, context.place.working_directory)
     except OSError as error:
         raise CommandFailed(f"cannot create a temporary cluster in {base}: {error.strerror}") from None
-
-    def warn(warning: StartWarning) -> None:
-        reply(StartReply(warning=warning))
-
-    reply(await start_project(context, request, project, base, reservations, warn))
+    started = await start_project(context, request, project, base, reservations, warn=reply)
+    reply(started)
     await trio.sleep_forever()
 
 

@@ -16,7 +16,7 @@ from msgspec.structs import replace
 from swarmtui.agent.task.other_user import can_switch_user
 from swarmtui.client.errors import ClientError
 from swarmtui.client.health import has_failed, last_output, wait_for_procfile_servers
-from swarmtui.client.temporary import StartReply, StartRequest, StartWarning
+from swarmtui.client.start_protocol import Started, StartRequest, StartWarning
 from swarmtui.commands.framework.command import Context, ProjectOptions
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import CollectedOutput, Failure, Note
@@ -117,7 +117,7 @@ async def start_project(
     base: Path,
     reservations: Reservations,
     warn: Callable[[StartWarning], None],
-) -> StartReply:
+) -> Started:
     """Start the project in `base`, and wait until it is healthy.
 
     `warn` is called before any task starts. Raises CommandFailed with the errors, notes and last task output.
@@ -157,7 +157,7 @@ async def start_project(
             early_exits = await _check_exits(attrs.evolve(context, connected_cluster=cluster))
     except (CommandFailed, ClientError) as error:
         raise CommandFailed(await _describe_failure(context, loaded, error, recorder)) from None
-    return StartReply(
+    return Started(
         directory=str(loaded.directory),
         fixed_ports=tuple(fixed_ports(file, free_ports=request.free_ports)),
         replaced_ports=tuple(sharing.replaced_ports),

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import attrs
 
-from swarmtui.client.temporary import StartRequest
+from swarmtui.client.start_protocol import StartRequest
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.temporary.addresses import local_ports_in_settings
 from swarmtui.commands.temporary.databases import reachable_databases

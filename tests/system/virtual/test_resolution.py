@@ -6,7 +6,7 @@ import re
 
 import pytest
 
-from swarmtui.client.temporary import StartRequest
+from swarmtui.client.start_protocol import StartRequest
 from swarmtui.commands.framework.command import Context, Place
 from swarmtui.commands.framework.output import CollectedOutput
 from swarmtui.commands.loading import cluster_files

@@ -1,0 +1,100 @@
+"""The messages between `start` and the process that owns its temporary cluster, `swarmtui.commands.temporary`.
+
+The owner gets a `StartRequest` as its argument, and prints each reply as one line of JSON: any number of
+`StartWarning`s, and then `Started` or `OwnerFailed`. When its standard input has a byte or is closed, or the caller
+exits, it removes the cluster and exits. If the removal fails, it prints `OwnerFailed`.
+
+The caller may be of an earlier release, if swarmtui was upgraded while it was running.
+"""
+
+from __future__ import annotations
+
+import json
+
+import attrs
+
+from swarmtui.client.errors import OldPortWarning
+from swarmtui.objects.codec import decode_json
+
+
+@attrs.frozen(kw_only=True)
+class StartRequest:
+    """The arguments of `start`, as the owner process receives them."""
+
+    files: tuple[str, ...] = ()
+    services: tuple[str, ...] = ()
+    profiles: tuple[str, ...] = ()
+    managers: int | None = None
+    workers: int | None = None
+    free_ports: bool = True  # whether to replace the published ports with ones that are free
+    allow_volumes: tuple[str, ...] = ()
+    accept_ports: tuple[int, ...] = ()
+    strict: bool = False
+    timeout_s: float | None = None
+    build: bool = False
+    is_for_fixture: bool = False  # whether advice should name pytest's settings instead of the arguments of `start`
+    # The fixed ports of the caller's other temporary clusters, as in nested `with` blocks. Those clusters cannot end
+    # while the caller waits for this one, so it is useless to wait for their ports.
+    held_ports: tuple[int, ...] = ()
+
+
+@attrs.frozen
+class StartWarning:
+    """A warning from the owner process, which the caller issues as a Python warning."""
+
+    text: str
+    port: int = 0  # the first port that it is about, if any
+    served_ports: tuple[int, ...] = ()  # the replaced ports at which another program serves the tasks
+    is_allowed_use: bool = False  # it is about data that the user has allowed, and is issued only at the end
+
+    def as_warning(self) -> Warning:
+        return OldPortWarning(self.text, self.port) if self.port else UserWarning(self.text)
+
+
+@attrs.frozen(kw_only=True)
+class Started:
+    """The cluster is healthy."""
+
+    directory: str  # its `.swarmtui/`
+    fixed_ports: tuple[int, ...] = ()  # the ports that the cluster holds because they cannot be replaced
+    replaced_ports: tuple[int, ...] = ()  # the project's ports, in place of which the cluster has others
+    notes: tuple[str, ...] = ()  # what `up` would have printed to standard error
+    cautions: tuple[str, ...] = ()  # shown even if the test passes
+
+
+@attrs.frozen
+class OwnerFailed:
+    """The owner could not start the cluster, or could not remove it."""
+
+    error: str
+
+
+StartReply = StartWarning | Started | OwnerFailed
+
+
+@attrs.frozen
+class _Header:
+    """The keys of a line that say which reply it is. The other keys are those of `Started`."""
+
+    error: str = ""
+    warning: StartWarning | None = None
+
+
+def encode_reply(reply: StartReply) -> bytes:
+    """Return the reply's line, in which the keys of the other replies are empty."""
+    fields = attrs.asdict(_Header()) | attrs.asdict(Started(directory=""))
+    if isinstance(reply, StartWarning):
+        fields["warning"] = attrs.asdict(reply)
+    else:
+        fields.update(attrs.asdict(reply))
+    return json.dumps(fields).encode() + b"\n"
+
+
+def decode_reply(line: bytes) -> StartReply:
+    """Decode the result of `encode_reply`. Raises MalformedObject."""
+    header = decode_json(line, _Header)
+    if header.warning is not None:
+        return header.warning
+    if header.error:
+        return OwnerFailed(header.error)
+    return decode_json(line, Started)
