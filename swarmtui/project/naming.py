@@ -15,7 +15,7 @@ from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.notations import check_name
 from swarmtui.objects.specs import NAME_LENGTH_MAX
 from swarmtui.project.file_text import FileText, is_yaml
-from swarmtui.project.stated_name import NAME_VARIABLE, compose_name, read_stated_name
+from swarmtui.project.stated_name import NAME_VARIABLE, NameInFile, compose_name, read_stated_name
 
 
 class Naming(Struct, frozen=True):
@@ -44,7 +44,7 @@ def choose_project_name(
     is_compose = is_yaml(files[0].name)
     if stated is None:
         return Naming("", compose_name(directory) if is_compose else "")
-    if not stated.is_from_file:
+    if not isinstance(stated.source, NameInFile):
         return Naming(check_name(stated.name, stated.source), compose_name(stated.name) if is_compose else "")
     if not is_compose:
         return Naming()

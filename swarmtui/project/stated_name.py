@@ -5,9 +5,9 @@ Most commands that change something read it, so the parsers are imported only fo
 
 from __future__ import annotations
 
+import enum
 import re
-from collections.abc import Iterator, Mapping, Sequence
-from contextlib import suppress
+from collections.abc import Mapping, Sequence
 
 from msgspec import Struct
 
@@ -18,21 +18,33 @@ from swarmtui.parsing.tables import InvalidClusterFile
 from swarmtui.parsing.yaml import read_yaml
 from swarmtui.project.file_text import FileText, is_yaml
 
-NAME_OPTION = "--project-name"
 NAME_VARIABLE = "COMPOSE_PROJECT_NAME"
 _MAY_HAVE_NAME = re.compile(r"\bname\W*[:=]", re.IGNORECASE)
 
 
+class NameSource(enum.StrEnum):
+    """Where a name comes from, if not from a file. The values are used in messages."""
+
+    OPTION = "--project-name"
+    VARIABLE = NAME_VARIABLE
+    DIRECTORY = "the directory's name"  # for comparing a command that states no name with a cluster that has one
+
+
+class NameInFile(Struct, frozen=True):
+    """The `name` key of a project file, as the source of a name."""
+
+    file: str
+    is_literal: bool  # the name is written out, and uses no variable
+
+    def __str__(self) -> str:
+        return f"the name in {self.file}"
+
+
 class StatedName(Struct, frozen=True):
-    """A project name that was given explicitly, and not derived from the directory."""
+    """A project name, and where it was given."""
 
     name: str  # empty if a file's `name` is an unset variable
-    source: str  # where it was given: the option, the variable, or "the name in FILE"
-    literal_in: str = ""  # the file in which the name is written out; "" if it is from no file, or uses a variable
-
-    @property
-    def is_from_file(self) -> bool:
-        return self.source not in (NAME_OPTION, NAME_VARIABLE)
+    source: NameSource | NameInFile
 
     def is_name_of(self, cluster: Manifest, directory: str) -> bool:
         """Whether this is the name of the cluster, or of its Compose project.
@@ -47,18 +59,32 @@ class StatedName(Struct, frozen=True):
 def read_stated_name(files: Sequence[FileText], environment: Mapping[str, str], option: str) -> StatedName | None:
     """Return the stated name, or None if the directory names the project. `option` is the value of -p."""
     if option:
-        return StatedName(option, NAME_OPTION)
+        return StatedName(option, NameSource.OPTION)
     is_compose = bool(files) and is_yaml(files[0].name)
     if is_compose and environment.get(NAME_VARIABLE):
-        return StatedName(environment[NAME_VARIABLE], NAME_VARIABLE)
+        return StatedName(environment[NAME_VARIABLE], NameSource.VARIABLE)
+    if is_compose:  # the name of a Compose project comes only from its YAML files
+        files = [file for file in files if is_yaml(file.name)]
     for file in reversed(files):
-        # The name of a Compose project comes only from its YAML files.
-        if _MAY_HAVE_NAME.search(file.text) and (is_yaml(file.name) or not is_compose):
-            with suppress(InvalidClusterFile, InvalidInterpolation):  # reported when the whole project is read
-                for written in _written_names(file):
-                    name = interpolate(written, environment, set())
-                    return StatedName(name, f"the name in {file.name}", literal_in="" if "$" in written else file.name)
+        stated = _read_name_in_file(file, environment)
+        if stated is not None:
+            return stated
     return None
+
+
+def _read_name_in_file(file: FileText, environment: Mapping[str, str]) -> StatedName | None:
+    """Return the last name in the file, or None if it has none or is invalid."""
+    if not _MAY_HAVE_NAME.search(file.text):
+        return None
+    try:
+        written_names = _written_names(file)
+        if not written_names:
+            return None
+        written = written_names[-1]
+        name = interpolate(written, environment, set())
+    except (InvalidClusterFile, InvalidInterpolation):
+        return None  # the error is reported when the whole project is read
+    return StatedName(name, NameInFile(file.name, is_literal="$" not in written))
 
 
 def may_hide_name(files: Sequence[FileText], environment: Mapping[str, str]) -> bool:
@@ -77,8 +103,8 @@ def compose_name(text: str) -> str:
     return re.sub("[^a-z0-9_-]", "", text.lower()).lstrip("_-")
 
 
-def _written_names(file: FileText) -> Iterator[str]:
-    """Yield the name of each of the file's documents, the last first. Raises InvalidClusterFile."""
+def _written_names(file: FileText) -> list[str]:
+    """Return the names in the file's documents, in order. Raises InvalidClusterFile."""
     if is_yaml(file.name):
         entries = (document.get("name") for document in read_yaml(file.text, SourceFile(file.name)))
         names = [entry.value for entry in entries if entry]
@@ -86,4 +112,4 @@ def _written_names(file: FileText) -> Iterator[str]:
         from swarmtui.parsing.toml import read_located_toml
 
         names = [read_located_toml(file.text, SourceFile(file.name)).lookup("cluster.name").value]
-    yield from (name for name in reversed(names) if isinstance(name, str))
+    return [name for name in names if isinstance(name, str)]

@@ -54,7 +54,7 @@ def read_rules(context: Context, selection: Selection, cluster: Manifest) -> tup
             return unknown_rules, str(error)
         context.out.show(Note(str(error)))
         return unknown_rules, ""  # the cluster must stay deletable, so keep whatever the files might protect
-    if selection.defaults in ((), selection.files):  # the directory has no other default files to consider
+    if not selection.has_other_defaults:
         return rules, ""
     try:
         default_rules = read_file_rules(context, replace(selection, files=selection.defaults), cluster)

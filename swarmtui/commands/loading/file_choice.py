@@ -35,7 +35,7 @@ def load_with_chosen_files(context: Context, options: UpOptions) -> LoadedProjec
     refuse_project_files(project.existing_cluster)
     selection = project.selection
     start = context.place.working_directory
-    if selection is None or selection.is_named or selection.defaults in ((), selection.files):
+    if selection is None or selection.is_named or not selection.has_other_defaults:
         return project
     names_other_project = project.identity is not None and project.identity.other_name is not None
     if options.for_run or project.is_copy or names_other_project:
@@ -63,7 +63,7 @@ def refuse_unused_compose_file(context: Context, project: LoadedProject) -> None
     """Raise CommandFailed if `.env` names other files than the cluster keeps, which may mount other volumes."""
     selection = project.selection
     start = context.place.working_directory
-    if selection is not None and selection.are_defaults_listed and selection.defaults not in ((), selection.files):
+    if selection is not None and selection.are_defaults_listed and selection.has_other_defaults:
         kept_files = describe_files(selection.files, start)
         listed_files = describe_files(selection.defaults, start)
         flags = _switch_flags(context, selection.defaults)

@@ -35,7 +35,7 @@ from swarmtui.commands.selection.files import NO_PROJECT, PIPED_NAME, project_fi
 from swarmtui.commands.selection.former_cluster import find_former_cluster
 from swarmtui.commands.selection.identity import ProjectIdentity, read_identity, stated_name
 from swarmtui.commands.selection.links import entered_project
-from swarmtui.commands.selection.project import Selection, select
+from swarmtui.commands.selection.project import FileOrigin, Selection, select
 from swarmtui.commands.selection.resolved import resolve_project
 from swarmtui.commands.selection.scopes import Scope
 from swarmtui.datadir.cluster_records import is_remainder
@@ -137,7 +137,7 @@ def _load_selected_project(context: Context, options: UpOptions) -> LoadedProjec
     base = selection.base
     if is_new:
         check_trusted(selection.directory)
-    if selection.is_packaged:
+    if selection.origin is FileOrigin.PACKAGED:
         return _load_default_cluster(context, base)
     origin = _find_cluster(context, selection, may_take_back=options.restore is None)
     cluster = origin.manifest if origin is not None and _keeps_name(origin.identity, options) else None

@@ -30,7 +30,7 @@ from swarmtui.commands.framework.output import Note
 from swarmtui.commands.framework.refusal import CommandRefusal, RefusalReason
 from swarmtui.commands.selection.files import COMPOSE_FILE
 from swarmtui.commands.selection.links import entered_project
-from swarmtui.commands.selection.project import Selection, explicit_selector, select, select_files_of
+from swarmtui.commands.selection.project import FileOrigin, Selection, explicit_selector, select, select_files_of
 from swarmtui.commands.selection.resolved import resolve_project
 from swarmtui.commands.selection.scopes import Scope, command_scope
 from swarmtui.commands.selection.surroundings import Surroundings
@@ -42,10 +42,9 @@ from swarmtui.objects.templates import VOLUMES_DIRECTORY
 from swarmtui.parsing.text_files import decode_text
 from swarmtui.parsing.user_files import read_user_file
 from swarmtui.project.file_text import FileText, is_yaml
-from swarmtui.project.stated_name import NAME_VARIABLE, StatedName, read_stated_name
+from swarmtui.project.stated_name import NAME_VARIABLE, NameInFile, NameSource, StatedName, read_stated_name
 
 OTHER_FILES = "was created with another file"
-DIRECTORY_SOURCE = "the directory's name"
 _POWER_COMMANDS = ("stop", "kill", "pause")
 _STOPPING = (
     *_POWER_COMMANDS,
@@ -103,7 +102,7 @@ def _name_refusal(identity: ProjectIdentity, stated: StatedName, intent: Intent)
     name = identity.cluster
     problem = f"{stated.source} is {stated.name}, but this directory's cluster is named {name}"
     advice = f"to use that cluster and its data: swarmtui -p {shlex.quote(name)} COMMAND"
-    if stated.source == DIRECTORY_SOURCE:
+    if stated.source is NameSource.DIRECTORY:
         problem += " after the `run` that created it"
         delete = ["swarmtui", "-p", name, "down", "--volumes"]
         if identity.is_left_by_run:
@@ -162,7 +161,7 @@ def read_identity(
     is_left_by_run = remainder is not None and remainder.manifest.id == cluster.id and remainder.is_named_by_run
     is_named_by_run = kept_files.is_named_by_run or is_left_by_run
     if stated is None and is_named_by_run and not is_selected:
-        stated = StatedName(entered_project(context, base).name, DIRECTORY_SOURCE)
+        stated = StatedName(entered_project(context, base).name, NameSource.DIRECTORY)
     # The cluster's own file is the first of those that it keeps.
     first_kept_paths = [os.path.realpath(base / name) for name in kept_files.names[:1]]
     has_own_file = (
@@ -173,11 +172,11 @@ def read_identity(
     is_renamed = (
         stated is not None and not is_named_by_run and _is_in_own_file(stated, selection, base, kept_files.names)
     )
-    is_second_file = selection.is_named and selection.base == base and not has_own_file
+    is_second_file = selection.origin is FileOrigin.NAMED and selection.base == base and not has_own_file
     included_file = None if options.paths else Surroundings(context, options.env_files).file_below(directory)
-    if selection.is_through_link:
+    if selection.origin is FileOrigin.NAMED_LINK:
         has_other_files = True
-    elif selection.is_named:
+    elif selection.origin is FileOrigin.NAMED:
         has_other_files = not has_own_file
     else:
         has_other_files = defaults_are_another_project(context, selection, cluster)
@@ -186,7 +185,7 @@ def read_identity(
         base=base,
         other_name=None if is_renamed else stated,
         new_name=stated if is_renamed else None,
-        names_second_file=is_second_file and not selection.is_through_link,
+        names_second_file=is_second_file,
         is_left_by_run=is_left_by_run,
         included_file=included_file,
         has_other_files=has_other_files,
@@ -195,18 +194,21 @@ def read_identity(
 
 def _is_in_own_file(stated: StatedName, selection: Selection, base: Path, kept_names: Sequence[str]) -> bool:
     """Whether the command reads all the files that the cluster keeps, and one of these states the name literally."""
+    source = stated.source
+    if not isinstance(source, NameInFile) or not source.is_literal:
+        return False
     kept_paths = tuple(Path(os.path.normpath(base / name)) for name in kept_names)
-    is_kept = stated.literal_in in kept_names and base / stated.literal_in not in selection.piped
+    is_kept = source.file in kept_names and base / source.file not in selection.piped
     return is_kept and selection.files[: len(kept_paths)] == kept_paths
 
 
 def defaults_are_another_project(context: Context, selection: Selection, cluster: Manifest) -> bool:
     """Whether the cluster keeps other files than the default ones, which Compose would read under another name."""
-    if selection.defaults in ((), selection.files):
+    if not selection.has_other_defaults:
         return False
     stated = stated_name(context, replace(selection, files=selection.defaults), cluster)
     if stated is None and stated_name(context, selection, cluster) is not None:
-        stated = StatedName(selection.base.name, DIRECTORY_SOURCE)
+        stated = StatedName(selection.base.name, NameSource.DIRECTORY)
     return stated is not None and not stated.is_name_of(cluster, selection.base.name)
 
 
@@ -219,7 +221,7 @@ def files_in_compose(context: Context, selection: Selection, cluster: Manifest) 
         return selection
     if is_yaml(cluster.cluster_file) and context.place.environment.get(COMPOSE_FILE):
         with suppress(CommandFailed):  # a stale variable must not make the cluster unusable
-            return replace(select(context, Scope.FILES), is_named=True)
+            return replace(select(context, Scope.FILES), origin=FileOrigin.NAMED)
     has_new_override = selection.files and selection.defaults[: len(selection.files)] == selection.files
     return replace(selection, files=selection.defaults) if has_new_override else selection
 

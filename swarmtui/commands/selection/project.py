@@ -14,6 +14,7 @@ Nothing is written, and no project is validated.
 
 from __future__ import annotations
 
+import enum
 import os
 from collections.abc import Mapping, Sequence
 from pathlib import Path
@@ -47,6 +48,15 @@ class ProjectNotStarted(NoCluster):
     """The selected project has no cluster: it was never started, or its data was deleted."""
 
 
+class FileOrigin(enum.Enum):
+    """How the files of a selection were chosen."""
+
+    FOUND = enum.auto()  # they are the cluster's own files or the directory's default ones, if there are any
+    NAMED = enum.auto()  # with -f, or with a COMPOSE_FILE that replaces the cluster's files
+    NAMED_LINK = enum.auto()  # -f named a link, and an earlier release created the cluster beside its target
+    PACKAGED = enum.auto()  # there is no project, so the built-in default cluster is used
+
+
 class Selection(Struct, frozen=True):
     """The cluster and files that a command acts on. Only the scopes FILES and PROJECT select files."""
 
@@ -54,10 +64,18 @@ class Selection(Struct, frozen=True):
     files: tuple[Path, ...] = ()
     piped: Mapping[Path, str] = {}  # the texts of the files that came from standard input or other pipes
     defaults: tuple[Path, ...] = ()  # the directory's default project files
-    is_named: bool = False  # `files` were named with -f, or with a COMPOSE_FILE that replaces the cluster's
     are_defaults_listed: bool = False  # COMPOSE_FILE names `defaults`
-    is_through_link: bool = False  # -f named a link, and an earlier release created the cluster beside its target
-    is_packaged: bool = False  # the built-in default cluster
+    origin: FileOrigin = FileOrigin.FOUND
+
+    @property
+    def is_named(self) -> bool:
+        """Whether the command named its files."""
+        return self.origin in (FileOrigin.NAMED, FileOrigin.NAMED_LINK)
+
+    @property
+    def has_other_defaults(self) -> bool:
+        """Whether the directory has default files, and they are not the selected ones."""
+        return bool(self.defaults) and self.defaults != self.files
 
     @property
     def base(self) -> Path:
@@ -156,6 +174,10 @@ class _Selector:
             selection = self.named_project()
             discovery.check_trusted(selection.directory)
             return selection
+        return self._nearest_project()
+
+    def _nearest_project(self) -> Selection:
+        """Select for a command that names nothing: a nested project, the nearest cluster or project, or the default."""
         try:
             nearest = discovery.nearest_cluster(self._surroundings.working_directory())
         except UntrustedCluster as error:
@@ -165,7 +187,7 @@ class _Selector:
         project = self._surroundings.nested_project(nearest) if nearest else self._surroundings.nearest_project()
         if project is None:
             default = self._machine.default_base() / DIRECTORY_NAME
-            return self._cluster_project(nearest) if nearest else Selection(default, is_packaged=True)
+            return self._cluster_project(nearest) if nearest else Selection(default, origin=FileOrigin.PACKAGED)
         directory = project.base / DIRECTORY_NAME
         discovery.check_trusted(directory)
         return self._cluster_project(directory) if discovery.holds_cluster(directory) else self._found_project(project)
@@ -175,12 +197,12 @@ class _Selector:
         base = self._explicit_project_directory()
         listed = () if self._options.files else self._listed_files(base)
         paths = listed or files.named_files(self._options.paths, self._surroundings.entered, piped_in=base)
-        is_through_link = paths[0].parent != base
-        if is_through_link:
+        origin = FileOrigin.NAMED if paths[0].parent == base else FileOrigin.NAMED_LINK
+        if origin is FileOrigin.NAMED_LINK:
             paths = tuple(path.resolve() for path in paths)
         defaults = self._surroundings.default_paths(base)
         piped = self._read_piped(paths) | files.read_pipes(self._options.files, base)
-        return Selection(base / DIRECTORY_NAME, paths, piped, defaults, is_named=True, is_through_link=is_through_link)
+        return Selection(base / DIRECTORY_NAME, paths, piped, defaults, origin=origin)
 
     def _listed_files(self, base: Path) -> tuple[Path, ...]:
         """Return the files that COMPOSE_FILE names for the directory of --project-directory."""
@@ -204,7 +226,8 @@ class _Selector:
         listed = self._surroundings.listed_files(directory.parent) if paths and is_yaml(paths[0].name) else None
         if listed is not None and listed.listed_in is None and listed.paths != paths:
             # Without `defaults`, the cluster does not switch to these files for later commands.
-            return Selection(directory, listed.trusted_paths(start), self._read_piped(listed.paths), is_named=True)
+            listed_paths = listed.trusted_paths(start)
+            return Selection(directory, listed_paths, self._read_piped(listed.paths), origin=FileOrigin.NAMED)
         defaults = self._surroundings.default_paths(directory.parent)
         return Selection(directory, paths, piped, defaults, are_defaults_listed=listed is not None)
 

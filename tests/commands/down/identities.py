@@ -6,13 +6,15 @@ import itertools
 from pathlib import Path
 
 from swarmtui.commands.selection.identity import ProjectIdentity
-from swarmtui.project.stated_name import StatedName
+from swarmtui.project.stated_name import NameSource, StatedName
 
 BOTH = (False, True)
 
 
 def identities() -> list[ProjectIdentity]:
-    differences = itertools.product((None, StatedName("test", "-p")), (None, Path("/shop/mail/compose.yaml")), BOTH)
+    differences = itertools.product(
+        (None, StatedName("test", NameSource.OPTION)), (None, Path("/shop/mail/compose.yaml")), BOTH
+    )
     return [
         ProjectIdentity(
             cluster="shop", base=Path("/shop"), other_name=name, included_file=file, has_other_files=has_files

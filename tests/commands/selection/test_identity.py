@@ -25,7 +25,7 @@ from swarmtui.datadir.manifest_file import encode_manifest, read_manifest
 from swarmtui.datadir.markers.kept_files import KeptFiles, write_kept_files
 from swarmtui.datadir.volume_lock import try_lock
 from swarmtui.objects.manifest import Manifest
-from swarmtui.project.stated_name import StatedName
+from swarmtui.project.stated_name import NameSource, StatedName
 from swarmtui.version import __version__
 from tests.commands.selection.command_lines import commands, line_of
 from tests.commands.selection.idle_shell import IdleMachine, Used, make_cluster, project, write
@@ -193,7 +193,9 @@ def test_a_project_takes_back_only_the_cluster_of_its_name(stated, directory, ex
         fields = {"profile": "", "created_at": 0, "nodes": (), "home": "/shop/.swarmtui"}
         return ClusterRecord(manifest=Manifest(id=name, name=name, compose_project=name, **fields), project=None)
 
-    chosen = choose_former_cluster([record("test"), record("shop")], stated and StatedName(stated, "-p"), directory)
+    chosen = choose_former_cluster(
+        [record("test"), record("shop")], stated and StatedName(stated, NameSource.OPTION), directory
+    )
     assert (chosen and chosen.manifest.name) == expected
 
 
