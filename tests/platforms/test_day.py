@@ -15,6 +15,7 @@ from swarmtui.commands.machine.port_holders import cluster_at_port
 from swarmtui.platforms import IS_MACOS
 from tests.console.support.real_terminal import on_terminal
 from tests.platforms.as_macos import ROOT, can_isolate, run_pytest
+from tests.support.command_lines import command_lines
 from tests.support.waiting import wait_for
 from tests.system.cluster.real_cluster import RealCluster, ended, is_alive, is_whole
 
@@ -43,7 +44,7 @@ def clusters(tmp_path_factory: pytest.TempPathFactory) -> Iterator[list[RealClus
 
 
 def three_sleepers() -> list[psutil.Process]:
-    found = [one for one in psutil.process_iter(["cmdline"]) if (one.info["cmdline"] or [])[1:] == ["4242"]]
+    found = [process for process, words in command_lines() if words[1:] == ["4242"]]
     return found if len(found) == 3 else []
 
 

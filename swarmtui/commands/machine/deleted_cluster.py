@@ -15,6 +15,7 @@ from swarmtui.datadir.cluster_records import ClusterRecord
 from swarmtui.datadir.host_info import parse_host_directory
 from swarmtui.datadir.manifest_file import has_manifest
 from swarmtui.engine.labels import CLUSTER, NODE
+from swarmtui.platforms.psutil_errors import UNREADABLE
 
 END_TIMEOUT_S = 60.0  # longer than most tasks take to stop
 POLL_INTERVAL_S = 0.2
@@ -39,8 +40,11 @@ async def wait_until_ended(context: Context, record: ClusterRecord, directory: P
 
 def _has_host(directories: Collection[Path]) -> bool:
     """Whether a host still serves one of these paths, although no cluster is there."""
-    for process in psutil.process_iter(["cmdline"]):
-        directory = parse_host_directory(process.info["cmdline"] or [])
+    for process in psutil.process_iter():
+        try:
+            directory = parse_host_directory(process.cmdline())
+        except UNREADABLE:
+            continue  # it has exited, or belongs to another user
         if directory is not None and directory in directories and not has_manifest(directory):
             return True
     return False

@@ -21,6 +21,7 @@ from swarmtui.host.late_directory import FROM_INPUT
 from swarmtui.program import command
 from tests.host.helpers import Machine, alive, dummy_host_command
 from tests.host.machine_fixture import machine as machine
+from tests.support.command_lines import command_lines
 from tests.support.tiers import linux_only
 from tests.support.waiting import until, wait_for
 
@@ -155,7 +156,7 @@ def test_two_ups_at_once_leave_one_host_even_if_one_has_no_standard_streams(tmp_
     ups = [subprocess.Popen(argv, cwd=tmp_path) for argv in (up, ["sh", "-c", '"$@" <&- >&- 2>&-', "sh", *up])]
     try:
         assert [one.wait(2 * LIMIT_S) for one in ups] == [0, 0]
-        hosts = (parse_host_directory(one.info["cmdline"] or []) for one in psutil.process_iter(["cmdline"]))
+        hosts = (parse_host_directory(words) for _, words in command_lines())
         assert list(hosts).count(tmp_path / ".swarmtui") == 1
     finally:
         subprocess.run(command("swarmtui", "down", "--volumes"), cwd=tmp_path, timeout=LIMIT_S, check=True)
