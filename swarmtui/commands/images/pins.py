@@ -20,11 +20,13 @@ def refuse_image_of_other_checkout(context: Context, service: Service, image_id:
     """Raise CommandFailed if the project builds this service's image, but another checkout has built this one."""
     from swarmtui.commands.images.build import tagged_image  # loads the project's parsers
 
-    cluster = context.cluster
-    image = tagged_image(service.spec)
-    if not built_image(service.spec) or stack_of(service.spec.labels):  # a stack's files may be anywhere
+    if not built_image(service.spec):
         return
-    if other_directory := other_builder(image, image_id, cluster.directory / cluster.manifest.base_directory):
+    if stack_of(service.spec.labels):
+        return  # a stack's files may be anywhere
+    image = tagged_image(service.spec)
+    project_directory = context.cluster.directory / context.cluster.manifest.base_directory
+    if other_directory := other_builder(image, image_id, project_directory):
         raise CommandFailed(f"the image {image} was built in {other_directory}; build it here with: swarmtui build")
 
 
@@ -37,18 +39,25 @@ async def remove_pin_tags(
     """
     repository = pin_repository(manifest)
     for address in engines:
-        from swarmtui.engine.api import Engine, EngineAway, EngineRefused  # loads an HTTP client
+        reason = await _remove_from_engine(address, repository, services)
+        if reason is not None:
+            context.out.show(Note(f"kept image tags ({reason}); list them with: docker images {repository}"))
 
-        try:
-            async with aclosing(Engine(address)) as engine:
-                tags = await engine.tags(repository)
-                chosen_tags = [
-                    tag for tag in tags if services is None or any(is_tag_of(tag, name) for name in services)
-                ]
-                were_removed = [await engine.remove_tag(repository, tag) for tag in chosen_tags]
-                if all(were_removed):
-                    continue
-                reason = "a container uses them"
-        except (EngineAway, EngineRefused) as error:
-            reason = str(error)
-        context.out.show(Note(f"kept image tags ({reason}); list them with: docker images {repository}"))
+
+async def _remove_from_engine(address: str, repository: str, services: Collection[str] | None) -> str | None:
+    """Remove the tags from one engine. Return why some were kept, or None if all are gone."""
+    from swarmtui.engine.api import Engine, EngineAway, EngineRefused  # loads an HTTP client
+
+    reason = None
+    try:
+        async with aclosing(Engine(address)) as engine:
+            tags = await engine.tags(repository)
+            if services is not None:
+                tags = [tag for tag in tags if any(is_tag_of(tag, name) for name in services)]
+            for tag in tags:
+                was_removed = await engine.remove_tag(repository, tag)
+                if not was_removed:
+                    reason = "a container uses them"
+    except (EngineAway, EngineRefused) as error:
+        return str(error)
+    return reason

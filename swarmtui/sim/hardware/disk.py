@@ -111,7 +111,8 @@ class SimulatedDisk:
 
     def crash(self, kind: CrashKind) -> None:
         """Keep a random prefix of the current batch, and lose the rest and the queue."""
-        for operation in self.working[: self.rng.randint(0, len(self.working))]:
+        durable_count = self.rng.randint(0, len(self.working))
+        for operation in self.working[:durable_count]:
             self._perform(operation)
         self.working = []
         self.waiting = []
@@ -145,22 +146,22 @@ class SimulatedDisk:
 
     def _perform(self, operation: Operation) -> Input | None:
         """Apply one operation to the durable state, and return the report for the node, if the operation has one."""
-        if type(operation) is Write:
-            self._write(operation)
-            return Written(operation.sequence)
-        if type(operation) is ReadChunk:
-            return self._read_chunk(operation)
-        if type(operation) is WriteChunk:
-            return self._write_chunk(operation)
-        if type(operation) is InstallSnapshot:
-            return self._install_snapshot(operation)
-        if type(operation) is SaveSnapshot:
-            self._keep_snapshot(operation.mark, operation.data)
-            return SnapshotTaken(operation.mark)
-        assert isinstance(operation, DropLog)
-        if operation.index > self.base:
-            self._compact(self.rng.randint(self.base, operation.index))
-        return None
+        match operation:
+            case Write():
+                self._write(operation)
+                return Written(operation.sequence)
+            case ReadChunk():
+                return self._read_chunk(operation)
+            case WriteChunk():
+                return self._write_chunk(operation)
+            case InstallSnapshot():
+                return self._install_snapshot(operation)
+            case SaveSnapshot():
+                self._keep_snapshot(operation.mark, operation.data)
+                return SnapshotTaken(operation.mark)
+            case DropLog():
+                self._drop_log(operation)
+                return None
 
     def _write(self, write: Write) -> None:
         if write.truncate_after is not None and write.truncate_after < self.last_index:
@@ -174,20 +175,24 @@ class SimulatedDisk:
         if write.hard_state is not None:
             self.hard_state = write.hard_state
 
+    def _drop_log(self, drop: DropLog) -> None:
+        """Drop a random number of the entries that may go, because the real storage drops only whole files."""
+        if drop.index > self.base:
+            self._compact(self.rng.randint(self.base, drop.index))
+
     def _compact(self, index: int) -> None:
         if index > self.base:
             del self.entries[: index - self.base]
             self.base = index
 
     def _keep_snapshot(self, mark: SnapshotMark, data: bytes) -> None:
+        # It is not the newest if a new leader sent a snapshot older than the one waiting to be installed.
         if self.newest is None or mark.index > self.newest.index:
-            self.snapshots = {
-                old_mark: old_data for old_mark, old_data in self.snapshots.items() if old_mark == self.newest
-            }
-            self.snapshots[mark] = data
+            for old_mark in list(self.snapshots):
+                if old_mark != self.newest:
+                    del self.snapshots[old_mark]
             self.newest = mark
-        else:  # a new leader sent a snapshot older than the one waiting to be installed
-            self.snapshots[mark] = data
+        self.snapshots[mark] = data
 
     def _read_chunk(self, read: ReadChunk) -> Input:
         data = self.snapshots.get(read.mark)
