@@ -51,7 +51,7 @@ class SwarmFile:
     project: str  # the project's name
     omitted_services: frozenset[str]  # those that are not in `tables`: processes, and those of inactive profiles
     built_services: frozenset[str]  # those that have a `build`
-    awaited_services: frozenset[str]  # those that another needs to complete
+    awaited_services: frozenset[str]  # those that another needs to complete, without optional dependencies
     sources: tuple[ValueSource, ...]  # the secrets and configs that a deploy must store
     conversions: tuple[Conversion, ...]  # where a deploy differs from `docker stack deploy`
     legacy_values: tuple[LegacyValue, ...]  # what swarmtui 0.6 read differently; running services may keep it
@@ -88,7 +88,7 @@ def build_swarm_file(
     result = None
     with problems.collecting():
         root = reader.read(files)
-        awaited = set(_awaited_services(root, profiles))
+        awaited = _awaited_services(root, profiles)
         variables = (secret.get("environment") for secret in _section(root, "secrets").values())
         secret_variables = {str(variable.value) for variable in variables if variable}
         translation = Translation(reader, problems, inputs, directory, shell, awaited, secret_variables, to_deploy)
@@ -107,7 +107,7 @@ def build_swarm_file(
             project,
             omitted_services=frozenset(services.keys() - tables["services"].keys()),
             built_services=frozenset(key for key, service in services.items() if service.get("build")),
-            awaited_services=frozenset(awaited),
+            awaited_services=frozenset(key for key, is_required in awaited.items() if is_required),
             sources=tuple(translation.sources),
             conversions=tuple(dict.fromkeys(translation.conversions)),
             legacy_values=tuple(translation.legacy_values),
@@ -122,15 +122,19 @@ def _section(root: Located, key: str) -> dict[str, Located]:
     return (root.get(key) or root.with_value({})).table()
 
 
-def _awaited_services(root: Located, profiles: Collection[str]) -> Iterator[str]:
-    """Yield the names of the services that an active service waits for to complete."""
+def _awaited_services(root: Located, profiles: Collection[str]) -> dict[str, bool]:
+    """Return the services that an active service waits for to complete, and whether any such service requires them."""
+    awaited: dict[str, bool] = {}
     for service in _section(root, "services").values():
         if not is_in_active_profile(service, profiles):
             continue
         for name, options in _section(service, "depends_on").items():
             condition = options.get("condition")
             if condition and "completed_successfully" in str(condition.value):
-                yield name
+                required = options.get("required")
+                is_required = required is None or not is_false(required.value)
+                awaited[name] = is_required or awaited.get(name, False)
+    return awaited
 
 
 def _translate_tables(

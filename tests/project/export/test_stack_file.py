@@ -205,3 +205,24 @@ def test_only_an_active_service_changes_the_restart_policy_of_one_that_it_awaits
     files = [FileText("compose.yaml", f"services: {{a: {{image: box, restart: always}}, b: {waiting}}}")]
     a = build_swarm_file(files, INPUTS, name="shop", directory="/project", profiles=profiles).tables["services"]["a"]
     assert a.get("deploy", {}).get("restart_policy", {}).get("condition", "any") == condition
+
+
+@pytest.mark.parametrize(
+    ("options_of_dependents", "is_needed"),
+    [
+        ([""], True),
+        (["required: true"], True),
+        (["required: false"], False),
+        (["required: '${STRICT:-false}'"], False),
+        (["required: false", ""], True),
+        (["", "required: false"], True),
+    ],
+)
+def test_an_optional_dependency_need_not_complete(options_of_dependents: list[str], is_needed: bool) -> None:
+    lines = ["services:", "  seed: {image: box}"]
+    for number, options in enumerate(options_of_dependents):
+        dependency = f"seed: {{condition: service_completed_successfully, {options}}}"
+        lines.append(f"  web{number}: {{image: box, depends_on: {{{dependency}}}}}")
+    file = translated("\n".join(lines))
+    assert ("seed" in file.awaited_services) == is_needed
+    assert file.tables["services"]["seed"]["deploy"]["restart_policy"] == {"condition": "on-failure"}
