@@ -26,6 +26,14 @@ async def test_an_argument_of_the_wrong_type_raises_type_error_naming_it(cluster
             await call()
 
 
+async def test_a_lease_too_short_for_the_default_grace_period_names_both_arguments(cluster):
+    with pytest.raises(Refused, match=r"grace_s must be .* less than half of ttl_s, which is 3 s$"):
+        async with cluster.kv.lock("deploy", ttl_s=3):
+            pass
+    async with cluster.kv.lock("deploy", ttl_s=3, grace_s=1) as fence:
+        assert fence.version
+
+
 async def test_an_unknown_consistency_is_not_reported_as_an_outage(cluster):
     await cluster.kv.put("a", "1")
     for read in (cluster.kv.get, cluster.kv.list, cluster.kv.names):

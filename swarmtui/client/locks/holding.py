@@ -100,7 +100,8 @@ def _check_arguments(name: str, ttl_s: float, grace_s: float, holder: bytes) -> 
     if not LOCK_NAME.fullmatch(name):
         raise Refused("invalid", f"invalid lock name {name!r}: expected 1 to 128 letters, digits or . _ : -")
     if not 0 <= grace_s < ttl_s / 2:
-        raise Refused("invalid", f"invalid grace period {grace_s:g} s: must be less than half of the {ttl_s:g} s lease")
+        requirement = f"grace_s must be at least 0 and less than half of ttl_s, which is {ttl_s:g} s"
+        raise Refused("invalid", f"invalid grace period {grace_s:g} s: {requirement}")
     if len(holder) > VALUE_BYTES_MAX:
         raise Refused("invalid", f"a holder can be at most {VALUE_BYTES_MAX} bytes, not {len(holder)}")
 
