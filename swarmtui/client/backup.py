@@ -74,11 +74,12 @@ async def _managers_by_progress(state: ReplicatedState) -> list[str]:
 
 async def _no_quorum_error(state: ReplicatedState) -> ClientError:
     """Return the error for a backup that no quorum confirmed, which suggests --stale."""
+    option = "--stale (in Python, with stale=True)"
     quorum = (await state.status()).quorum
     if quorum.known and quorum.reachable < quorum.needed:
-        alternative = "save the most up-to-date manager's state with --stale"
+        alternative = f"save the most up-to-date manager's state with {option}"
         return NoQuorum(quorum.reachable, quorum.needed, quorum.voters, instead=alternative)
-    return NoLeader("no quorum has confirmed the state yet; try again, or save one manager's state with --stale")
+    return NoLeader(f"no quorum has confirmed the state yet; try again, or save one manager's state with {option}")
 
 
 def _is_no_quorum(failure: ClientError | None) -> bool:

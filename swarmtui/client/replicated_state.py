@@ -36,6 +36,13 @@ def _is_fresh(records: Records) -> bool:
     return not records.stale and not records.refused
 
 
+def _advise_stale_read(call: ListRecords | GetKey) -> str:
+    """Say how to make this read without a leader. Commands and Python programs get the same error."""
+    if isinstance(call, GetKey) or call.tables == (KeyValue.TABLE,):
+        return "read with --stale (in Python, with Consistency.STALE)"
+    return "read without --consistent (in Python, with Consistency.VIEW)"
+
+
 class ReplicatedState:
     """One client's access to the replicated store. `Cluster` and the resource APIs are built on it."""
 
@@ -114,9 +121,7 @@ class ReplicatedState:
         second_responses = await ask_managers()
         if fresh := next(filter(_is_fresh, second_responses), None):
             return fresh
-        reads_keys = isinstance(call, GetKey) or call.tables == (KeyValue.TABLE,)
-        alternative = "read with --stale" if reads_keys else "read without --consistent"
-        raise NoLeader(f"no leader yet ({responses[0].refused}); try again, or {alternative}")
+        raise NoLeader(f"no leader yet ({responses[0].refused}); try again, or {_advise_stale_read(call)}")
 
     async def _raise_once_quorum_is_lost(self) -> None:
         """Poll during slow motion, and raise NoQuorum if the quorum is lost.

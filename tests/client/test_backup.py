@@ -14,6 +14,7 @@ from swarmtui.wire.rpc import CallRejected
 from tests.client.fake_swarm import FakeNode
 
 NO_QUORUM_MESSAGE = "cannot save the state without confirmation from a quorum"
+STALE_ADVICE = r"save .* with --stale \(in Python, with stale=True\)$"
 
 
 @pytest.fixture
@@ -61,7 +62,7 @@ async def test_no_quorum_is_reported_even_if_the_last_manager_tried_is_dead(worl
 
 async def test_the_no_quorum_error_suggests_a_stale_backup(world, cluster, state_source, tmp_path):
     await lose_majority(world)
-    with pytest.raises(NoQuorum, match=r"2 of 5 managers reachable, 3 needed.* or save .* with --stale$"):
+    with pytest.raises(NoQuorum, match=rf"2 of 5 managers reachable, 3 needed.* or {STALE_ADVICE}"):
         await cluster.save_backup(tmp_path / "b.swarm")
     assert not list(tmp_path.glob("*b.swarm*"))
 
@@ -69,7 +70,7 @@ async def test_the_no_quorum_error_suggests_a_stale_backup(world, cluster, state
 async def test_an_election_raises_no_leader_rather_than_no_quorum(world, cluster, state_source, tmp_path):
     for name in world.nodes:
         world.nodes[name].stale = True
-    with pytest.raises(NoLeader, match=r"try again, or save .* with --stale$"):
+    with pytest.raises(NoLeader, match=rf"try again, or {STALE_ADVICE}"):
         await cluster.save_backup(tmp_path / "b.swarm")
 
 

@@ -148,6 +148,20 @@ async def test_a_read_during_an_election_raises_no_leader(world):
         assert caught.value.exit_code == 4
 
 
+async def test_no_leader_advises_a_read_that_works_in_python(world):
+    await world.start(leader="")
+    for node in world.nodes.values():
+        node.stale = True
+    async with connected(world) as cluster:
+        for read in (cluster.kv.get, cluster.kv.list, cluster.kv.names):
+            with pytest.raises(NoLeader, match=r"with --stale \(in Python, with Consistency.STALE\)$"):
+                await read("color")
+            assert not await read("color", consistency=Consistency.STALE)
+        with pytest.raises(NoLeader, match=r"without --consistent \(in Python, with Consistency.VIEW\)$"):
+            await cluster.records("node", consistency=Consistency.LINEARIZABLE)
+        assert (await cluster.records("node", consistency=Consistency.VIEW)).records
+
+
 async def test_a_read_outlasts_an_election_that_takes_longer_than_a_manager_waits(world, monkeypatch):
     await world.start(leader="")
     for node in world.nodes.values():
