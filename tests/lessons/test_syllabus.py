@@ -107,8 +107,8 @@ def test_every_packaged_file_is_in_the_course():
 
 
 def test_the_guides_follow_the_order():
-    rows = re.findall(r"\| `([\w-]+)` \| (\d+) \|", (GUIDES / "teaching.md").read_text())
-    assert [f"{number}-{name}" for name, number in rows] == [path.stem for path in packaged_lessons().values()]
+    listed = re.findall(r"\| `([\w-]+)` \| ", (GUIDES / "teaching.md").read_text().partition("To show one promise")[0])
+    assert tuple(listed) == ORDER
     planned = re.findall(r"\| `swarmtui lesson run ([\w-]+)`", (GUIDES / "raft-workshop.md").read_text())
     assert planned
     assert tuple(planned) == ORDER[: len(planned)]
