@@ -59,7 +59,7 @@ async def apply_and_wait(
             timeout.deadline = max(timeout.deadline, progress_at + limit_s)
 
         startup = StartupWait(context, progress, extend_deadline)
-        await startup.retry_until_reachable(startup.start_stopped_nodes)
+        await startup.start_nodes()
         await startup.retry_until_reachable(startup.wait_for_leader)
         if not deployment.was_running:
             extend_deadline(trio.current_time())

@@ -22,10 +22,13 @@ from swarmtui.commands.waiting.polling import POLL_S, Poller
 from swarmtui.datadir.layout import Layout
 from swarmtui.objects.fault_kinds import FaultKind, traits_of
 from swarmtui.util.errors import ExpectedError
+from swarmtui.util.exception_groups import open_unwrapping_nursery
 from swarmtui.wire.host_calls import FaultReport, HostReport, NodePower, Power
 
 T = TypeVar("T")
 FIRST_POLL_S = 0.01  # a single manager is the leader as soon as it listens
+STARTS_POLL_S = 1.0
+BUSY_HOST_TIMEOUT_S = 20.0  # the host shares the cores with all the nodes that it is starting
 REGISTRATION_LIMIT_S = 20.0
 NODE_START_S = 5.0  # a node that is younger than this may simply still be starting
 LONG_READ_S = 2.0  # a manager with a short log has opened its port by then
@@ -36,7 +39,7 @@ _LOST = (Power.REFUSED, Power.EXITED)  # a node in these states has failed to st
 class StartupWait:
     """The waits of `up` before the project is applied. They have no timeout, so the caller must set a deadline.
 
-    `on_progress` is called with the current time while managers work through a long log.
+    `on_progress` is called with the current time while nodes start, and while managers work through a long log.
     """
 
     def __init__(self, context: Context, progress: UpProgress, on_progress: Callable[[float], None]) -> None:
@@ -57,8 +60,29 @@ class StartupWait:
                 self.reasons = [str(error)]
             await trio.sleep(POLL_S)
 
-    async def start_stopped_nodes(self) -> None:
+    async def start_nodes(self) -> None:
         """Start the nodes that were killed or stopped or have exited. Paused and refused nodes are left alone."""
+        async with open_unwrapping_nursery() as nursery:
+            nursery.start_soon(self._observe_starts)
+            await self.retry_until_reachable(self._start_stopped_nodes)
+            nursery.cancel_scope.cancel()
+
+    async def _observe_starts(self) -> None:
+        """Report each node that starts as progress. A hundred of them can take longer than the default timeout."""
+        most_started = 0
+        while True:
+            await trio.sleep(STARTS_POLL_S)
+            try:
+                report = await self._context.cluster.host.report(BUSY_HOST_TIMEOUT_S)
+            except ExpectedError:  # `_start_stopped_nodes` reports it
+                continue
+            started = sum(node.power not in OFF for node in report.nodes)
+            if started > most_started:
+                most_started = started
+                self._on_progress(trio.current_time())
+                self.reasons = [f"{started} of {len(report.nodes)} nodes have started"]
+
+    async def _start_stopped_nodes(self) -> None:
         host = self._context.cluster.host
         for node in (await host.report()).nodes:
             if node.power in OFF:
