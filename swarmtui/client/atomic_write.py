@@ -69,7 +69,7 @@ class AtomicWrite(Struct, frozen=True):
         """Return the error for a possible cause that is at version `found`, or None if that version is no obstacle."""
         expected = self.expected.get(key)
         if expected is not None and expected != found:
-            return Conflict(expected, found, _describe_conflict(key, expected, found), key=key)
+            return Conflict(expected, found, describe_conflict(key, expected, found), key=key)
         if refusal.rule == Verdict.ABSENT and found == 0 and key in self.deletions_without_version():
             return no_such_key(key)
         return None
@@ -86,7 +86,7 @@ def found_version(refusal: Refused) -> int | None:
     return 0 if refusal.rule == Verdict.ABSENT else None
 
 
-def _describe_conflict(key: str, expected: int, found: int | None) -> str:
+def describe_conflict(key: str, expected: int | None, found: int | None) -> str:
     if not expected:
         return f"key {key} already exists"
     if not found:

@@ -6,7 +6,7 @@ from collections.abc import AsyncGenerator, Awaitable, Iterable, Mapping, Sequen
 from contextlib import AbstractAsyncContextManager, suppress
 
 from swarmtui.client.arguments import as_bytes, as_text, as_version
-from swarmtui.client.atomic_write import AtomicWrite, found_version, no_such_key
+from swarmtui.client.atomic_write import AtomicWrite, describe_conflict, found_version, no_such_key
 from swarmtui.client.elections import read_consistent
 from swarmtui.client.errors import Conflict, Refused
 from swarmtui.client.key_changes import KeyChange, watch_keys
@@ -57,6 +57,9 @@ class Keys:
             expected = as_version("expected", expected)
         try:
             await self._set(as_text("key", key), None, expected, fence)
+        except Conflict as error:  # the store says that the spec was changed, but a key has none
+            reason = describe_conflict(key, error.expected, error.found)
+            raise Conflict(error.expected, error.found, reason) from None
         except Refused as error:
             if error.rule == Verdict.ABSENT:
                 raise no_such_key(key) from None

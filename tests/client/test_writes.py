@@ -266,3 +266,12 @@ async def test_every_write_fails_at_once_after_the_client_is_closed(world):
             await cluster.kv.put("a", "1")
         with trio.fail_after(5), pytest.raises(RuntimeError, match="closed"):
             await cluster.ask("n1", GetStatus())
+
+
+async def test_the_conflict_of_a_deletion_gives_the_versions_of_its_key(cluster):
+    old = await cluster.kv.put("color", "green")
+    new = await cluster.kv.put("color", "blue")
+    with pytest.raises(Conflict, match=f"^key color is at version {new}, expected {old}$") as caught:
+        await cluster.kv.delete("color", expected=old)
+    assert (caught.value.expected, caught.value.found) == (old, new)
+    await cluster.kv.delete("color", expected=new)
