@@ -91,7 +91,14 @@ def own_command(invocation: Invocation, model: Model, now: float) -> OwnCommand 
         key = parsed.arguments.get_text("key")
         value = parsed.arguments.get_text("value")
         return OwnCommand("write", f"put {key} = {value}", now, log_ends, key, value)
-    return OwnCommand(parsed.name[-1], " ".join(invocation.words), now, log_ends)
+    text = " ".join(invocation.words)
+    if parsed.name == ("kv", "write"):  # one of its changes is enough to find the entry
+        pairs = parsed.arguments.get_texts("pairs")
+        if len(pairs) >= 2:
+            return OwnCommand("write", text, now, log_ends, key=pairs[0], value=pairs[1])
+        if deleted_keys := parsed.arguments.get_texts("delete"):
+            return OwnCommand("write", text, now, log_ends, key=deleted_keys[0])
+    return OwnCommand(parsed.name[-1], text, now, log_ends)
 
 
 def resolve_log_targets(words: Sequence[str], model: Model, snapshot: ClusterSnapshot) -> list[KeyTarget]:

@@ -7,6 +7,7 @@ appear while the command runs. A command that changed nothing leaves the previou
 from __future__ import annotations
 
 import math
+import re
 from collections.abc import Iterable, Mapping, Sequence
 from itertools import takewhile
 
@@ -19,6 +20,7 @@ from swarmtui.objects.events.data import RecordChange
 
 REPORT_WAIT_S = 2.0  # how long after a command's end the reports of its effect may arrive
 VALUE_LETTERS_COMPARED = 20  # a log line has only the beginning of a value
+_END_OF_CHANGE = r"($|[,;]| if version )"  # in a log line
 
 
 @attrs.frozen
@@ -78,16 +80,25 @@ class OwnChanges:
 
 def _find_write(command: OwnCommand, model: Model) -> OwnChange | None:
     """Find the write by its line in the log, which is all that a node reports about an entry's contents."""
-    line = f"remove key {command.key}"
-    if command.value is not None:
-        line = f"put {command.key} = {command.value[:VALUE_LETTERS_COMPARED]}"
+    pattern = _log_pattern(command)
     for name, log in model.log.nodes.items():
         if log.follows:  # it may be catching up on an older write of the same value
             continue
         for index, (term, _, text) in log.lines.items():
-            if index > command.log_ends.get(name, 0) and line in text:
+            if index > command.log_ends.get(name, 0) and pattern.search(text):
                 return OwnChange(command.verb, command.text, command.began_at, index=index, term=term)
     return None
+
+
+def _log_pattern(command: OwnCommand) -> re.Pattern[str]:
+    """Return a pattern for the command's change, which does not match a longer key or value that begins alike."""
+    if command.value is None:
+        return re.compile(re.escape(f"remove key {command.key}") + _END_OF_CHANGE)
+    value = command.value or '""'
+    pattern = re.escape(f"put {command.key} = {value[:VALUE_LETTERS_COMPARED]}")
+    if len(value) <= VALUE_LETTERS_COMPARED:
+        pattern += _END_OF_CHANGE
+    return re.compile(pattern)
 
 
 def _find_event(command: OwnCommand, newest_first: Iterable[Event]) -> OwnChange | None:

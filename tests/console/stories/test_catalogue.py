@@ -8,7 +8,9 @@ import pytest
 import trio
 
 from swarmtui.client.cluster import connect_to
+from swarmtui.console.actions.risk import own_command
 from swarmtui.console.drawing.log_boxes import EntryState
+from swarmtui.console.keys.commands import Invocation
 from swarmtui.console.model.log_cache import LogCache
 from swarmtui.console.panes.log_figure import log_figure
 from swarmtui.console.panes.story_pane import story_rows
@@ -83,6 +85,26 @@ async def test_the_own_entry_stays_marked_after_other_writes_and_a_failed_comman
         figure = log_figure(View(console.reports.snapshot, model.log, (), model.output, 0, own_change=own), 76, 4)
         assert texts([figure.newest]) == [f"*{own.index} delete colour"]
         assert [row.count("*[") for row in texts(figure.lines[1:])] == [1, 1, 1]
+
+
+@simulated
+async def test_a_write_of_several_keys_is_an_own_change(world: World):
+    async with story_console(world) as console:
+        await console.run("kv put colour red")
+        await console.run("kv write a 1 b 2")
+        assert console.own_story.title == "A write: atomic write: put a = 1, put b = 2"
+        await console.run("kv write --delete a --delete b")
+        assert console.own_story.title == "A write: atomic write: remove key a, remove key b"
+
+
+@simulated
+async def test_another_clients_write_that_only_begins_alike_is_no_own_change(world: World):
+    async with story_console(world) as console:
+        for own, other in (("kv put job10 1", "kv put job10 12"), ("kv delete job1", "kv delete job10")):
+            console.own_changes.begin(own_command(Invocation(tuple(own.split())), console.console.model, time.time()))
+            await world.must(other)
+            await trio.sleep(1)
+            assert console.own_changes.made_by(time.time()) is None
 
 
 @simulated
