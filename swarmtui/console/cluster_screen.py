@@ -163,6 +163,25 @@ class ClusterScreen(Screen[None]):
             is_reading = not self.output_view.following or isinstance(self.focused, Input)
             self.service_list.select_new_crash(view, may_move=self._is_list_beside_output and not is_reading)
         self.output_view.key_hints = self._output_key_hints() if self._is_list_beside_output else []
+        self._follow_selected_service(current_pane)
+        self._arrange_panes()
+        for widget in (self.status, self.nodes, *self.panes.values(), self.writes, self.too_small, self.menu):
+            widget.show(view)
+        self.what_happened.hint = self._hints.hint(view, self.target, self.key_hint) if self.shows_hint else ()
+        self.what_happened.drawn_tasks = self.nodes.drawn_tasks if self.nodes.display else set()
+        self.what_happened.show(view)
+        self._clear_stale_notifications(view)
+        self._update_key_bar(view, current_pane)
+        self._update_time_bar(view)
+
+    def show_only(self, panes: Iterable[LineWidget], view: View) -> None:
+        """Show a view that differs from the last one only in what these panes draw."""
+        self._view = view
+        for pane in panes:
+            pane.show(view)
+
+    def _follow_selected_service(self, current_pane: FocusablePane) -> None:
+        """Tell "What happened" which service is selected, and scroll the task list to a newly selected one."""
         service = self.service_list.chosen()
         task = self.task_list.chosen()
         if task is None or task.past:
@@ -172,14 +191,9 @@ class ClusterScreen(Screen[None]):
         if is_new_service and current_pane is self.service_list and self.task_list.display:
             self._scrolled_to_service = self.what_happened.service
             self.task_list.scroll_to_service(self._scrolled_to_service)
-        self._arrange_panes()
-        for widget in (self.status, self.nodes, *self.panes.values(), self.writes, self.too_small, self.menu):
-            widget.show(view)
-        self.key_bar.offers_replay = self.shows_hint and view.held_at is None and has_fresh_election(snapshot)
-        self.what_happened.hint = self._hints.hint(view, self.target, self.key_hint) if self.shows_hint else ()
-        self.what_happened.drawn_tasks = self.nodes.drawn_tasks if self.nodes.display else set()
-        self.what_happened.show(view)
-        self._clear_stale_notifications(view)
+
+    def _update_key_bar(self, view: View, current_pane: FocusablePane) -> None:
+        self.key_bar.offers_replay = self.shows_hint and view.held_at is None and has_fresh_election(view.snapshot)
         self.key_bar.is_output = current_pane is self.output_view
         self.key_bar.offers_way_back = self.can_leave_output
         self.key_bar.is_what_happened = current_pane is self.what_happened
@@ -189,13 +203,6 @@ class ClusterScreen(Screen[None]):
         self.key_bar.shows_raft = self.status.shows_raft
         self.key_bar.has_rows = self._has_rows
         self.key_bar.show(view)
-        self._update_time_bar(view)
-
-    def show_only(self, panes: Iterable[LineWidget], view: View) -> None:
-        """Show a view that differs from the last one only in what these panes draw."""
-        self._view = view
-        for pane in panes:
-            pane.show(view)
 
     def _output_key_hints(self) -> list[Span]:
         keys = (("pgup", "scroll"), (self.key_hint.shown["output.clear"], "clear"))

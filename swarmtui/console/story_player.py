@@ -66,8 +66,9 @@ class StoryPlayer:
         self._last_playback = None
 
     def tick(self) -> None:
-        playback = self._last_playback = self._playback
+        playback = self._playback
         if playback is None:
+            self._last_playback = None  # something else may have moved the view
             return
         frame = playback.frame
         elapsed_s = max(0.0, self._now() - playback.since)

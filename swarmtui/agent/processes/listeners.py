@@ -52,7 +52,8 @@ class TaskListeners:
 
     def search(self, port: int) -> set[str]:
         """Return the addresses on which the task listens on `port`, scanning the whole process table."""
-        return self._find_among(_find_members([self._root])[self._root.pid], port)
+        pids = _find_members([self._root])[self._root.pid]
+        return self._find_among(pids, port)
 
     def _is_in_session(self, pid: int) -> bool:
         try:
@@ -104,7 +105,8 @@ def read_task_sockets(task_pids: Sequence[int]) -> dict[int, list[Socket] | None
 
 def may_listen_unseen(task_pid: int) -> bool:
     """Whether the task has a named Unix socket, or a process whose sockets are unknown. Scans the process table."""
-    paths = _read_each(_find_members(_roots([task_pid]))[task_pid], _unix_paths)
+    pids = _find_members(_roots([task_pid]))[task_pid]
+    paths = _read_each(pids, _unix_paths)
     return paths is None or bool(paths)
 
 

@@ -34,7 +34,9 @@ def selection_or_last_change(context: KeyContext, page_entry: int = 0) -> Story:
         return own_story(own, reports)
     if page_entry:
         return entry_story(page_entry, reports)
-    banners = [*reports.snapshot.earlier_banners, *filter(None, [reports.snapshot.banner])]
+    banners = list(reports.snapshot.earlier_banners)
+    if reports.snapshot.banner is not None:
+        banners.append(reports.snapshot.banner)
     if not banners:
         raise NoStory("nothing to replay yet: select a log entry, or make a change such as :kv put colour red")
     return banner_story(banners[-1], reports)

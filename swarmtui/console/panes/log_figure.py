@@ -120,8 +120,13 @@ def log_figure(view: View, width: int, height: int, previous_end: int = 0) -> Lo
 
 
 def _marked_if_own(box: Box, own: OwnChange) -> Box:
-    is_own = box.entry is not EntryState.CONFLICTING if not own.term else box.term == own.term
-    return Box(box.entry, box.term, is_changed=True, is_own=True) if box.term and is_own else box
+    if not box.term:
+        return box
+    # A change without a term means the committed entry.
+    is_own = (box.term == own.term) if own.term else (box.entry is not EntryState.CONFLICTING)
+    if not is_own:
+        return box
+    return Box(box.entry, box.term, is_changed=True, is_own=True)
 
 
 def _describe_own(own: OwnChange | None, columns: Sequence[list[Box]]) -> Line:

@@ -64,8 +64,11 @@ def story_rows(frame: StoryFrame, snapshot: ClusterSnapshot, width: int, height:
 
 def _task_and_entry_rows(story: Story, height: int) -> tuple[int, int]:
     is_roomy = height >= ROOMY_HEIGHT
-    task_rows = ROOMY_TASK_ROWS if is_roomy else 1
-    return task_rows if story.task else 0, FRAMED_ENTRY_ROWS if is_roomy and story.leader else 1
+    task_rows = 0
+    if story.task:
+        task_rows = ROOMY_TASK_ROWS if is_roomy else 1
+    entry_height = FRAMED_ENTRY_ROWS if is_roomy and story.leader else 1
+    return task_rows, entry_height
 
 
 def _cards_and_lanes(
@@ -122,7 +125,9 @@ def _step_lines(frame: StoryFrame, position: int, draw: DrawExchange, empty: Lin
         lines = draw(exchange, progress)
         if position < frame.position:
             lines = [_dimmed(line) for line in lines]
-        yield from [empty] * len(lines) if is_awaited else lines
+        if is_awaited:
+            lines = [empty] * len(lines)
+        yield from lines
         is_awaited |= progress < 1 and bool(exchange.arrows)
 
 

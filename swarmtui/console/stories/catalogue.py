@@ -11,7 +11,7 @@ from swarmtui.console.drawing.log_boxes import EntryState
 from swarmtui.console.model.cluster_snapshot import Banner
 from swarmtui.console.model.exchange import Arrow, event_at, messages
 from swarmtui.console.stories.election_steps import ElectionSummary, fault_step, same_command, summarise_election
-from swarmtui.console.stories.entry_facts import entry_facts
+from swarmtui.console.stories.entry_facts import EntryFacts, entry_facts
 from swarmtui.console.stories.own_changes import OwnChange
 from swarmtui.console.stories.reports import Reports
 from swarmtui.console.stories.story import EntryCopies, FollowedTask, Phase, Scene, Step, Story
@@ -99,11 +99,17 @@ def entry_story(index: int, reports: Reports, term: int = 0, own_write: str = ""
     if change is None:
         where = "is part of a snapshot now" if index < reports.log.first_index else "has not been reported"
         raise NoStory(f"entry {index} {where}, so its messages are not known")
+    return _change_story(change, entry, reports)
+
+
+def _change_story(change: Event, entry: EntryFacts | None, reports: Reports) -> Story:
+    """Return the story of a committed change to a service or a node, and of the tasks that it led to."""
     name = _change_name(change, reports)
     if entry is None:
         why = "No manager has reported the entry itself, so its messages are not known."
         committed = event_at(change.node, "committed", "leader", glyph="◆")
-        steps = [Step(Phase.COMMIT, f"{change.node} committed entry {index}: {name}", change.time, (committed,), why)]
+        text = f"{change.node} committed entry {change.index}: {name}"
+        steps = [Step(Phase.COMMIT, text, change.time, (committed,), why)]
     else:
         # A mark can be later than the change's first effects, which the cards must not show yet.
         steps = write_steps(attrs.evolve(entry, text=name), reports)
@@ -132,9 +138,10 @@ def _with_drained_note(steps: Sequence[Step], node: str) -> list[Step]:
         scene = steps[position].scene
         scene = attrs.evolve(scene, notes={**scene.notes, node: ("drained", "paused")})
         noted[position] = attrs.evolve(steps[position], scene=scene)
-    for position in applying[:1]:
+    if applying:
+        first = applying[0]
         why = f"A drained node may run no tasks, so those on {node} must be replaced elsewhere."
-        noted[position] = attrs.evolve(noted[position], why=why)
+        noted[first] = attrs.evolve(noted[first], why=why)
     return noted
 
 

@@ -94,7 +94,9 @@ def undecided_term(events: Iterable[Event]) -> int:
 def summarise_election(events: Iterable[Event], term: int = 0) -> ElectionSummary | None:
     """Summarise the election for `term`, by default the last one. Return None if it had no winner."""
     ordered = sorted(events, key=lambda event: event.time)
-    wins = [event for event in ordered if new_role(event) == RaftRole.LEADER and event.term <= (term or event.term)]
+    wins = [event for event in ordered if new_role(event) == RaftRole.LEADER]
+    if term:
+        wins = [win for win in wins if win.term <= term]
     if not wins or term not in (0, wins[-1].term):
         return None
     win = wins[-1]
@@ -129,18 +131,35 @@ def same_command(fault: Event, events: Iterable[Event]) -> list[Event]:
 
 def fault_step(faults: Sequence[Event], moment: float) -> Step:
     text = ", ".join(fault.text for fault in faults)
-    marks = []
+    marks = tuple(map(_fault_mark, faults))
     conditions: dict[str, NodeCondition] = {}
     for event in faults:
-        fault = HostFault.from_event(event)
-        nodes = tuple(fault.nodes) if fault is not None else (event.node,)
-        glyph, ink = ("✓", "good") if fault is not None and fault.action == FaultAction.END else ("✗", "bad")
-        marks.append(Exchange(event.text, ink=ink, nodes=nodes if len(nodes) == 1 else (), glyph=glyph))
-        if fault is not None and fault.action == FaultAction.BEGIN and traits_of(fault.kind).halts_at_once:
-            condition = NodeCondition.KILLED if traits_of(fault.kind).ends_process else NodeCondition.PAUSED
-            conditions |= dict.fromkeys(nodes, condition)
+        conditions |= _halted_nodes(event)
     why = "Nobody tells the other nodes. They have to find out." if conditions else ""
-    return Step(Phase.FAULT, text, moment, tuple(marks), why, Scene(conditions=conditions))
+    return Step(Phase.FAULT, text, moment, marks, why, Scene(conditions=conditions))
+
+
+def _fault_mark(event: Event) -> Exchange:
+    """Return the row for a fault or a repair. It is on a lifeline only if it concerns a single node."""
+    fault = HostFault.from_event(event)
+    nodes = tuple(fault.nodes) if fault is not None else (event.node,)
+    if len(nodes) > 1:
+        nodes = ()
+    if fault is not None and fault.action == FaultAction.END:
+        return Exchange(event.text, ink="good", nodes=nodes, glyph="✓")
+    return Exchange(event.text, ink="bad", nodes=nodes, glyph="✗")
+
+
+def _halted_nodes(event: Event) -> dict[str, NodeCondition]:
+    """Return the nodes that the event's fault halts without warning, each with its new condition."""
+    fault = HostFault.from_event(event)
+    if fault is None or fault.action != FaultAction.BEGIN:
+        return {}
+    traits = traits_of(fault.kind)
+    if not traits.halts_at_once:
+        return {}
+    condition = NodeCondition.KILLED if traits.ends_process else NodeCondition.PAUSED
+    return dict.fromkeys(fault.nodes, condition)
 
 
 def _old_leader_step(win: Event, before: float) -> Step:
@@ -331,9 +350,12 @@ def _scene(events: Sequence[Event], win: Event) -> Scene:
         return Scene({event.node: ("1 vote", "strong") for event in events})
     if not _is_answer(first):
         return Scene()
-    note = "refused", "bad"
-    if event_name(first) in GRANTS:
-        note = "agrees" if pre_vote_asker(first) else f"voted {recipient(first)}", "good"
+    if event_name(first) not in GRANTS:
+        note = ("refused", "bad")
+    elif pre_vote_asker(first):
+        note = ("agrees", "good")
+    else:
+        note = (f"voted {recipient(first)}", "good")
     notes = {event.node: note for event in events}
     if _is_vote_for(win, first) and {win.node, *notes}.issuperset(winning_votes(win)) and winning_votes(win):
         notes[win.node] = f"{len(winning_votes(win))} votes", "strong"
@@ -374,8 +396,13 @@ def _requests(name: str, askings: Sequence[Event], election: Sequence[tuple[floa
 def _answers(events: Sequence[Event], exchanges: TimedExchanges) -> tuple[Exchange, ...]:
     name = event_name(events[0])
     reported = {(event.time, event.node, recipient(event)) for event in events}
-    named = [(time, row) for rows in exchanges.values() for time, row in rows if row.text.removesuffix(":") == name]
-    answers = [row for time, row in named if row.arrows and (time, *row.arrows[0][:2]) in reported]
+    answers = []
+    for election in exchanges.values():
+        for time, row in election:
+            if row.arrows and row.text.removesuffix(":") == name:
+                arrow = row.arrows[0]
+                if (time, arrow.source, arrow.target) in reported:
+                    answers.append(row)
     return (attrs.evolve(merged(answers), text=name, detail=""),) if answers else ()
 
 
