@@ -94,8 +94,8 @@ class SwarmEngine:
         await self._requests.aclose()
         await self._streams.aclose()
         await self._probes.aclose()
-        if self.dialer.ssh:
-            self.dialer.ssh.close()
+        if self.dialer.shared_logins:
+            self.dialer.shared_logins.close()
 
     async def close_idle_connections(self) -> None:
         with trio.CancelScope(shield=True):
@@ -127,7 +127,7 @@ class SwarmEngine:
             async with self._checking_login():
                 return await self.fetch_cluster()
         except SwarmUnreachable:
-            if not (self.dialer.ssh and self.dialer.ssh.avoids_users_login):
+            if not (self.dialer.shared_logins and self.dialer.shared_logins.avoids_users_login):
                 raise
         return await self.fetch_cluster()
 
@@ -218,7 +218,7 @@ class SwarmEngine:
     def _time_limit_s(self, path: str) -> float:
         if path.startswith(REGISTRY_ROUTE) or not self.dials:
             return SLOW_RESPONSE_LIMIT_S
-        return SSH_PING_LIMIT_S if self.dialer.ssh and path == PING_ROUTE else RESPONSE_LIMIT_S
+        return SSH_PING_LIMIT_S if self.dialer.shared_logins and path == PING_ROUTE else RESPONSE_LIMIT_S
 
     @asynccontextmanager
     async def _checking_login(self) -> AsyncIterator[None]:
@@ -226,7 +226,7 @@ class SwarmEngine:
 
         async def check() -> None:
             await trio.sleep(LOGIN_CHECK_AFTER_S)
-            if self._is_checking_login or not self.dialer.ssh:
+            if self._is_checking_login or not self.dialer.shared_logins:
                 return
             self._is_checking_login = True
             try:
@@ -235,7 +235,7 @@ class SwarmEngine:
             finally:
                 self._is_checking_login = False
 
-        if self.dials and not self.dialer.ssh:
+        if self.dials and not self.dialer.shared_logins:
             yield
             return
         async with open_unwrapping_nursery() as nursery:

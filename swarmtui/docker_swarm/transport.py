@@ -89,14 +89,14 @@ class Dialer(httpcore.AsyncNetworkBackend):
         return self.logins is not None
 
     @property
-    def ssh(self) -> SharedLogins | None:
+    def shared_logins(self) -> SharedLogins | None:
         """The logins, if they are shared."""
         return self.logins if isinstance(self.logins, SharedLogins) else None
 
     def drop_logins(self) -> None:
         """Give up the shared logins and their sessions, because the engine has not answered through them."""
-        if self.ssh:
-            self.ssh.drop()
+        if self.shared_logins:
+            self.shared_logins.drop()
             for connection in self.connections:
                 connection.end_if_dropped()
 
@@ -123,14 +123,14 @@ class Dialer(httpcore.AsyncNetworkBackend):
             self.logins = self.logins or found  # a concurrent caller may have been quicker
         control_path = ""
         try:
-            if self.ssh:
-                control_path = await self.ssh.find_login(refusing_paths)
-                arguments = self.ssh.session_arguments(control_path)
+            if self.shared_logins:
+                control_path = await self.shared_logins.find_login(refusing_paths)
+                arguments = self.shared_logins.session_arguments(control_path)
             elif isinstance(self.logins, UnsharedLogins):
                 arguments = await self.logins.next_arguments()
             self.dials += 1
             self.first_dialed_at = self.first_dialed_at or time.time()
-            may_prompt = self.dials == 1 and not self.ssh
+            may_prompt = self.dials == 1 and not self.shared_logins
             return StdioProcess(arguments, environment, stdin, may_prompt=may_prompt), control_path
         except OSError as error:
             reason = "it is not installed or not on PATH" if isinstance(error, FileNotFoundError) else error.strerror
@@ -196,8 +196,8 @@ class Connection(httpcore.AsyncNetworkStream):
 
     def end_if_dropped(self) -> None:
         """Make reads fail if the session's login was dropped. The user's login stays open, and would never end them."""
-        ssh = self._dialer.ssh
-        if ssh and self._process and self._control_paths[-1] in ssh.dropped_paths:
+        logins = self._dialer.shared_logins
+        if logins and self._process and self._control_paths[-1] in logins.dropped_paths:
             self._is_dropped = True
             with suppress(OSError):
                 self._process.output.socket.shutdown(socket.SHUT_RDWR)
@@ -219,8 +219,8 @@ class Connection(httpcore.AsyncNetworkStream):
         self._has_answered = True
         self._child_input.close()
         self._dialer.failure = None
-        if self._dialer.ssh:
-            self._dialer.ssh.note_answer(self._control_paths[-1])
+        if self._dialer.shared_logins:
+            self._dialer.shared_logins.note_answer(self._control_paths[-1])
         elif isinstance(self._dialer.logins, UnsharedLogins):
             self._dialer.logins.note_answer()
 

@@ -143,7 +143,7 @@ async def test_all_streams_share_the_paced_attempts_at_a_server_that_refuses(fak
         followers = [seen.follow("web") for _ in range(3)]
         for lines in followers:
             await lines.next()
-        (login,) = seen.swarm._failover.current.dialer.ssh._logins
+        (login,) = seen.swarm._failover.current.dialer.shared_logins._logins
         login.started_at -= sharing.RETRY_S
         sshd.files.authorized_keys.write_text("")
         sshd.kill_sessions()
