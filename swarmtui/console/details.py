@@ -9,11 +9,13 @@ from swarmtui.console.drawing.ink import one_line
 from swarmtui.console.keys.commands import KeyTarget
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot, NodeRow
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
+from swarmtui.console.model.service_table import as_console_advice
 from swarmtui.console.model.services import ServiceRow, TaskRow, describe_path
 from swarmtui.console.output_follower import EVERYTHING
 from swarmtui.console.panes.columns import format_usage
 from swarmtui.console.panes.task_list import task_appearance
 from swarmtui.console.spec_text import change_lines, spec_lines
+from swarmtui.health.troubles import TroubleKind
 from swarmtui.objects.records import Service
 from swarmtui.util.durations import clock_text, format_age
 
@@ -76,6 +78,13 @@ def _node_lines(node: NodeRow, snapshot: ClusterSnapshot) -> list[str]:
     return lines + ([f"  {_task_line(task)}" for task in node.tasks] or ["  none"])
 
 
+def _stall_advice(service: ServiceRow) -> str:
+    trouble = service.trouble
+    if trouble is None or trouble.kind is not TroubleKind.STALLED:
+        return ""
+    return as_console_advice(trouble.see)
+
+
 def _service_lines(service: ServiceRow, snapshot: ClusterSnapshot, hides_values: bool) -> list[str]:
     record = snapshot.facts.services[service.id]
     tasks = snapshot.tasks_by_service[service.name]
@@ -83,6 +92,7 @@ def _service_lines(service: ServiceRow, snapshot: ClusterSnapshot, hides_values:
     lines = _format_fields(
         [
             ("state", service.text),
+            ("next step", _stall_advice(service)),
             *(("note", note.text) for note in snapshot.notes_on(service)),
             ("running", f"{service.running} of {service.wanted} desired, {service.mode}"),
             ("stack", service.stack),

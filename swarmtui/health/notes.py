@@ -19,7 +19,7 @@ class HealthNote(Struct, frozen=True):
     """A note, with the fields of the JSON output. `text` names the subject, as in `api: port 80 closed 9 s ago`."""
 
     subject: str  # the name of a service
-    port: int
+    port: int  # 0 for the note on an update, from `stalled_update`
     text: str
 
 

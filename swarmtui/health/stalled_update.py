@@ -2,13 +2,18 @@
 
 Docker's updater waits until each new task runs or fails. A task whose node has died does neither, so the updater goes
 on waiting, even after the task has been replaced. A stall ends no command's wait, because the node may return.
+
+A write of the same spec erases the update's status, but does not restart the updater. Such an update gets only a note.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 
+from swarmtui.health.convergence import Convergence
+from swarmtui.health.notes import HealthNote
 from swarmtui.health.troubles import Trouble, TroubleKind, Wording
+from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.matching import matches_spec
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Node, Service, Task
@@ -31,21 +36,45 @@ def stalled_update_trouble(
     lost_tasks = [task for task in service_tasks if task.node_id in down_names and _is_new_and_unstarted(task, service)]
     other_tasks = [task for task in service_tasks if task.node_id not in down_names]
     old_count = sum(is_running(task) and not matches_spec(task, service) for task in other_tasks)
-    if not lost_tasks or not old_count or any(map(_is_starting_or_stopping, other_tasks)):
-        return None
-    # Unlike the time in a task's status, `updated_at` is by the manager's clock.
-    progressed_at = max(update.started_at, *(task.updated_at for task in other_tasks))
-    if now - progressed_at < active_update_config(service).delay_ns / SECOND_NS + STALLED_AFTER_S:
+    if not lost_tasks or not old_count or _may_be_advancing(service, other_tasks, update.started_at, now):
         return None
     node = down_names[lost_tasks[0].node_id]
     noun = "rollback" if update.state.is_rollback else "update"
     remaining = "1 task has" if old_count == 1 else f"{old_count} tasks have"
     detail = f"the {noun} has stalled, waiting for a task on {node}, which is down; {remaining} not been replaced"
-    advice = (
-        f"start {node}, after which Docker counts that task as failed; "
-        f"or, although that overwrites the spec to roll back to, use: swarmtui service update --force {service.name}"
-    )
+    advice = f"start {node}, after which Docker counts that task as failed; or, {_force_advice(service)}"
     return Trouble(service.name, TroubleKind.STALLED, detail, advice, Wording.NAMED)
+
+
+def unreported_update_note(
+    service: Service, convergence: Convergence, tasks: Iterable[Task], nodes: Sequence[Node], now: float
+) -> HealthNote | None:
+    """Return a note if some of the service's `tasks` are old, no update is reported, and nothing replaces them."""
+    if service.update_status is not None or not convergence.outdated:
+        return None
+    down_ids = down_nodes(nodes)
+    reachable_tasks = [task for task in tasks if task.node_id not in down_ids]
+    if _may_be_advancing(service, reachable_tasks, service.updated_at, now):
+        return None
+    text = f"{describe_unreported_update(convergence)}; to replace the old tasks, {_force_advice(service)}"
+    return HealthNote(service.name, port=0, text=text)
+
+
+def describe_unreported_update(convergence: Convergence) -> str:
+    counts = f"{convergence.running}/{convergence.wanted}"
+    return f"{convergence.service}: {counts} updated, but Docker reports no update in progress"
+
+
+def _force_advice(service: Service) -> str:
+    return f"although that overwrites the spec to roll back to, use: swarmtui service update --force {service.name}"
+
+
+def _may_be_advancing(service: Service, tasks: Sequence[Task], began_at: float, now: float) -> bool:
+    if any(map(_is_starting_or_stopping, tasks)):
+        return True
+    # Unlike the time in a task's status, `updated_at` is by the manager's clock.
+    progressed_at = max([began_at, *(task.updated_at for task in tasks)])
+    return now - progressed_at < active_update_config(service).delay_ns / SECOND_NS + STALLED_AFTER_S
 
 
 def _is_new_and_unstarted(task: Task, service: Service) -> bool:

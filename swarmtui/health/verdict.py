@@ -13,8 +13,9 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from swarmtui.health.convergence import Convergence, compute_convergence
+from swarmtui.health.notes import HealthNote
 from swarmtui.health.ports import port_troubles
-from swarmtui.health.stalled_update import stalled_update_trouble
+from swarmtui.health.stalled_update import stalled_update_trouble, unreported_update_note
 from swarmtui.health.troubles import (
     Trouble,
     TroubleKind,
@@ -105,6 +106,15 @@ def judge_services(services: Iterable[Service], tasks: Iterable[Task], nodes: Se
     for task in tasks:
         by_service[task.service_id].append(task)
     return [judge_service(service, by_service[service.id], nodes) for service in services]
+
+
+def find_swarm_notes(verdicts: Iterable[ServiceVerdict], now: float) -> tuple[HealthNote, ...]:
+    """Return the notes on the services of a Docker swarm. `now` is by the manager's clock."""
+    notes = (
+        unreported_update_note(verdict.service, verdict.convergence, verdict.tasks, verdict.nodes, now)
+        for verdict in verdicts
+    )
+    return tuple(filter(None, notes))
 
 
 def find_troubles(

@@ -448,5 +448,22 @@ def test_an_update_stalls_by_time_alone_and_a_rejoined_manager_counts_once(conso
             address = fake_swarm.find("nodes", "n3")["ManagerStatus"]["Addr"]
             fake_swarm.add_node("n3", "manager")["ManagerStatus"]["Addr"] = address
         await screen.shows("3 of 4")
+        await screen.press("end", "enter")
+        await screen.shows("next step     start n4", ":service", "--force")
+
+    console(scene)
+
+
+@pytest.mark.slow
+def test_an_update_whose_status_docker_has_erased_gets_a_note(console, fake_swarm, monkeypatch):
+    monkeypatch.setattr(stalled_update, "STALLED_AFTER_S", 0)
+
+    async def scene(screen):
+        with fake_swarm.changed:
+            service, _ = fake_swarm.stall_update("shop_web", "n4")
+            del service["UpdateStatus"]
+        assert "STALLED" not in await screen.shows("◇ shop_web: 1/4 updated")
+        await screen.press("end", "enter")
+        await screen.shows("service shop_web", ":service", "--force")
 
     console(scene)

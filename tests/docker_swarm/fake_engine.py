@@ -172,6 +172,8 @@ class FakeSwarmEngine(FakeState):
 
     def _matches(self, one: Json, name: str, value: str) -> bool:
         spec = self.services.get(one.get("ServiceID"), one)["Spec"]
+        if name == "_up-to-date":
+            return one["Spec"]["ContainerSpec"] == spec["TaskTemplate"]["ContainerSpec"]
         if name == "label":
             return any(value in (key, f"{key}={label}") for key, label in spec["Labels"].items())
         return {"id": one["ID"], "name": spec.get("Name", ""), "desired-state": one.get("DesiredState")}[

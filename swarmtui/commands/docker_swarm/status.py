@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 
 from msgspec.structs import replace
 
@@ -17,9 +17,10 @@ from swarmtui.docker_swarm.snapshot import Snapshot
 from swarmtui.health.assessment import Quorum
 from swarmtui.health.polled_facts import polled_facts
 from swarmtui.health.problems import Problem, SwarmFacts, find_problems, leaderless_swarm_problem
+from swarmtui.health.stalled_update import describe_unreported_update
 from swarmtui.health.status import ClusterStatus, with_counts
 from swarmtui.health.update_progress import task_generations, update_progress
-from swarmtui.health.verdict import ServiceVerdict, judge_services
+from swarmtui.health.verdict import ServiceVerdict, find_swarm_notes, judge_services
 from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.slots.lifecycle import is_running
 from swarmtui.util.natural_order import natural_sort_key
@@ -39,9 +40,13 @@ def _status_with_leader(swarm: DockerSwarm, snapshot: Snapshot) -> Document:
     verdicts = judge_services(snapshot.services, snapshot.tasks, snapshot.nodes)
     status, problems = judge_swarm(swarm, snapshot, verdicts)
     problems = [replace(problem, next_step=add_docker_flags(problem.next_step, swarm.name)) for problem in problems]
-    updates = list(_describe_updates(verdicts))
-    text = format_status(status, problems, waiting=updates, is_local=False)
-    values = status_json(status, problems)
+    notes = [
+        replace(note, text=add_docker_flags(note.text, swarm.name))
+        for note in find_swarm_notes(verdicts, snapshot.time)
+    ]
+    updates = list(_describe_updates(verdicts, {note.subject for note in notes}))
+    text = format_status(status, problems, waiting=updates, notes=notes, is_local=False)
+    values = status_json(status, problems, notes)
     values["term"] = None
     return Document(values, text)
 
@@ -72,8 +77,8 @@ def _describe_missing_leader(swarm: DockerSwarm, error: NoSwarmLeader, problem: 
     yield f"only if the managers are gone for good, use: {recovery}"
 
 
-def _describe_updates(verdicts: Sequence[ServiceVerdict]) -> Iterator[str]:
-    """Yield a line for each unfinished update, as in `web: updating 1/3`."""
+def _describe_updates(verdicts: Sequence[ServiceVerdict], noted_names: Collection[str]) -> Iterator[str]:
+    """Yield a line for each unfinished update, as in `web: updating 1/3`, unless a note has it."""
     for verdict in verdicts:
         generations = task_generations(verdict)
         down_ids = down_nodes(verdict.nodes)
@@ -81,9 +86,8 @@ def _describe_updates(verdicts: Sequence[ServiceVerdict]) -> Iterator[str]:
         running = [generation for id, generation in generations.items() if id in running_ids]
         if progress := update_progress(verdict, running, verdict.convergence.wanted):
             yield f"{verdict.service.name}: {progress.summary}"
-        elif verdict.convergence.outdated:  # a write of the same spec erases the status of a running update
-            counts = f"{verdict.convergence.running}/{verdict.convergence.wanted}"
-            yield f"{verdict.service.name}: {counts} updated, but Docker reports no update in progress"
+        elif verdict.convergence.outdated and verdict.service.name not in noted_names:
+            yield describe_unreported_update(verdict.convergence)
 
 
 def judge_swarm(

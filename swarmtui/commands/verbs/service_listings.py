@@ -21,7 +21,7 @@ from swarmtui.commands.query.listings import service_listing
 from swarmtui.commands.query.targets import find_service
 from swarmtui.commands.query.views import TableSnapshot, fetch_for_listing, fetch_host_report
 from swarmtui.health.real_ports import listeners_by_task
-from swarmtui.health.verdict import find_troubles
+from swarmtui.health.verdict import find_swarm_notes, find_troubles
 from swarmtui.objects.records import Service
 
 SERVICES = positional("services", repeated=True, completes=Completes.SERVICE, metavar="SERVICE")
@@ -42,10 +42,13 @@ async def show_services(
     context.out.show(service_listing(services, tables.tasks, tables.nodes, row_format, listeners_by_task(host)))
     if not arguments.get(QUIET):
         names = {service.name for service in services}
+        verdicts = [verdict for verdict in tables.verdicts() if verdict.service.name in names]
         is_swarm = context.place.docker is not None
-        for trouble in find_troubles(tables.verdicts(), host, context.wall(), is_swarm=is_swarm):
-            if trouble.service in names:
-                context.out.show(Note(str(trouble)))
+        for trouble in find_troubles(verdicts, host, context.wall(), is_swarm=is_swarm):
+            context.out.show(Note(str(trouble)))
+        if is_swarm:
+            for note in find_swarm_notes(verdicts, context.wall()):
+                context.out.show(Note(note.text))
 
 
 async def run_ps(context: Context, arguments: Arguments) -> None:

@@ -35,7 +35,6 @@ from swarmtui.console.model.task_moves import MoveTracker
 from swarmtui.console.model.traffic_marks import traffic_marks
 from swarmtui.console.model.write_rate import WriteRate
 from swarmtui.explain.event_fields import event_subtype, recipient, voters_at_win, winning_votes
-from swarmtui.health.notes import find_notes
 from swarmtui.health.problems import HealthFacts, find_problems
 from swarmtui.health.real_ports import listeners_by_task
 from swarmtui.objects.events import Event, EventKind
@@ -447,7 +446,7 @@ class Model:
             connectivity=assessment.connectivity,
             has_records=self.records.index > 0,
             problems=find_problems(health),
-            notes=find_notes(self.host, now) if connection is ConnectionState.LIVE else (),
+            notes=table.notes(self.host, now) if connection is ConnectionState.LIVE else (),
             services=service_rows,
             tasks=table.tasks,
             tasks_by_service=table.tasks_by_service,

@@ -15,11 +15,12 @@ from swarmtui.console.model.record_cache import RecordCache
 from swarmtui.console.model.services import Outages, ServiceRow, ServiceState, TaskRow, service_row, task_rows
 from swarmtui.console.model.slot_failures import slot_failures
 from swarmtui.health.faults import ActiveFault, list_faults
+from swarmtui.health.notes import HealthNote, find_notes
 from swarmtui.health.problems import Replicas
 from swarmtui.health.real_ports import UNKNOWN_LISTENERS, ListenersByTask
 from swarmtui.health.troubles import Trouble, TroubleKind, missing_cause
 from swarmtui.health.update_progress import task_generations, update_progress
-from swarmtui.health.verdict import ServiceVerdict, find_troubles, judge_service
+from swarmtui.health.verdict import ServiceVerdict, find_swarm_notes, find_troubles, judge_service
 from swarmtui.objects.causes import brief_error, cause_of, detail_of
 from swarmtui.objects.counting import completed_slot_count, count_replicas, down_nodes
 from swarmtui.objects.dependencies import make_lookup, why_not_running
@@ -60,8 +61,8 @@ class _ServiceEntry:
     @cached_property
     def task_rows(self) -> tuple[TaskRow, ...]:
         inks = {self.service.id: self.ink} if self.service else {}
-        generations = task_generations(self._verdict) if self.service else {}
-        failures = slot_failures(self._verdict.slots) if self.service else {}
+        generations = task_generations(self.verdict) if self.service else {}
+        failures = slot_failures(self.verdict.slots) if self.service else {}
         return task_rows(
             self.tasks,
             inks,
@@ -79,19 +80,19 @@ class _ServiceEntry:
         return tuple(filter(is_paused, self.tasks))
 
     @cached_property
-    def _verdict(self) -> ServiceVerdict:
+    def verdict(self) -> ServiceVerdict:
         assert self.service is not None
         return judge_service(self.service, self.tasks, self.context.nodes)
 
     @cached_property
     def _slots_with_failures(self) -> list[SlotAccount]:
-        return [slot for slot in self._verdict.slots if slot.streak is not None]
+        return [slot for slot in self.verdict.slots if slot.streak is not None]
 
     @cached_property
     def _base_row(self) -> ServiceRow:
         """The service's row, before any trouble or crash loop is added to it."""
-        service = self._verdict.service
-        tasks = self._verdict.tasks
+        service = self.verdict.service
+        tasks = self.verdict.tasks
         nodes = self.context.nodes
         outages = self.context.outages
         halted = {node.id for node in nodes if node.name in outages.died or node.name in outages.paused}
@@ -101,7 +102,7 @@ class _ServiceEntry:
         completed = 0 if service.is_job else completed_slot_count(service, tasks)
         replicas = Replicas(service.name, running, wanted, completed, service.is_job)
         working = (task for task in self.task_rows if task.is_running and not task.is_unproven)
-        update = update_progress(self._verdict, (task.generation for task in working), wanted)
+        update = update_progress(self.verdict, (task.generation for task in working), wanted)
         row = service_row(service, replicas, list(self.task_rows), self.ink, update)
         if row.state is ServiceState.UPDATING:
             row = _add_failing_check_to_row(row, tasks)
@@ -114,8 +115,8 @@ class _ServiceEntry:
         return self._diagnosed_row(None, math.inf)
 
     def _diagnosed_row(self, host: HostReport | None, now: float) -> ServiceRow:
-        worst = next(iter(find_troubles([self._verdict], host, now, is_swarm=self.context.is_swarm)), None)
-        return _add_trouble_to_row(self._base_row, self._verdict, worst, now)
+        worst = next(iter(find_troubles([self.verdict], host, now, is_swarm=self.context.is_swarm)), None)
+        return _add_trouble_to_row(self._base_row, self.verdict, worst, now)
 
     def row(self, host: HostReport | None, now: float) -> ServiceRow:
         if self.context.outages.is_down:
@@ -187,6 +188,17 @@ class ServiceRows:
     def rows(self, host: HostReport | None, now: float) -> tuple[ServiceRow, ...]:
         """Return the service rows. Every frame calls this, because a crash loop can expire with time alone."""
         return tuple(entry.row(host, now) for entry in self._entries.values() if entry.service is not None)
+
+    def notes(self, host: HostReport | None, now: float) -> tuple[HealthNote, ...]:
+        if not self.context.is_swarm:
+            return find_notes(host, now)
+        verdicts = (entry.verdict for entry in self._entries.values() if entry.service is not None)
+        return tuple(replace(note, text=as_console_advice(note.text)) for note in find_swarm_notes(verdicts, now))
+
+
+def as_console_advice(text: str) -> str:
+    """Advise the console's command line. In a shell, the command would act on a local cluster instead of the swarm."""
+    return text.replace("use: swarmtui ", "type :")
 
 
 def _with_brief_errors(text: str, service: Service, tasks: Sequence[Task]) -> str:

@@ -1,4 +1,4 @@
-"""Words the notes on ports for the header and for a service's row."""
+"""Words the notes, most of which are on ports, for the header and for a service's row."""
 
 from __future__ import annotations
 

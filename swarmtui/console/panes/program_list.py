@@ -43,7 +43,8 @@ def program_line(service: ServiceRow, snapshot: ClusterSnapshot, look: Span, pen
     if service.state is not ServiceState.RUNNING:
         pen.write_padded(state_text(service, snapshot), STATE_WIDTH, ink)
     elif notes := snapshot.notes_on(service):
-        pen.write_padded(brief_text(notes[0].port), STATE_WIDTH, NOTE_INK)
+        port = notes[0].port
+        pen.write_padded(brief_text(port) if port else "outdated", STATE_WIDTH, NOTE_INK)
     elif marks := snapshot.traffic_summary(tasks):
         pen.write_padded(marks, STATE_WIDTH, "warn")
     else:

@@ -1,9 +1,15 @@
 """An update whose new task was lost with its node has stalled, and nothing that merely looks like it has."""
 
+import json
+import math
 from types import SimpleNamespace
 
 import pytest
+import trio
 
+from swarmtui.commands.docker_swarm.deploy.wait import StackWatch
+from swarmtui.commands.framework.output import Note
+from swarmtui.docker_swarm.client import connect
 from swarmtui.objects.quantities import SECOND_NS
 from tests.docker_swarm.fake_state import now
 
@@ -59,3 +65,44 @@ def test_old_tasks_are_shown_after_a_repeated_deploy_has_erased_the_status(shell
     assert "shop_web: 1/4 updated, but Docker reports no update in progress" in shell("status").out
     replace_old_tasks(release)
     assert "updated" not in shell("status").out
+
+
+def test_an_erased_update_that_stands_still_gets_a_note_with_advice_and_is_no_problem(shell, release):
+    del release.service["UpdateStatus"]
+    status = json.loads(shell("status --format json").out)
+    assert status["healthy"]
+    (note,) = status["notes"]
+    assert note["text"].endswith("use: swarmtui --docker prod --write service update --force shop_web")
+    text = shell("status").out
+    assert f"NOTE: {note['text']}" in text
+    assert text.count("1/4 updated") == 1
+    assert note["text"] in shell("service ls").err
+
+
+@pytest.mark.parametrize("difference", ["long delay", "no old task", "slow pull", "slow stop", "recent start"])
+def test_an_erased_update_that_may_be_advancing_gets_no_advice(shell, release, difference):
+    del release.service["UpdateStatus"]
+    NEIGHBOURS[difference](release)
+    assert "--force" not in shell("status").out
+
+
+def test_an_update_that_docker_has_yet_to_begin_gets_no_advice(shell, release):
+    del release.service["UpdateStatus"]
+    release.service["UpdatedAt"] = now(40)
+    assert "--force" not in shell("status").out
+
+
+async def test_a_deploy_says_why_it_waits_for_an_erased_update(release):
+    del release.service["UpdateStatus"]
+    shown = []
+
+    def show(item):
+        shown.append(item)
+        waiting.cancel()
+
+    async with connect("prod") as swarm:
+        with trio.CancelScope() as waiting:
+            await StackWatch(swarm, "shop", SimpleNamespace(show=show), (), quiet=False).wait(["shop_web"], math.inf)
+    (note,) = (item.text for item in shown if isinstance(item, Note))
+    assert note.startswith("shop_web: 1/4 updated, but Docker reports no update in progress")
+    assert note.endswith("service update --force shop_web")

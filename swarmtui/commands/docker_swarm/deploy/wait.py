@@ -24,7 +24,7 @@ from swarmtui.health.problems import Problem, ProblemKind, worst_problems_first
 from swarmtui.health.slot_progress import SlotMark, SlotProgress
 from swarmtui.health.stalled_update import stalled_update_trouble
 from swarmtui.health.swarm_deploy import DeployedService
-from swarmtui.health.verdict import ServiceVerdict
+from swarmtui.health.verdict import ServiceVerdict, find_swarm_notes
 from swarmtui.objects.slots.crash_loops import RECOVERED_AFTER_S, find_crash_loop
 from swarmtui.objects.stacks import STACK_LABEL
 from swarmtui.objects.states import NodeState
@@ -110,6 +110,10 @@ class StackWatch:
             if stall and stall.service not in self._stalled_names:
                 self._stalled_names.add(stall.service)
                 self._out.show(Note(str(stall)))
+        for note in find_swarm_notes(self._verdicts, snapshot.time):
+            if note.subject not in self._stalled_names:
+                self._stalled_names.add(note.subject)
+                self._out.show(Note(note.text))
 
     async def _explain_last_exit(self, service_name: str) -> None:
         task = self._exits.last_exit(service_name)
