@@ -1,19 +1,25 @@
 """Measures the console on a real Docker swarm with 5,000 tasks: `python -m tests.bench.bench_docker_swarm`.
 
 The tasks stay pending, because one machine cannot run them. The baseline is `docker` listing the same objects.
+
+With `--load SERVICES`, it measures what an open console costs the manager of that many services: requests, bytes and
+the engine's CPU time. The baseline is the engine without a console.
 """
 
 from __future__ import annotations
 
+import argparse
 import os
 import statistics
 import time
+from contextlib import suppress
 from pathlib import Path
 
 import psutil
 import trio
 
 from swarmtui.docker_swarm.client import connect
+from swarmtui.docker_swarm.private_socket import USUAL_PARENT, serve_private_socket
 from tests.console.support.real_terminal import RealTerminal, on_terminal
 from tests.docker_swarm.real_swarm import RealSwarm, real_swarm
 from tests.support.real_engine.container_engine import IMAGE
@@ -41,16 +47,16 @@ def watch(terminal: RealTerminal, seconds: float) -> None:
         time.sleep(0.1)
 
 
-async def populate(context: str) -> None:
+async def populate(context: str, services: int) -> None:
     async with connect(context, write=True) as swarm:
-        for number in range(SERVICES):
+        for number in range(services):
             container = {"Image": IMAGE, "Env": [f"SETTING_{n}={number}" for n in range(5)]}
             template = {"ContainerSpec": container, "Placement": {"Constraints": ["node.role==worker"]}}
             mode = {"Replicated": {"Replicas": REPLICAS}}
             await swarm.post(
                 "/services/create", body={"Name": f"app{number:03}", "TaskTemplate": template, "Mode": mode}
             )
-        while sum(bool(task.status.error) for task in (await swarm.snapshot()).tasks) < SERVICES * REPLICAS:
+        while sum(bool(task.status.error) for task in (await swarm.snapshot()).tasks) < services * REPLICAS:
             await trio.sleep(2)
 
 
@@ -85,11 +91,69 @@ def measure(swarm: RealSwarm, run: int) -> dict[str, float]:
     return figures
 
 
-if __name__ == "__main__":
-    with real_swarm() as own:
-        os.environ.update(own.environment)
-        trio.run(populate, own.context)
-        runs = [measure(own, run) for run in range(1, RUNS + 1)]
+class CountingProxy:
+    """Passes connections on to an engine's socket, and counts the requests and the bytes in both directions."""
+
+    def __init__(self, engine_socket: Path) -> None:
+        self._engine_socket = engine_socket
+        self.requests = 0
+        self.bytes = 0
+
+    async def serve(self, client: trio.SocketStream) -> None:
+        engine = await trio.open_unix_socket(self._engine_socket)
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(self._copy, client, engine)
+            nursery.start_soon(self._copy, engine, client)
+
+    async def _copy(self, source: trio.SocketStream, target: trio.SocketStream) -> None:
+        async with target:
+            with suppress(trio.BrokenResourceError, trio.ClosedResourceError):
+                async for data in source:
+                    self.requests += data.count(b" HTTP/1.1\r\n")
+                    self.bytes += len(data)
+                    await target.send_all(data)
+
+
+def measure_load(swarm: RealSwarm, context: str, proxy: CountingProxy) -> dict[str, float]:
+    engines = [process for process in psutil.Process().children(recursive=True) if process.name() == "dockerd"]
+    cpu_before_s = cpu_s(engines)
+    time.sleep(IDLE_S)
+    baseline_s = cpu_s(engines) - cpu_before_s
+    with on_terminal(RealCluster(swarm.directory), f"--docker {context}", 160, 48) as terminal:
+        terminal.type("", " app000 ")
+        watch(terminal, 5)
+        requests_before = proxy.requests
+        bytes_before = proxy.bytes
+        cpu_before_s = cpu_s(engines)
+        watch(terminal, IDLE_S)
+        totals = {
+            "requests": proxy.requests - requests_before,
+            "MB": (proxy.bytes - bytes_before) / 1e6,
+            "dockerd's CPU seconds": cpu_s(engines) - cpu_before_s,
+            "baseline: dockerd's CPU seconds": baseline_s,
+        }
+    return {f"{name} a minute": total * 60 / IDLE_S for name, total in totals.items()}
+
+
+async def load_runs(swarm: RealSwarm) -> list[dict[str, float]]:
+    proxy = CountingProxy(swarm.nodes[0].socket)
+    async with serve_private_socket(proxy.serve, USUAL_PARENT) as path:
+        swarm.docker("context", "create", "counted", "--docker", f"host=unix://{path}")
+        return [await trio.to_thread.run_sync(measure_load, swarm, "counted", proxy) for _ in range(RUNS)]
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--load", type=int, metavar="SERVICES", help=f"how many services of {REPLICAS} tasks")
+    options = parser.parse_args()
+    with real_swarm() as swarm:
+        os.environ.update(swarm.environment)
+        trio.run(populate, swarm.context, options.load or SERVICES)
+        runs = trio.run(load_runs, swarm) if options.load else [measure(swarm, run) for run in range(1, RUNS + 1)]
     for name in runs[0]:
         values = [run[name] for run in runs]
         print(f"{name}: {statistics.median(values):.2f} ({min(values):.2f} to {max(values):.2f})")
+
+
+if __name__ == "__main__":
+    main()

@@ -1,20 +1,30 @@
 """The console's resident memory on a real cluster with a crash loop and 200 lines of output a second.
 
 python -m tests.bench.console_memory [minutes]
+
+With `--lesson NAME`, it measures a lesson instead: the highest memory (PSS) of its console, cluster and tasks together,
+while a student turns its first pages.
 """
 
 from __future__ import annotations
 
 import argparse
+import statistics
 import tempfile
 import time
+from contextlib import suppress
 from pathlib import Path
 
 import psutil
 
+from tests.bench.bench_development import pss_mb
 from tests.console.support.real_terminal import on_terminal
 from tests.system.cluster.real_cluster import RealCluster, ended
 
+LESSON_RUNS = 3
+LESSON_PAGES = 4
+PAGE_S = 5
+PAGE_DOWN = "\x1b[6~"
 FILE = """
 [cluster]
 name = "busy"
@@ -35,10 +45,38 @@ deploy = { restart_policy = { condition = "any", delay = "0s" } }
 """
 
 
-def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("minutes", type=int, nargs="?", default=30, help="for how long (30)")
-    minutes = parser.parse_args().minutes
+def total_pss_mb(processes: set[psutil.Process]) -> float:
+    total = 0.0
+    for process in processes:
+        with suppress(psutil.NoSuchProcess):
+            total += pss_mb(process)
+    return total
+
+
+def lesson_peak_mb(name: str) -> float:
+    samples = []
+    with (
+        tempfile.TemporaryDirectory() as folder,
+        on_terminal(RealCluster(Path(folder)), f"lesson run {name}", 120, 36) as terminal,
+    ):
+        terminal.type("", "PgDn")
+        (directory,) = Path(folder).glob("state/swarmtui/lessons/*")
+        cluster = RealCluster(directory.resolve())
+        for _ in range(LESSON_PAGES):
+            terminal.type(PAGE_DOWN)
+            for _ in range(PAGE_S):
+                time.sleep(1)
+                terminal.read()
+                samples.append(total_pss_mb({psutil.Process(terminal.pid), *cluster.everything()}))
+    return max(samples)
+
+
+def measure_lesson(name: str) -> None:
+    peaks = [lesson_peak_mb(name) for _ in range(LESSON_RUNS)]
+    print(f"{name}: {statistics.median(peaks):.0f} MB ({min(peaks):.0f} to {max(peaks):.0f})")
+
+
+def measure_busy_console(minutes: int) -> None:
     with tempfile.TemporaryDirectory() as folder:
         cluster = RealCluster(Path(folder))
         try:
@@ -57,6 +95,17 @@ def main() -> None:
                     )
         finally:
             ended(cluster)
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("minutes", type=int, nargs="?", default=30, help="for how long (30)")
+    parser.add_argument("--lesson", metavar="NAME", help="the lesson to measure")
+    options = parser.parse_args()
+    if options.lesson:
+        measure_lesson(options.lesson)
+    else:
+        measure_busy_console(options.minutes)
 
 
 if __name__ == "__main__":
