@@ -39,7 +39,10 @@ _ENDINGS = (
     # Node.js and Java
     (r"Node\.js v\d|\s+at \S.*(:\d+|\))$|\s+\.\.\. \d+ (more|common)", r"(Caused by: )?[\w.$]*(Error|Exception)\b"),
     (r"npm (error|ERR!) A complete log", r"npm (error|ERR!) (Missing script|code )"),
-    (r"\s+\^$|(DETAIL|HINT|CONTEXT): |\s+Is the server running", r"(?i).*\b(error|fatal): "),  # psql
+    # PostgreSQL's errors, from psql or a Python driver
+    (r"\s+\^$|(DETAIL|HINT|CONTEXT): |\s+Is the server running", r"(?i).*(error|\bfatal): |psycopg2?\.errors\."),
+    (r"\(Background on this error at: ", r"sqlalchemy\.[\w.]+: "),
+    (r"\s+For further information visit https://errors\.pydantic", r"[\w.]*ValidationError: "),
     (r"\s+\S+\.go:\d+|exit status 2$", r"panic: |fatal error: "),  # Go
     (r"\s+from \S.*:\d+", r"\S.*:\d+:in "),  # Ruby
     (r"note: run with `RUST_BACKTRACE", r""),

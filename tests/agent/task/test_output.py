@@ -97,6 +97,17 @@ def test_lines_that_do_not_decode_exactly_keep_their_raw_bytes(tmp_path: Path, p
         ('npm error Missing script: "dev"', "npm error\nnpm error A complete log of this run can be found in: /x"),
         ("psql:m.sql:2: ERROR:  syntax error", "LINE 1: selec 1;\n        ^"),
         ("psql: error: Connection refused", "\tIs the server running on that host?"),
+        ('django.db.utils.ProgrammingError: column "x" does not exist', "LINE 1: select x\n               ^"),
+        ("psycopg.OperationalError: connection failed", "\tIs the server running on that host?"),
+        ("psycopg2.errors.UniqueViolation: duplicate key", "DETAIL:  Key (id)=(1) already exists."),
+        (
+            "sqlalchemy.exc.OperationalError: (sqlite3.OperationalError) no such table: x",
+            "[SQL: select * from x]\n(Background on this error at: https://sqlalche.me/e/21/e3q8)",
+        ),
+        (
+            "pydantic_core._pydantic_core.ValidationError: 1 validation error for Settings",
+            "key\n  Field required\n    For further information visit https://errors.pydantic.dev/2.14/v/missing",
+        ),
         ("panic: no", "\ngoroutine 1 [running]:\nmain.main()\n\t/a/main.go:4 +0x25\nexit status 2"),
         ("a.rb:1:in `f': no (RuntimeError)", "\tfrom a.rb:2:in `g'\n\tfrom a.rb:3:in `<main>'"),
         ("no such file", "note: run with `RUST_BACKTRACE=1` environment variable to display a backtrace"),
