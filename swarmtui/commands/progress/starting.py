@@ -86,6 +86,10 @@ def service_line(
         return ProgressLine(name, SlotMark.RUNNING, "completed")
     if not convergence.wanted:
         return ProgressLine(name, SlotMark.RUNNING, "no tasks")
+    if not service.is_job and _has_just_ended(convergence):
+        if failure := next((slot.failure for slot in convergence.accounts if slot.failure), ""):
+            return ProgressLine(name, SlotMark.FAILED, "failed", failure)
+        return ProgressLine(name, SlotMark.RUNNING, "completed")
     has_all_replicas = convergence.running >= convergence.wanted  # `up` does not wait for extra tasks to stop
     if has_all_replicas or (convergence.running and convergence.is_settled):
         if must_complete:
@@ -105,6 +109,12 @@ def service_line(
         return ProgressLine(name, SlotMark.WAITING, "waiting", f"for {awaited}" if awaited else wait_reason)
     state = "updating" if convergence.outdated else "starting"
     return ProgressLine(name, SlotMark.MOVING, state, "; ".join(filter(None, (count, wait_reason))))
+
+
+def _has_just_ended(convergence: Convergence) -> bool:
+    """Whether every task has ended for good. Unlike `is_over`, this does not wait for the leader to record that."""
+    ended_count = sum(slot.final is not None for slot in convergence.accounts)
+    return ended_count >= convergence.wanted and not convergence.serving_count and not convergence.surplus
 
 
 def _is_pulling(task: Task) -> bool:
