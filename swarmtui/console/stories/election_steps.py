@@ -37,7 +37,7 @@ from swarmtui.explain.event_fields import (
     winning_votes,
 )
 from swarmtui.explain.explanation import join_names, natural_order
-from swarmtui.explain.faults import REPORT_DELAY_S, is_fault_or_repair, why_unreachable
+from swarmtui.explain.faults import REPORT_DELAY_S, fault_between, is_fault_or_repair, why_unreachable
 from swarmtui.objects.events import Event, EventKind
 from swarmtui.objects.events.data import (
     EventName,
@@ -57,7 +57,7 @@ BEFORE_S = 0.001  # subtracted from a step's time to place another step just bef
 TIMER_END_S = 0.02  # a timer is shown this long before it runs out, because it then starts again
 KILL_REPORT_DELAY_S = 1.0  # how long after a node has found the leader's port closed the kill may be reported
 PROMPT_ANSWER_S = 1.0  # a later answer may be to a repeated request, or from a node that was paused
-AGE_MAX_S = 30.0  # an older fault or attempt is not counted as a cause of the election
+AGE_MAX_S = 30.0  # a fault or an attempt counts as recent for this long before an election
 
 RULES: Mapping[str, str] = {
     RaftRole.PRE_CANDIDATE: "This trial round is called a pre-vote.",
@@ -106,8 +106,8 @@ def summarise_election(events: Iterable[Event], term: int = 0) -> ElectionSummar
     since_previous_win = [event for event in ordered if previous_time < event.time <= win.time]
     campaign = _campaign(since_previous_win, win, previous_term)
     first = campaign[0]
-    faults = [event for event in since_previous_win if is_fault_or_repair(event)]
-    faults = [event for event in faults if event.time > first.time - AGE_MAX_S]
+    old_leader = previous_win.node if previous_win else ""
+    faults = _relevant_faults(since_previous_win, old_leader, win.node, first.time)
     cause = _cause(faults, first)
     causes = same_command(cause, faults) if cause is not None else []
     later_faults = [fault for fault in faults if fault.time > first.time and fault not in causes]
@@ -219,6 +219,17 @@ def _with_timers(steps: list[Step], campaign: Sequence[Event], cause: Event) -> 
     timed_out = event_at(pre_vote.node, "timed out first", "candidate")
     wait = Step(Phase.TIMEOUT, text, pre_vote.time - TIMER_END_S, (timed_out,), why, is_timed=False)
     return sorted([wait, *steps], key=lambda step: step.moment)
+
+
+def _relevant_faults(events: Sequence[Event], old_leader: str, winner: str, began_at: float) -> list[Event]:
+    """Return the recent faults and repairs, and the fault that made the old leader unreachable.
+
+    That one can be of any age, because slow motion and `pace stop` delay the election.
+    """
+    faults = [event for event in events if is_fault_or_repair(event)]
+    leader_fault = fault_between(old_leader, winner, began_at, faults)
+    of_any_age = same_command(leader_fault.event, faults) if leader_fault else []
+    return [event for event in faults if event.time > began_at - AGE_MAX_S or event in of_any_age]
 
 
 def _cause(faults: Sequence[Event], first: Event) -> Event | None:

@@ -130,6 +130,23 @@ def test_a_leader_that_was_killed_earlier_is_not_said_to_lead():
     assert "n1 leads term 6" not in [step.text for step in steps]
 
 
+@pytest.mark.parametrize(
+    ("text", "details", "is_cause"),
+    [
+        ("kill n1", {"kind": "kill", "nodes": ["n1"]}, True),
+        ("partition n1", {"kind": "partition", "nodes": ["n1", "n3", "n4"], "sides": [["n1"], ["n3", "n4"]]}, True),
+        ("kill n5", {"kind": "kill", "nodes": ["n5"]}, False),
+        ("partition n5", {"kind": "partition", "nodes": ["n1", "n3", "n5"], "sides": [["n5"], ["n1", "n3"]]}, False),
+    ],
+)
+def test_an_old_fault_is_the_cause_only_if_it_made_the_leader_unreachable(text, details, is_cause):
+    _, *election = failover("n3", "n4")
+    old_fault = attrs.evolve(fault(10, text), data={"id": 1, "action": "begin", **details})
+    summary = summarise_election([CUT_OFF[0], old_fault, *election])
+    assert (old_fault in summary.faults) == is_cause
+    assert (summary.steps[1].text == text) == is_cause
+
+
 def test_a_node_that_notices_the_closed_port_during_the_vote_gets_no_step():
     events = [*failover("n3", "n4"), at(120.45, became("n5", Role.FOLLOWER, CLOSED, term=6))]
     assert [step.moment for step in election_steps(events)] == [120, 120.1, 120.2, 120.3, 120.4, 120.5]
