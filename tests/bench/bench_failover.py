@@ -208,7 +208,8 @@ def main() -> None:
                 f'[cluster]\nname = "failover"\nmanagers = {managers}\nworkers = {given.workers}\n'
             )
             try:
-                command(directory, "up", "-d", "--wait-timeout", "5m")
+                up_s = command(directory, "up", "-d", "--wait-timeout", "5m")
+                print(f"up took {up_s:.1f} s", flush=True)
                 with busy_processes(given.busy):
                     trio.run(measure, directory, managers, given.kills, given.shapes.split(","), given.verbose)
                 trio.run(print_memory, directory)
