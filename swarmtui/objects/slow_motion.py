@@ -12,8 +12,7 @@ import attrs
 PACE_MAX = 100
 PACE_STEPS = (1, 2, 5, 10, 20, 50, PACE_MAX)  # the paces that `slower` and `faster` step through
 PACE_LIMIT_S = 600.0  # default duration of slow motion, unless a client keeps renewing it
-HOLD_S = 5.0  # how long slow motion outlasts a client's last renewal; a busy console can be seconds late
-RENEWAL_INTERVAL_S = 0.2  # a host of 0.13.0 or earlier waits only 1 s for the next renewal
+HOLD_S = 1.0  # Slow motion that a client renews ends this long after the last renewal.
 TRANSIT_SHARE = 0.02  # a Raft message's assumed latency, as a share of the election timeout
 TRANSIT_MAX_S = 0.25  # cap on the message delay, because clients renew their locks in real time
 

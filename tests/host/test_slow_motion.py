@@ -90,7 +90,7 @@ async def test_a_wait_follows_the_pace_and_is_never_shorter_than_real_time(autoj
     assert (trio.current_time(), clock.now()) == (real_s, 4)
 
 
-async def test_slow_motion_ends_five_seconds_after_the_last_renewal_even_if_a_node_is_silent(autojump_clock, nursery):
+async def test_slow_motion_ends_a_second_after_the_last_renewal_even_if_a_node_is_silent(autojump_clock, nursery):
     told = []
 
     async def tell():
@@ -101,13 +101,13 @@ async def test_slow_motion_ends_five_seconds_after_the_last_renewal_even_if_a_no
     nursery.start_soon(pacing.run)
     pacing.set_target(20)
     pacing.set_holder("console")
-    for delay_s in (0.5, 4, 0.5):  # a busy console renews late
-        await trio.sleep(delay_s)
+    for _ in range(10):
+        await trio.sleep(0.5)
         assert pacing.renew("console")
     await trio.sleep(0.5)
     assert not pacing.renew("another")
     await trio.sleep(10)
-    assert told == [(Stretch(20, 1), 0), (Stretch(20, 20), 0.4), (Stretch(20, 1), 10), (Stretch(), 10.4)]
+    assert told == [(Stretch(20, 1), 0), (Stretch(20, 20), 0.4), (Stretch(20, 1), 6), (Stretch(), 6.4)]
     assert not pacing.renew("console")
 
 

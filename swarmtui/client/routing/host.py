@@ -32,7 +32,7 @@ from swarmtui.datadir.layout import Layout
 from swarmtui.objects import older_wording
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.manifest import Manifest, NodeEntry
-from swarmtui.objects.slow_motion import PACE_MAX, RENEWAL_INTERVAL_S
+from swarmtui.objects.slow_motion import HOLD_S, PACE_MAX
 from swarmtui.objects.traffic import Delay, End, EndKind, TrafficRule
 from swarmtui.wire import host_calls
 from swarmtui.wire.calls import Answer, Call
@@ -224,7 +224,7 @@ class HostClient:
         Until it has arrived (`answered`), the host may not know the holder yet, so a failed renewal is ignored.
         """
         while True:
-            await trio.sleep(RENEWAL_INTERVAL_S)
+            await trio.sleep(HOLD_S / 5)  # several times per period, so that one late renewal does no harm
             was_answered = answered.is_set()
             try:
                 await self._run_command(host_calls.HoldPace(holder), CONNECT_TIMEOUT_S)
