@@ -114,12 +114,6 @@ class Renewals:
         if not self._checked_at <= now < self._checked_at + CHECK_INTERVAL_S:
             self.renew(manifest, now)
 
-    def renew_before_start(self, node: NodeEntry, manifest: Manifest, now: float) -> None:
-        """Renew certificates if one of this node's is due. Reading all for each node would slow a large cluster."""
-        layout = self._layout.node(node.name)
-        if needs_renewal(layout.certificate, now) or needs_renewal(layout.task_certificate, now):
-            self.renew(manifest, now)
-
     def renew(self, manifest: Manifest, now: float) -> None:
         """Renew certificates now, and log each renewal and each new error."""
         self._checked_at = now

@@ -319,7 +319,7 @@ class Host:
         if not error and node.role is NodeRole.MANAGER:
             self._try_write(lambda: share_key(self.layout, self.manifest))
         if not error:
-            self._renewals.renew_before_start(node, self.manifest, wall_time())
+            self._renewals.renew(self.manifest, wall_time())
         return error
 
     # ---------------------------------------------------------------------------------------------------------- serving

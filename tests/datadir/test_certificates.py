@@ -67,18 +67,6 @@ def test_certificates_are_checked_hourly_and_after_a_clock_jump(cluster: Cluster
     assert cluster.ends() == {-910}
 
 
-@pytest.mark.parametrize("file", ["certificate", "task_certificate"])
-def test_a_start_checks_only_the_certificates_of_its_node(cluster: Cluster, file: str) -> None:
-    manifest = cluster.manifest
-    first, second = manifest.nodes
-    path = getattr(cluster.layout.node(second.name), file)
-    path.unlink()
-    cluster.renewals.renew_before_start(first, manifest, manifest.created_at)
-    assert not path.exists()
-    cluster.renewals.renew_before_start(second, manifest, manifest.created_at)
-    assert path.exists()
-
-
 def test_a_renewal_error_is_logged_once_and_not_raised(cluster: Cluster) -> None:
     cluster.layout.authority_key.rename(cluster.layout.authority / "away")
     late = cluster.manifest.created_at + 60 * DAY_S
