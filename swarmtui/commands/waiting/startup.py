@@ -84,10 +84,14 @@ class StartupWait:
 
     async def _start_stopped_nodes(self) -> None:
         host = self._context.cluster.host
-        for node in (await host.report()).nodes:
-            if node.power in OFF:
-                with suppress(ExpectedError):  # the health wait reports this node, with a suggested fix
-                    await host.power(node.name, "start")
+        waiting = _stopped_nodes(await host.report())
+        while waiting:
+            name = waiting.pop(0)
+            with suppress(ExpectedError):  # the health wait reports this node, with a suggested fix
+                await host.power(name, "start")
+            # A new host starts its nodes by itself, and on a busy machine each needless request is slow.
+            still_stopped = _stopped_nodes(await host.report(BUSY_HOST_TIMEOUT_S))
+            waiting = [name for name in waiting if name in still_stopped]
 
     async def wait_for_leader(self) -> None:
         """Wait until the logs are replayed and a leader has a quorum. Raises CommandFailed if no quorum can form."""
@@ -172,6 +176,10 @@ class StartupWait:
             tables = await fetch(self._context, "cluster", consistent=True)
             if not any(cluster.shutting_down for cluster in tables.clusters):
                 return
+
+
+def _stopped_nodes(host: HostReport) -> list[str]:
+    return [node.name for node in host.nodes if node.power in OFF]
 
 
 def fail_if_cluster_stopped(context: Context) -> None:
