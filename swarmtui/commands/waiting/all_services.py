@@ -13,7 +13,8 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import SomeFailed
 from swarmtui.commands.framework.output import Failure
 from swarmtui.commands.query.views import fetch
-from swarmtui.objects.dependencies import dependency_graph, starting_order, topological_groups
+from swarmtui.objects.dependencies import starting_order
+from swarmtui.objects.records import Service
 from swarmtui.objects.run_state import RunState
 from swarmtui.util.errors import ExpectedError
 
@@ -49,30 +50,30 @@ async def for_all_services(
     last service and before any failure is raised.
     """
     all_services = (await fetch(context, "service")).services
-    services = {}
+    services = []
     for service in all_services:
         if service.run_state is RunState.LEFT_OUT or service.name in skipped:
             continue
         # To start or restart a job that is waiting for its schedule would run it early.
         would_run_early = action != "stop" and not service.stopped and bool(service.schedule)
         if not would_run_early:
-            services[service.name] = service
+            services.append(service)
     errors = []
 
-    async def attempt(name: str) -> None:
+    async def attempt(service: Service) -> None:
         try:
-            await handler(services[name].id)
+            await handler(service.id)
         except ExpectedError as error:
             errors.append(error)
-            context.out.show(Failure(str(error) or f"cannot {action} {name}"))
+            context.out.show(Failure(str(error) or f"cannot {action} {service.name}"))
 
-    groups = list(topological_groups(services, dependency_graph(service.spec for service in services.values())))
+    groups = starting_order(services, all_services)
     if action == "stop":
         groups.reverse()
     for group in groups:
         async with trio.open_nursery() as nursery:
-            for name in group:
-                nursery.start_soon(attempt, name)
+            for service in group:
+                nursery.start_soon(attempt, service)
     if afterwards is not None:
         await afterwards()
     if errors:

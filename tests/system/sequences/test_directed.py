@@ -151,6 +151,11 @@ def test_services_without_a_restart_policy_come_back_after_a_power_cut(name: str
     assert_passed(run_virtually(steps_of([files], POWER_CUTS[name]), SEED))
 
 
+@pytest.mark.parametrize("command", [User.start, User.restart])
+def test_the_order_holds_across_a_service_that_up_left_out(command) -> None:
+    check(UP, move(User.stop, "proxy"), move(User.power_cut), move(User.up, "migrate"), move(command))
+
+
 @pytest.mark.parametrize("name", KILLED_IN_CI)
 def test_a_command_that_is_killed_after_any_write_can_be_repeated_at_once(name: str) -> None:
     check_each_kill(KILLED_IN_CI[name], pause_s=0.0)
