@@ -23,7 +23,7 @@ PATIENCE_S = 90  # Docker needs about 20 s to notice a dead node and replace its
 PROGRAM = "while :; do echo request $((n=n+1)); sleep 2; done"
 # The services of the guide. Each image is a tag of the test image, which runs PROGRAM.
 SERVICES = {
-    "shop_web": ("shop-web:1", "--replicas=3"),
+    "shop_web": ("shop-web:1", "--replicas=3", "--publish=8080:8000"),
     "shop_cache": ("redis:7", "--constraint=node.hostname==m3"),
 }
 
@@ -44,11 +44,12 @@ async def draw(real: RealSwarm, swarm: DockerSwarm) -> None:
 def main() -> None:
     with real_swarm(managers=3, prefix="m") as real:  # as in the guide
         os.environ.update(real.environment, XDG_CONFIG_HOME=str(real.directory), XDG_STATE_HOME=str(real.directory))
-        for name, (image, placement) in SERVICES.items():
+        for name, (image, *options) in SERVICES.items():
             for node in real.nodes:
                 node.docker("tag", IMAGE, image)
             stack = f"--label={STACK_LABEL}={name.partition('_')[0]}"
-            real.create_service(name, stack, placement, command=PROGRAM, image=image)
+            create = ("service", "create", "--detach", "--no-resolve-image", f"--name={name}", stack)
+            real.docker(*create, *options, image, "sh", "-c", PROGRAM)
         swarm = DockerSwarm(real.context)
         trio.run(swarm.open)
         asyncio.run(draw(real, swarm))
