@@ -12,6 +12,7 @@ from tests.support.waiting import wait_for
 T = TypeVar("T")
 PAGE_DOWN = "\x1b[6~"
 LESSON_HEADING = r"╭─ (?=[^\n]*, \d of \d · )"  # the frame whose first line has a place such as "Basics, 4 of 6"
+WAITING = "PgUp|your turn"  # an exercise's own keys can leave no room for PgUp
 OFF_COURSE = "gone off course"
 
 
@@ -42,7 +43,8 @@ class Student:
         screens = [self.terminal.read() for _ in range(2)]
         first, second = ("".join(self._caption.findall(screen)) for screen in screens)
         text = re.split("type .* here", first)[0].replace("│", "")
-        return " ".join(text.split()) if first == second and all("PgUp" in screen for screen in screens) else ""
+        is_waiting = all(re.search(WAITING, screen) for screen in screens)
+        return " ".join(text.split()) if first == second and is_waiting else ""
 
     def _wait(self, what: str, look: Callable[[], T]) -> T:
         try:
