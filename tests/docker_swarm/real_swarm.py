@@ -198,10 +198,10 @@ class RealSwarm:
                 token = self.docker("swarm", "join-token", "--quiet", "manager" if index < managers else "worker")
                 node.docker("swarm", "join", "--token", token, self.nodes[0].ip)
 
-    def create_service(self, name: str, *options: str, command: str = "exec sleep 100000", image: str = IMAGE) -> str:
+    def create_service(self, name: str, *options: str, command: str = "exec sleep 100000") -> str:
         """Create a service that runs a shell command, and return its ID without waiting for tasks."""
         quick = ("--detach", "--no-resolve-image", "--stop-grace-period", "0s", "--network", "host")
-        return self.docker("service", "create", "--name", name, *quick, *options, image, "sh", "-c", command)
+        return self.docker("service", "create", "--name", name, *quick, *options, IMAGE, "sh", "-c", command)
 
     def get(self, path: str) -> Any:
         """Return the Engine API's response, without the defaults that the docker command asks for."""
