@@ -35,6 +35,7 @@ from swarmtui.util.exception_groups import open_unwrapping_nursery
 
 __all__ = ["CONNECT_LIMIT_S", "Attachment", "ContainerOutput", "Engine", "EngineAway", "EngineRefused", "Signals"]
 
+USAGE_TYPE_MINOR = 42  # from this version on, the disk usage of volumes can be requested alone
 IMAGE_PLATFORM_MINOR = 49  # from this version on, an image can be inspected for a platform
 CONNECT_MAC_MINOR = 54  # before this version, connecting to a network ignores the MAC address
 PODMAN_WAIT_INTERVAL = "250ms"  # Podman's own default
@@ -318,7 +319,10 @@ class Engine:
 
     async def volume_sizes(self) -> dict[str, int]:
         """Return the size in bytes of every volume that the engine can measure, by name."""
-        disk_usage = await self._http.request("GET", "/system/df")
+        # Measuring containers and images too is slow, and fails while the engine removes one of their layers.
+        can_select = await self.use_version(USAGE_TYPE_MINOR)
+        query = {"type": "volume"} if can_select else None
+        disk_usage = await self._http.request("GET", "/system/df", query)
         sizes = {}
         for volume in disk_usage.get("Volumes") or ():
             size = (volume.get("UsageData") or {}).get("Size", -1)

@@ -5,12 +5,15 @@ from __future__ import annotations
 import json
 import shutil
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import aclosing
 from unittest.mock import Mock, patch
 
 import pytest
 import trio
 
 from swarmtui.commands.machine import shutdown
+from swarmtui.engine.api import Engine
 from tests.support.real_engine.container_engine import IMAGE, OwnEngine, own_engine, why_unavailable
 from tests.support.waiting import wait_for
 from tests.system.cluster.containers.projects import box, compose
@@ -161,3 +164,17 @@ def test_an_external_volume_is_never_created_and_one_with_data_never_replaced(
     assert "different driver options" not in project.run("up", "-d").stderr
     project.run("down", "--volumes")
     assert "by-name" in volumes(engine)
+
+
+async def test_a_volume_is_measured_while_other_containers_are_removed(engine: OwnEngine) -> None:
+    engine.docker("run", "--rm", "--volume", "measured:/data", IMAGE, "sh", "-c", "echo run > /data/runs")
+    others = [engine.docker("create", IMAGE, "true").stdout.decode().strip() for _ in range(8)]
+    sizes = set()
+    async with aclosing(Engine(engine.address)) as client:
+        with ThreadPoolExecutor(max_workers=1) as pool:
+            removals = [pool.submit(engine.docker, "rm", container) for container in others]
+            while not removals[-1].done():
+                measured = await client.volume_sizes()
+                sizes.add(measured["measured"])
+    engine.docker("volume", "rm", "measured")
+    assert sizes == {4}
