@@ -296,16 +296,15 @@ def _is_answer(event: Event) -> bool:
 
 
 def _merge_into_steps(events: Sequence[Event], exchanges: TimedExchanges, win: Event) -> list[Step]:
-    """Turn events into steps. Nodes that do the same thing between two actions of a candidate share a step.
-
-    Between two such actions, the nodes that notice the leader's absence come before those that answer a request.
-    """
-    steps: list[Step] = []
+    """Turn events into steps. Nodes that do the same thing between two actions of a candidate share a step."""
+    runs: list[list[Event]] = []
     for is_reaction, group in groupby(events, lambda event: _is_answer(event) or new_role(event) == RaftRole.FOLLOWER):
-        run = list(group)
-        if is_reaction:  # keep each node's last answer: it may refuse, notice the leader's absence, and then agree
-            last_reactions = {(event.node, recipient(event)): event for event in run}
-            run = sorted(last_reactions.values(), key=_is_answer)
+        if is_reaction:
+            runs += _split_reactions(group)
+        else:
+            runs.append(list(group))
+    steps: list[Step] = []
+    for run in runs:
         by_action: dict[str, list[Event]] = {}
         for event in run:
             by_action.setdefault(_describe_action(event), []).append(event)
@@ -318,6 +317,24 @@ def _merge_into_steps(events: Sequence[Event], exchanges: TimedExchanges, win: E
             drawn = _step_exchanges(same_events, exchanges)
             steps.append(Step(_phase(first), text, time, drawn, _rule(same_events, win), _scene(same_events, win)))
     return steps
+
+
+def _split_reactions(reactions: Iterable[Event]) -> list[list[Event]]:
+    """Return the answers from before the leader's absence was noticed, the notices, and the other answers."""
+    # Keep each node's last answer: it may refuse, notice the leader's absence, and then agree.
+    last_reactions = {(event.node, recipient(event)): event for event in reactions}.values()
+    notices = [event for event in last_reactions if not _is_answer(event)]
+    noticed_at = min((notice.time for notice in notices), default=0.0)
+    earlier_answers = []
+    later_answers = []
+    for answer in filter(_is_answer, last_reactions):
+        # A node may agree just before it reports the absence. It then shares a step with the others that agree.
+        margin_s = PROMPT_ANSWER_S if event_name(answer) in GRANTS else 0.0
+        if answer.time < noticed_at - margin_s:
+            earlier_answers.append(answer)
+        else:
+            later_answers.append(answer)
+    return [earlier_answers, notices, later_answers]
 
 
 def _is_vote_for(win: Event, event: Event) -> bool:

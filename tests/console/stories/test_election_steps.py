@@ -209,3 +209,28 @@ def test_pre_votes_that_repeat_the_first_share_its_step():
     steps = election_steps([*failover("n3", "n4"), *rivals, refusal])
     assert len(steps) == len(failover("n3", "n4"))
     assert steps[1].text.endswith("; n2 and n5 asked too")
+
+
+@pytest.mark.parametrize(
+    ("answer", "text"),
+    [
+        (at(110, narrated("n1", "pre-vote refused", LIVING, 6, to="n2")), "n1 refused n2"),
+        (at(119.8, narrated("n1", "pre-vote refused", LIVING, 6, to="n2")), "n1 refused n2"),
+        (at(110, narrated("n4", "pre-vote granted", term=6, to="n2")), "n4 would vote for n2"),
+    ],
+    ids=["refused long before", "refused just before", "granted long before"],
+)
+def test_an_answer_from_before_a_kill_is_shown_before_it(answer, text):
+    events = [
+        at(1, became("n1", Role.LEADER, term=6)),
+        fault(answer.time - 1, "cut n1 n2 --one-way"),
+        at(answer.time - 0.01, became("n2", Role.PRE_CANDIDATE, term=6)),
+        answer,
+        fault(120, "kill n1"),
+        at(120.05, became("n3", Role.FOLLOWER, CLOSED, term=6)),
+        at(120.1, became("n3", Role.PRE_CANDIDATE, CLOSED, term=6)),
+        at(120.3, became("n2", Role.CANDIDATE)),
+        at(120.5, became("n2", Role.LEADER)),
+    ]
+    moments = [step.moment for step in election_steps(events) if step.text.startswith((text, "kill"))]
+    assert moments == [answer.time, 120]
