@@ -17,6 +17,7 @@ from tests.system.promises.released import (
     VERSION_0_11,
     VERSION_0_12,
     VERSION_0_13,
+    VERSION_0_14,
     StoredCluster,
     assert_has_the_stored_state,
 )
@@ -32,6 +33,7 @@ class Release:
     db_starts: int
     mail_runs: int
     election: str  # the event that followed the leader's death
+    killed: str = "n2"
 
 
 RELEASES = {
@@ -42,6 +44,7 @@ RELEASES = {
     "0.11.0": Release(VERSION_0_11, db_starts=3, mail_runs=2, election="n3 leader of term 5"),
     "0.12.0": Release(VERSION_0_12, db_starts=3, mail_runs=2, election="n3 leader of term 4"),
     "0.13.0": Release(VERSION_0_13, db_starts=3, mail_runs=2, election="n1 leader of term 4"),
+    "0.14.0": Release(VERSION_0_14, db_starts=2, mail_runs=2, election="n3 leader of term 4", killed="n1"),
 }
 
 
@@ -91,7 +94,7 @@ def test_a_crash_loop_is_reported_until_its_cause_is_gone(real: RealCluster) -> 
 
 def test_the_recording_has_its_failover_and_rollback(real: RealCluster, release: Release) -> None:
     events = real.run("replay", "recording.rec", "--events").stdout
-    assert "rollback completed" in events.partition("kill n2")[2].partition(release.election)[2]
+    assert "rollback completed" in events.partition(f"kill {release.killed}")[2].partition(release.election)[2]
     real.run("replay", "recording.rec", "--at", "fault kill", "--save", "frame.txt")
     assert "paused" in (real.directory / "frame.txt").read_text()
 
