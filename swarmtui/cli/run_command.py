@@ -35,6 +35,7 @@ from swarmtui.interpreter.execution import (
 from swarmtui.interpreter.exit_codes import DONE, FAILED, INTERRUPTED
 from swarmtui.interpreter.grammar import Parsed
 from swarmtui.interpreter.help_text import group_help
+from swarmtui.interpreter.output_fields import output_fields
 from swarmtui.interpreter.terminal import Terminal, shell_terminal
 from swarmtui.util.exception_groups import primary_error
 
@@ -147,6 +148,8 @@ async def execute(
     command: Command, context: Context, arguments: Arguments, when_done: Callable[[], None] | None = None
 ) -> None:
     """Run the command on the cluster that it selects, and raise its error. See `run` for `when_done`."""
+    if isinstance(context.out, Terminal):
+        context.out.expect(output_fields(command, arguments, on_docker=context.place.docker is not None))
     if context.place.docker is not None:
         from swarmtui.commands.docker_swarm.dispatch import run_on_docker
 

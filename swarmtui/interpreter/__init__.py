@@ -8,6 +8,7 @@ execution                     runs a command against a connected cluster
 stopped_cluster               runs the commands that also work on a stopped cluster
 captured_run, answer          run a command for the console and capture its output
 formats, terminal, streams    render output and write it
+output_fields                 the fields against which a template is checked before a command starts
 progress                      draws progress lines
 exit_codes                    the exit codes
 """

@@ -31,6 +31,7 @@ from swarmtui.interpreter.execution import (
     working_directory,
 )
 from swarmtui.interpreter.grammar import Parsed, UsageProblem, parse
+from swarmtui.interpreter.output_fields import output_fields
 from swarmtui.interpreter.terminal import Terminal
 from swarmtui.util.errors import ExpectedError
 from swarmtui.util.exception_groups import primary_error
@@ -169,6 +170,7 @@ async def _capture(
     code = 0
     with time_limit() as limit:
         try:
+            terminal.expect(output_fields(command, parsed.arguments, on_docker=swarm is not None))
             await run(command, parsed.arguments, terminal)
         except Exception as group:
             reason = primary_error(group)

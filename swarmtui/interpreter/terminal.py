@@ -11,6 +11,7 @@ import json
 import shutil
 import sys
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from typing import IO, Any
 
 import attrs
@@ -31,6 +32,7 @@ from swarmtui.commands.framework.output import (
     WaitProgress,
 )
 from swarmtui.interpreter.formats import Format, Style, escape_non_ascii, listing_lines, render_template, to_json
+from swarmtui.interpreter.output_fields import FAILURES_FIELD, OutputFields, field_names
 from swarmtui.interpreter.progress import LiveProgress, PlainProgress
 from swarmtui.interpreter.streams import tolerate_encoding_errors
 from swarmtui.util.errors import ExpectedError
@@ -61,12 +63,21 @@ class Terminal:
     selection: Sequence[str] = ()  # options that select this cluster; they are added to commands that messages suggest
     shows_progress: bool = True
     failures: IO[str] | None = None  # gets the errors instead of `error`, without the program's name
+    _fields: OutputFields | None = attrs.field(default=None, init=False)
+    _failure_texts: list[str] = attrs.field(factory=list, init=False)
+    _has_begun: bool = attrs.field(default=False, init=False)  # progress was shown, so an error is no plain refusal
     _live: LiveProgress = attrs.field(init=False)
     _plain: PlainProgress = attrs.field(init=False)
 
     def __attrs_post_init__(self) -> None:
         self._live = LiveProgress(self.error, colours=self.colours, ascii_only=self.form.ascii_only, columns=self.width)
         self._plain = PlainProgress(self.error)
+
+    def expect(self, fields: OutputFields | None) -> None:
+        """Take note of the fields that the command will print. Raises WrongUsage if the template fits no line."""
+        self._fields = fields
+        if fields is not None and self.form.style is Style.TEMPLATE:
+            fields.check(self.form.parts)
 
     def show(self, item: Item) -> None:
         try:
@@ -77,6 +88,7 @@ class Terminal:
             raise OutputLost.of(error) from error
 
     def _show(self, item: Item) -> None:
+        self._has_begun |= isinstance(item, Line | ProjectProgress)
         if isinstance(item, WaitProgress | ProjectProgress):
             if self.redraws:
                 self._live.show(item)
@@ -114,6 +126,8 @@ class Terminal:
 
     def _write_failure(self, lines: Sequence[str]) -> None:
         lines = [one_line(with_selection(line, self.selection)) for line in lines]
+        if self._explains_failures:
+            self._failure_texts.append("\n".join(lines))
         if self.failures is None:
             self._write_error(f"{PROGRAM}: " + "\n  ".join(lines))
         else:
@@ -124,7 +138,22 @@ class Terminal:
         if not isinstance(error, ExpectedError):
             raise error from None
         self.fail(str(error))
+        if str(error):  # without a message, the command has already printed its result
+            self._write_failed_result(error)
         return error.exit_code
+
+    @property
+    def _explains_failures(self) -> bool:
+        is_for_scripts = self.form.style in (Style.JSON, Style.TEMPLATE)
+        return is_for_scripts and self._fields is not None and FAILURES_FIELD in self._fields.result
+
+    def _write_failed_result(self, error: ExpectedError) -> None:
+        """End with a result that says why the command has failed, so that no script takes a progress line for one."""
+        if not self._explains_failures or not self._has_begun or isinstance(error, OutputLost):
+            return
+        value = {"Name": error.problem, FAILURES_FIELD: self._failure_texts}
+        with suppress(OutputLost):  # the first error is the one to report
+            self.show(Document(value))
 
     def close(self) -> None:
         self._live.close()
@@ -152,10 +181,14 @@ class Terminal:
         self, value: Mapping[str, Any], text: str, prefix_length: int = 0, shade: int | None = None
     ) -> None:
         """Write `value` if the format is JSON or a template, and otherwise `text`."""
+        if self._fields is not None and self._fields.lists_failures(value):
+            value = {**value, FAILURES_FIELD: self._failure_texts}
         if self.form.style is Style.JSON:
             self._write(to_json(value, self.form.ascii_only))
         elif self.form.style is Style.TEMPLATE:
-            self._write(render_template(self.form.parts, self._sanitise(value)))
+            is_for_other_lines = self._fields is not None and not field_names(self.form.parts) <= value.keys()
+            if not is_for_other_lines:
+                self._write(render_template(self.form.parts, self._sanitise(value)))
         else:
             self._write(text, prefix_length, shade if self.shades else None)
 
