@@ -427,6 +427,7 @@ class ConsoleApp(ShareableApp):
         self._history_keys.replay_change()
 
     def action_turn_story(self, steps: int) -> None:
+        self.clear_notifications()  # a notification would cover the step's sentence
         self.state.story_player.turn(steps)
         self.paint()
 

@@ -481,7 +481,9 @@ class ClusterScreen(Screen[None]):
 
     def action_page(self, pages: int) -> None:
         pane = self.output_view if self._is_list_beside_output else self.current_pane
-        pane.action_page(pages)
+        # A presenter's remote sends these keys, and one press too many must not change which node K kills.
+        if not isinstance(pane, NodeStrip):
+            pane.action_page(pages)
 
     def action_move_sideways(self, steps: int) -> None:
         if self.current_pane is self.nodes:

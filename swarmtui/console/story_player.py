@@ -20,7 +20,7 @@ class _Playback:
 
     travel: Travel
     frame: StoryFrame
-    returns_to: float | None  # the moment that was shown before, or None for the live view
+    returns_to: HeldView | None  # the view that was shown before, or None for the live view
     held: HeldView
     since: float
 
@@ -45,7 +45,7 @@ class StoryPlayer:
     def frame(self) -> StoryFrame | None:
         return None if self._playback is None else self._playback.frame
 
-    def play(self, travel: Travel, story: Story, returns_to: float | None) -> None:
+    def play(self, travel: Travel, story: Story, returns_to: HeldView | None) -> None:
         if travel.time_view().is_playing:
             travel.toggle_pause()
         frame = StoryFrame(story, 0, has_history=is_in_history(story, travel))
@@ -61,8 +61,7 @@ class StoryPlayer:
 
     def close(self) -> None:
         if (playback := self._playback) is not None:
-            travel = playback.travel
-            travel.held = None if playback.returns_to is None else travel.show(playback.returns_to)
+            playback.travel.held = playback.returns_to
         self._last_playback = None
 
     def tick(self) -> None:

@@ -18,6 +18,7 @@ from swarmtui.console.stories.catalogue import NoStory
 from swarmtui.console.stories.story import Story
 from swarmtui.console.story_player import is_in_history
 from swarmtui.console.terminal.screen_files import unused_paths
+from swarmtui.console.view import HeldView
 
 # The prompt characters.
 GO_TO = "@"
@@ -63,10 +64,9 @@ class HistoryKeys:
         """Play a story from its beginning, in place of any that is playing."""
         self._state.drain_buffer()
         self._state.story_player.close()
-        held = self._state.held_view
-        self._move_view(partial(self._play, choose_story, None if held is None else held.moment))
+        self._move_view(partial(self._play, choose_story, self._state.held_view))
 
-    def _play(self, choose_story: Callable[[KeyContext], Story], returns_to: float | None) -> None:
+    def _play(self, choose_story: Callable[[KeyContext], Story], returns_to: HeldView | None) -> None:
         """Raises NoStory, or NoSuchMoment if the story needs the nodes' journals."""
         travel = self._state.travel
         if returns_to is None:  # the view may have been held while the journals were read

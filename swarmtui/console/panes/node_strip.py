@@ -331,15 +331,11 @@ class NodeStrip(FramedPane, can_focus=True):
             stops += [(NO_NODE, task.id) for task in waiting_tasks(snapshot)]
         return stops
 
-    def action_page(self, pages: int) -> None:
-        """Select the first or last node, as all nodes form one page."""
-        self._step(pages * len(self._names), through_tasks=False)
-
     def action_home(self) -> None:
-        self.action_page(-1)
+        self._step(-len(self._names), through_tasks=False)
 
     def action_end(self) -> None:
-        self.action_page(1)
+        self._step(len(self._names), through_tasks=False)
 
     def on_click(self, event: events.Click) -> None:
         for x, y, row in self._task_rows:
