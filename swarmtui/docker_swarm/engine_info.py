@@ -6,7 +6,7 @@ from collections.abc import Mapping
 
 from msgspec import Struct
 
-from swarmtui.docker_swarm.errors import NoSwarmLeader, NotAManager, SwarmLocked
+from swarmtui.docker_swarm.errors import NoSwarmLeader, NotAManager, NotInSwarm, SwarmLocked
 from swarmtui.docker_swarm.fields import JsonFields
 from swarmtui.util.screen_text import one_line
 
@@ -20,6 +20,14 @@ class EngineInfo(Struct, frozen=True):
     cluster_id: str = ""  # only a manager that has a leader reports it
     manager_hosts: Mapping[str, str] = {}  # by node ID; every node knows them, even without a leader
     clock_ahead_s: float = 0.0  # of this machine's clock
+
+    @property
+    def has_swarm_data(self) -> bool:
+        """Whether it is proven to be a member of the Raft cluster: it acts as a manager, and a leader has listed it.
+
+        Its state proves nothing, because a machine whose join is unfinished and a restarted manager are both pending.
+        """
+        return self.is_manager and self.node_id in self.manager_hosts
 
 
 def read_engine_info(info: JsonFields, asked_at: float, answered_at: float, assumed_ahead_s: float) -> EngineInfo:
@@ -64,7 +72,9 @@ def require_manager(name: str, info: EngineInfo, swarm: JsonFields) -> None:
     if state == "locked":
         raise SwarmLocked(f"the swarm at {name} is locked; unlock it with: docker --context {name} swarm unlock")
     if state in ("", "inactive"):
-        raise NotAManager(f"{name} is not part of a swarm; create one with: docker --context {name} swarm init")
+        raise NotInSwarm(
+            f"{name} is not part of a swarm", advice=f"create one with: docker --context {name} swarm init"
+        )
     if info.is_manager:
         return
     if state == "pending":

@@ -31,6 +31,10 @@ class NotAManager(SwarmError):
     """The engine is a worker, is locked, or is not part of a swarm."""
 
 
+class NotInSwarm(NotAManager):
+    """The engine is not part of a swarm."""
+
+
 class SwarmLocked(NotAManager):
     """The engine is a manager that has restarted with autolock, and waits for its key."""
 

@@ -17,12 +17,13 @@ from typing import TypeVar
 
 import trio
 
-from swarmtui.docker_swarm.engine import SwarmEngine
+from swarmtui.docker_swarm.engine import RESPONSE_LIMIT_S, SwarmEngine
 from swarmtui.docker_swarm.engine_info import are_in_different_swarms
 from swarmtui.docker_swarm.errors import (
     NoSuchContext,
     NoSwarmLeader,
     NotAManager,
+    NotInSwarm,
     SwarmError,
     SwarmLocked,
     SwarmRefused,
@@ -77,6 +78,7 @@ class Failover:
                 )
         with_leader = [engine for engine in self.engines if engine in clusters]
         leaderless = [engine for engine, error in self.open_errors.items() if isinstance(error, NoSwarmLeader)]
+        leaderless.sort(key=lambda engine: not engine.info.has_swarm_data)
         if not with_leader and not leaderless:
             raise _no_manager_error(list(self.open_errors.values()))
         self.current = (with_leader or leaderless)[0]
@@ -163,7 +165,8 @@ class Failover:
             except SwarmError as error:
                 self.open_errors[engine] = error
                 if isinstance(error, NoSwarmLeader):
-                    end_within(OPEN_LEADERLESS_S)
+                    # A machine that is joining answers at once, while a manager can take 20 s.
+                    end_within(OPEN_LEADERLESS_S if engine.info.has_swarm_data else RESPONSE_LIMIT_S)
             else:
                 del self.open_errors[engine]
                 end_within(OPEN_GRACE_S)
@@ -268,7 +271,7 @@ class _Search:
             nursery.start_soon(self._choose_without_leader, engine)
             self._accept(engine, await engine.fetch_cluster(skips_queue=is_current))
         except SwarmError as error:
-            if not isinstance(error, NoSwarmLeader):
+            if not (isinstance(error, NoSwarmLeader) and engine.info.has_swarm_data):
                 self._responding.discard(engine)
             if is_current:
                 self._current_failed.set()
@@ -296,5 +299,8 @@ async def _cancel_when_set(event: trio.Event, scope: trio.CancelScope) -> None:
 def _no_manager_error(errors: Sequence[SwarmError]) -> SwarmError:
     if len(errors) == 1:
         return errors[0]
-    text = "\n".join(["none of the contexts leads to a manager that responds", *map(str, errors)])
+    # If another context may lead to the swarm, do not advise creating an empty one.
+    may_have_swarm = not all(isinstance(error, NotInSwarm) for error in errors)
+    causes = (error.problem if may_have_swarm and isinstance(error, NotInSwarm) else str(error) for error in errors)
+    text = "\n".join(["none of the contexts leads to a manager that responds", *causes])
     return SwarmUnreachable(text) if any(error.is_temporary for error in errors) else NotAManager(text)

@@ -15,8 +15,9 @@ from swarmtui.docker_swarm.client import DockerSwarm
 from swarmtui.docker_swarm.errors import NoSwarmLeader
 from swarmtui.docker_swarm.snapshot import Snapshot
 from swarmtui.health.assessment import Quorum
+from swarmtui.health.notes import HealthNote
 from swarmtui.health.polled_facts import polled_facts
-from swarmtui.health.problems import Problem, SwarmFacts, find_problems, leaderless_swarm_problem
+from swarmtui.health.problems import Problem, ProblemKind, SwarmFacts, find_problems, leaderless_swarm_problem
 from swarmtui.health.stalled_update import describe_unreported_update
 from swarmtui.health.status import ClusterStatus, with_counts
 from swarmtui.health.update_progress import task_generations, update_progress
@@ -28,6 +29,8 @@ from swarmtui.util.natural_order import natural_sort_key
 
 async def show(context: Context, arguments: Arguments) -> None:
     try:
+        if not context.swarm.info.is_manager:  # it is still joining, and Docker would advise promoting it
+            await context.swarm.verify()
         snapshot = await context.swarm.snapshot()
     except NoSwarmLeader as error:
         document = _status_without_leader(context.swarm, error)
@@ -39,11 +42,7 @@ async def show(context: Context, arguments: Arguments) -> None:
 def _status_with_leader(swarm: DockerSwarm, snapshot: Snapshot) -> Document:
     verdicts = judge_services(snapshot.services, snapshot.tasks, snapshot.nodes)
     status, problems = judge_swarm(swarm, snapshot, verdicts)
-    problems = [replace(problem, next_step=add_docker_flags(problem.next_step, swarm.name)) for problem in problems]
-    notes = [
-        replace(note, text=add_docker_flags(note.text, swarm.name))
-        for note in find_swarm_notes(verdicts, snapshot.time)
-    ]
+    notes = list_notes(swarm, snapshot, verdicts)
     updates = list(_describe_updates(verdicts, {note.subject for note in notes}))
     text = format_status(status, problems, waiting=updates, notes=notes, is_local=False)
     values = status_json(status, problems, notes)
@@ -73,8 +72,15 @@ def _describe_missing_leader(swarm: DockerSwarm, error: NoSwarmLeader, problem: 
     if hosts:
         yield f"the managers that {swarm.context} knows: {', '.join(hosts)}"
     yield problem.next_step
-    recovery = f"docker --context {swarm.context} swarm init --force-new-cluster"
-    yield f"only if the managers are gone for good, use: {recovery}"
+    yield _recovery_advice(swarm)
+
+
+def _recovery_advice(swarm: DockerSwarm) -> str:
+    """On a node without the swarm's data, the advised command would create an empty swarm."""
+    recovery = "swarm init --force-new-cluster"
+    if swarm.info.has_swarm_data:
+        return f"only if the managers are gone for good, use: docker --context {swarm.context} {recovery}"
+    return f"only if the other managers are gone for good, run on a manager that has the data: docker {recovery}"
 
 
 def _describe_updates(verdicts: Sequence[ServiceVerdict], noted_names: Collection[str]) -> Iterator[str]:
@@ -97,4 +103,22 @@ def judge_swarm(
     services = (verdict.service for verdict in verdicts)
     status = with_counts(status_of_nodes(swarm, snapshot), snapshot.nodes, services, snapshot.tasks)
     swarm_facts = SwarmFacts(swarm.context, snapshot.quorum.addresses)
-    return status, find_problems(polled_facts(status, snapshot.nodes, verdicts, None, snapshot.time, swarm_facts))
+    problems = find_problems(polled_facts(status, snapshot.nodes, verdicts, None, snapshot.time, swarm_facts))
+    return status, [replace(problem, next_step=_next_step(swarm, snapshot, problem)) for problem in problems]
+
+
+def _next_step(swarm: DockerSwarm, snapshot: Snapshot, problem: Problem) -> str:
+    """A leader that has lost its quorum still answers reads until it steps down, but no change can succeed."""
+    if snapshot.quorum.is_held:
+        return add_docker_flags(problem.next_step, swarm.name)
+    if problem.kind is ProblemKind.QUORUM:
+        return f"start the managers that are down; {_recovery_advice(swarm)}"
+    return "restore the quorum first"
+
+
+def list_notes(swarm: DockerSwarm, snapshot: Snapshot, verdicts: Sequence[ServiceVerdict]) -> list[HealthNote]:
+    """Return the notes on the services. There are none without a quorum, because their advice needs one."""
+    if not snapshot.quorum.is_held:
+        return []
+    notes = find_swarm_notes(verdicts, snapshot.time)
+    return [replace(note, text=add_docker_flags(note.text, swarm.name)) for note in notes]
