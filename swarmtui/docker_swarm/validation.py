@@ -26,7 +26,7 @@ HEALTH_DURATION_MIN_NS = 10**6
 EXACT_SUBNETS_SINCE = (1, 44)  # earlier API versions accept a subnet with bits set after its prefix
 
 MODES = ("Replicated", "Global", "ReplicatedJob", "GlobalJob")
-MOUNT_TYPES = ("bind", "volume", "tmpfs", "npipe", "cluster", "image")
+MOUNT_TYPES = ("bind", "volume", "tmpfs", "npipe", "cluster")
 PROPAGATIONS = ("rprivate", "private", "rshared", "shared", "rslave", "slave")
 
 _LABEL_AS_FIELD = re.compile(r"\{\{[^}]*\.Service\.Labels\.\w")
@@ -111,7 +111,10 @@ def _mount_refusals(mounts: list[JsonFields]) -> Iterator[str]:
     for target in _repeated(mount.text("Target") for mount in mounts):
         yield f"two mounts have the target {target}"
     for mount in mounts:
-        yield from _choice_refusals("Mounts", mount, "Type", MOUNT_TYPES, any_case=True)
+        if mount.text("Type").lower() == "image":  # only a plain container can have one
+            yield f"a swarm cannot mount an image at {mount.text('Target')}; copy its files into the service's image"
+        else:
+            yield from _choice_refusals("Mounts", mount, "Type", MOUNT_TYPES, any_case=True)
         yield from _choice_refusals("BindOptions", mount["BindOptions"], "Propagation", PROPAGATIONS, any_case=True)
 
 

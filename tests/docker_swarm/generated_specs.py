@@ -74,7 +74,7 @@ def values_by_path(secret_id: str, config_id: str) -> dict[str, list]:
         f"{CONTAINER}.Privileges.CredentialSpec": [{"File": "a"}, {"File": ""}, {"File": "a", "Registry": "b"}],
         f"{CONTAINER}.Mounts": [
             *([_mount("/a"), _mount("/a")], [_mount("/a"), _mount("/a/")], [_mount("a")], [_mount("")]),
-            *([_mount("/a", Type=word)] for word in ("", "bind", "TMPFS", "nfs")),
+            *([_mount("/a", Type=word)] for word in ("", "bind", "TMPFS", "nfs", "image")),
             *([_mount("/a", BindOptions={"Propagation": word})] for word in ("", "rslave", "SHARED", "z")),
             *([_mount("/a", Source=text)] for text in TEMPLATES[:8]),
             *([_mount(f"/{text}")] for text in TEMPLATES[:8]),

@@ -62,3 +62,10 @@ def test_a_reason_does_not_quote_a_value_that_may_be_a_credential():
         "the variable KEY has a template that Docker cannot expand",
         "the mount at /data has a template that Docker cannot expand",
     ]
+
+
+@pytest.mark.parametrize(("mount_type", "is_refused"), [("image", True), ("volume", False), ("npipe", False)])
+def test_an_image_cannot_be_mounted(mount_type, is_refused):
+    spec = spec_with({f"{CONTAINER}.Mounts": [{"Type": mount_type, "Source": "box", "Target": "/tools"}]})
+    reason = "a swarm cannot mount an image at /tools; copy its files into the service's image"
+    assert list(service_refusals(spec)) == ([reason] if is_refused else [])
