@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import itertools
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 
 from swarmtui.explain import rules
 from swarmtui.explain.event_fields import (
@@ -37,7 +37,7 @@ from swarmtui.objects.membership import majority
 from swarmtui.objects.older_wording import event_reason
 from swarmtui.util.durations import format_duration
 
-LATE_VOTE_S = 1.0  # a vote this long after the win, as from a node that was paused, had no part in the election
+LATE_VOTE_S = 1.0  # if an older version's win names no votes, one that is cast this long after it counts as late
 
 REASON_TEXTS: Mapping[str, str] = {
     "genesis": "it is the first manager of a new cluster",
@@ -130,10 +130,25 @@ def votes_in_term(events: Sequence[Event], term: int) -> dict[str, str]:
     return votes
 
 
-def _late_voters(events: Sequence[Event], win: Event) -> set[str]:
-    """Return the names of the nodes that voted in the winner's term, but too late to have played a part."""
-    granted = (event for event in events if event.term == win.term and event_name(event) == EventName.VOTE_GRANTED)
-    return {event.node for event in granted if event.time > win.time + LATE_VOTE_S}
+def split_votes(
+    counted: Collection[str], cast_at: Mapping[str, float], won_at: float
+) -> tuple[frozenset[str], frozenset[str]]:
+    """Return the voters that elected a winner, and those whose votes for it were late.
+
+    `counted` are the voters that the winner named, and `cast_at` has the time of each known vote for it.
+    """
+    if not counted:
+        counted = [voter for voter, moment in cast_at.items() if moment <= won_at + LATE_VOTE_S]
+    return frozenset(counted), frozenset(cast_at).difference(counted)
+
+
+def votes_for_winner(events: Sequence[Event], win: Event) -> tuple[frozenset[str], frozenset[str]]:
+    """Return `split_votes` for the votes that these events report."""
+    cast_at = {win.node: win.time}
+    for event in events:
+        if event.term == win.term and event_name(event) == EventName.VOTE_GRANTED and recipient(event) == win.node:
+            cast_at.setdefault(event.node, event.time)
+    return split_votes(winning_votes(win), cast_at, win.time)
 
 
 def describe_win(events: Sequence[Event], term: int) -> str:
@@ -144,12 +159,13 @@ def describe_win(events: Sequence[Event], term: int) -> str:
     cause = describe_reason(win)
     if reason_code(win) == ReasonCode.TIMER and not reason_operands(win).forced and _timed_out_first(win, events):
         cause += " first"
-    late_voters = _late_voters(events, win)
-    supporters = [name for name, vote in votes_in_term(events, term).items() if vote == win.node]
-    voters = [name for name in supporters if name != win.node and name not in late_voters]
-    if voters:
-        return f"{win.node} won: {cause}; {join_names(voters)} voted for it"
-    return f"{win.node} won: {cause}"
+    counted, late = votes_for_winner(events, win)
+    text = f"{win.node} won: {cause}"
+    if voters := counted - {win.node}:
+        text += f"; {join_names(voters)} voted for it"
+        if late:
+            text += f", and {join_names(late)} too late"
+    return text
 
 
 def _timed_out_first(win: Event, events: Sequence[Event]) -> bool:
@@ -289,7 +305,9 @@ def explain_term(term: int, facts: Facts) -> Explanation:
     if facts.raft_states and term > facts.term and not votes:
         return Explanation(title, [f"Term {term} has not begun: the current term is {facts.term}."], [rules.ELECTION])
     refusals = _vote_refusals(events, term, win)
-    late_voters = _late_voters(events, win) if win else set()
+    supporters = {name for name, vote in votes.items() if win and vote == win.node}
+    counted = votes_for_winner(events, win)[0] if win else frozenset()
+    late_voters = supporters - counted
     voters = (win and voters_at_win(win)) or facts.voters
     rows = []
     for name in natural_order([*votes, *voters]):
@@ -300,8 +318,7 @@ def explain_term(term: int, facts: Facts) -> Explanation:
         answer = [text]
         cited = [rule]
     else:
-        vote_count = sum(vote == win.node for name, vote in votes.items() if name not in late_voters)
-        tally = f"Including its own, that is {vote_count} of {len(rows)} votes; it needed {majority(len(rows))}."
+        tally = f"Including its own, that is {len(counted)} of {len(rows)} votes; it needed {majority(len(rows))}."
         if leaderless_terms := describe_leaderless_terms(term, facts):
             tally += f" Before that, {leaderless_terms}."
         elected = f"It was elected at {facts.format_time(win.time)}. {_describe_end_of_leadership(win, facts)}"
@@ -331,7 +348,7 @@ def _describe_voter(name: str, vote: str, is_late: bool, refusals: Sequence[Even
     """Return the WHY column for the voter `name`, or "" if it neither voted nor refused. `vote` is its candidate."""
     parts = [describe_election_event(event, events) for event in refusals if voter_of(event) == name]
     if is_late:
-        parts.insert(0, "it voted only after the election")
+        parts.insert(0, f"its vote was late: {vote} won without it")
     elif vote:
         parts.insert(0, "it voted for itself" if vote == name else f"{vote} asked first with a log not behind its own")
     return "; ".join(parts)

@@ -27,7 +27,8 @@ def test_every_reason_of_the_core_has_its_rule():
 
 
 def test_a_win_names_the_timer_and_the_voters():
-    assert describe_win(election(), 7) == "n5 won: its 3.2 s timer ran out first; n2, n3 and n4 voted for it"
+    won = "n5 won: its 3.2 s timer ran out first; n2 and n3 voted for it, and n4 too late"
+    assert describe_win(election(), 7) == won
     assert "its 64 s timer" in describe_win(election(pace=20), 7)
 
 

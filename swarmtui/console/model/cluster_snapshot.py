@@ -63,6 +63,7 @@ class NodeRow:
     role_history: ConditionChanges
     record: Node | None
     stopped_timer_s: float | None = None  # what remains of a stopped timer, in seconds at full speed
+    late_votes: frozenset[str] = frozenset()  # for a leader, the votes without which it won; they are not in `votes`
 
 
 @attrs.frozen

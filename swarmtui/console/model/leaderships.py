@@ -7,10 +7,11 @@ before an entry of its own term (Raft, section 5.4.2).
 from __future__ import annotations
 
 import math
+from collections.abc import Iterable
 
 import attrs
 
-from swarmtui.explain.elections import LATE_VOTE_S
+from swarmtui.explain.elections import split_votes
 from swarmtui.objects.membership import TERMS_SKIPPED
 
 LEADERSHIPS_MAX = 50
@@ -69,17 +70,19 @@ class Leaderships:
         if len(self._votes) > LEADERSHIPS_MAX:
             del self._votes[min(self._votes)]
 
-    def votes_for(self, name: str, term: int) -> tuple[str, ...]:
-        """Return the known voters for `name` in `term`, possibly repeated, or () unless it won that term."""
-        span = self._leaderships.get(term)
-        granted = (voter for voter, (candidate, _) in self._votes.get(term, {}).items() if candidate == name)
-        return (*span.votes, *granted) if span is not None and span.name == name else ()
+    def votes_for(self, name: str, term: int, reported: Iterable[str]) -> tuple[frozenset[str], frozenset[str]]:
+        """Return the votes that count for `name` in `term`, and the late ones. Only a winner has late votes.
 
-    def late_voters(self, term: int) -> set[str]:
-        """Return the nodes that voted in `term` well after its election was won."""
+        `reported` are the nodes whose status says that they voted for it.
+        """
         span = self._leaderships.get(term)
-        votes = self._votes.get(term, {})
-        return {voter for voter, (_, moment) in votes.items() if span and moment > span.won_at + LATE_VOTE_S}
+        if span is None or span.name != name:
+            return frozenset(reported), frozenset()
+        cast_at = dict.fromkeys(reported, span.led_at)
+        for voter, (candidate, moment) in self._votes.get(term, {}).items():
+            if candidate == name:
+                cast_at[voter] = moment
+        return split_votes(span.votes, cast_at, span.won_at)
 
     def voters_in(self, term: int) -> tuple[str, ...]:
         span = self._leaderships.get(term)

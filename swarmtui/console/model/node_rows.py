@@ -35,6 +35,9 @@ def _node_row(
 ) -> NodeRow:
     condition = assessment.conditions[node.name]
     mark = node.mark
+    votes = late_votes = frozenset[str]()
+    if condition in CONDITIONS_WITH_VOTES:
+        votes, late_votes = leaderships.votes_for(node.name, node.term, _reported_voters(node, assessment))
     return NodeRow(
         id=node.id,
         name=node.name,
@@ -46,7 +49,8 @@ def _node_row(
         first=mark.first if mark else 0,
         last=mark.last if mark else 0,
         reached=assessment.voters_reached_by(node) if node.is_manager and mark else frozenset(),
-        votes=_votes(node, assessment, leaderships) if condition in CONDITIONS_WITH_VOTES else frozenset(),
+        votes=votes,
+        late_votes=late_votes,
         electorate=leaderships.voters_in(node.term) if condition is NodeCondition.LEADER else (),
         timer=_timer(node, assessment) if condition.is_responding else None,
         stopped_timer_s=_stopped_timer_s(node, assessment),
@@ -75,11 +79,10 @@ def _stopped_timer_s(node: NodeKnowledge, assessment: ClusterAssessment) -> floa
     return node.mark.timer_left_s / assessment.pace  # `pace stop` slows the timers down before it stops them
 
 
-def _votes(node: NodeKnowledge, assessment: ClusterAssessment, leaderships: Leaderships) -> frozenset[str]:
-    """Return the nodes that voted for `node` in its current term, according to status updates and events."""
+def _reported_voters(node: NodeKnowledge, assessment: ClusterAssessment) -> list[str]:
+    """Return the nodes whose status updates say that they voted for `node` in its current term."""
     marks = ((name, other.mark) for name, other in assessment.nodes.items() if other.mark is not None)
-    voters = (name for name, mark in marks if mark.term == node.term and node_of(mark.vote) == node.id)
-    return frozenset((*voters, *leaderships.votes_for(node.name, node.term))) - leaderships.late_voters(node.term)
+    return [name for name, mark in marks if mark.term == node.term and node_of(mark.vote) == node.id]
 
 
 def _condition_reason(node: NodeKnowledge, condition: NodeCondition) -> str:

@@ -35,7 +35,7 @@ def story_card(node: NodeRow, snapshot: ClusterSnapshot, frame: StoryFrame, widt
         return Card(one_line(node.name), CardStyle.FOLLOWER, role, note=note, body=body)
     card = build_card(node, snapshot, body)
     if note is None and card.standing is CardStyle.LEADER:
-        note = "", ""  # the history also counts the votes that came too late to matter
+        note = "", ""  # the votes belong to the step of the win
     if note is None and node.condition.is_responding:
         note = next(iter(availability_spans(node)), None)
     shows_timer = not frame.story.leader and note is None

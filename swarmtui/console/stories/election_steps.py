@@ -24,7 +24,7 @@ from swarmtui.console.stories.election_messages import (
 from swarmtui.console.stories.story import Phase, Scene, Step
 from swarmtui.console.stories.write_steps import share
 from swarmtui.explain.campaigns import pre_vote_asker, without_earlier_attempts
-from swarmtui.explain.elections import describe_reason
+from swarmtui.explain.elections import describe_reason, votes_for_winner
 from swarmtui.explain.event_fields import (
     GRANTS,
     PRE_VOTE_ANSWERS,
@@ -103,7 +103,7 @@ def summarise_election(events: Iterable[Event], term: int = 0) -> ElectionSummar
     previous_win = wins[-2] if len(wins) > 1 else None
     previous_time = previous_win.time if previous_win else 0
     previous_term = previous_win.term if previous_win else 0
-    since_previous_win = [event for event in ordered if previous_time < event.time <= win.time]
+    since_previous_win = [event for event in ordered[: ordered.index(win) + 1] if event.time > previous_time]
     campaign = _campaign(since_previous_win, win, previous_term)
     first = campaign[0]
     old_leader = previous_win.node if previous_win else ""
@@ -112,6 +112,7 @@ def summarise_election(events: Iterable[Event], term: int = 0) -> ElectionSummar
     causes = same_command(cause, faults) if cause is not None else []
     later_faults = [fault for fault in faults if fault.time > first.time and fault not in causes]
     steps = _campaign_steps(campaign, win, ordered)
+    steps[-1] = _with_late_votes(steps[-1], win, ordered)
     steps += [fault_step([fault], fault.time) for fault in later_faults[-LATER_FAULTS_MAX:]]
     steps.sort(key=lambda step: step.moment)
     if cause is not None:
@@ -311,8 +312,6 @@ def _merge_into_steps(events: Sequence[Event], exchanges: TimedExchanges, win: E
         for action, same_events in by_action.items():
             first = same_events[0]
             text = f"{join_names(event.node for event in same_events)} {action}"
-            if first.node == win.node and winning_votes(first):
-                text += _describe_late_votes(win, events)
             time = max([event.time for event in same_events] + [step.moment for step in steps[-1:]])
             drawn = _step_exchanges(same_events, exchanges)
             steps.append(Step(_phase(first), text, time, drawn, _rule(same_events, win), _scene(same_events, win)))
@@ -341,10 +340,14 @@ def _is_vote_for(win: Event, event: Event) -> bool:
     return event_name(event) == EventName.VOTE_GRANTED and (event.term, recipient(event)) == (win.term, win.node)
 
 
-def _describe_late_votes(win: Event, campaign: Sequence[Event]) -> str:
-    """Name the voters whose votes had not reached the winner when it won, or return ""."""
-    late_voters = {event.node for event in campaign if _is_vote_for(win, event)}.difference(winning_votes(win))
-    return f", before it heard from {join_names(late_voters)}" if late_voters else ""
+def _with_late_votes(won: Step, win: Event, events: Sequence[Event]) -> Step:
+    """Name the voters whose votes had not reached the winner when it won."""
+    _, late = votes_for_winner(events, win)
+    if not late:
+        return won
+    notes = {**won.scene.notes, **dict.fromkeys(late, ("late vote", "quiet"))}
+    text = f"{won.text}; {join_names(late)} voted too late"
+    return attrs.evolve(won, text=text, scene=attrs.evolve(won.scene, notes=notes))
 
 
 def _phase(event: Event) -> Phase:

@@ -188,7 +188,7 @@ async def test_the_late_vote_of_a_paused_leader_is_not_counted(world: World):
             has_voted_late = any(text.startswith("vote granted") for text in texts)
     explanation = " ".join((await world.must(f"explain {re.search('term [0-9]+', screen)[0]}")).split())
     assert "2 of 3 votes" in explanation
-    assert "it voted only after the election" in explanation
+    assert "its vote was late" in explanation
 
 
 @simulated

@@ -13,10 +13,12 @@ from swarmtui.console.drawing.log_boxes import EntryState
 from swarmtui.console.keys.commands import Invocation
 from swarmtui.console.model.log_cache import LogCache
 from swarmtui.console.panes.log_figure import log_figure
+from swarmtui.console.panes.node_cards import build_card
 from swarmtui.console.panes.story_pane import story_rows
 from swarmtui.console.stories.catalogue import NoStory, banner_story, election_story, entry_story
 from swarmtui.console.stories.story import Story, StoryFrame
 from swarmtui.console.view import View
+from swarmtui.explain.explanation import join_names
 from swarmtui.objects.operations import Put, Transaction
 from tests.console.support.story_console import story_console
 from tests.system.virtual.world import World, simulated
@@ -158,6 +160,21 @@ async def test_a_takeover_goes_on_to_the_restored_task(world: World):
         assert (
             story == election_story(console.reports) == banner_story(console.reports.snapshot.banner, console.reports)
         )
+
+
+@simulated
+async def test_the_card_the_replay_and_explain_count_the_same_votes(world: World):
+    async with story_console(world, 5) as console:
+        await console.run("kill n1", 3)
+        leader = console.reports.snapshot.node(world.leader)
+        (late,) = leader.late_votes
+        assert sum(build_card(leader, console.reports.snapshot).votes) == 3
+        won = next(step for step in console.own_story.steps if " won term " in step.text)
+        assert won.text.endswith(f"with the votes of {join_names(leader.votes)}; {late} voted too late")
+        assert (won.scene.notes[leader.name][0], won.scene.notes[late][0]) == ("won 3 of 5", "late vote")
+        explanation = " ".join((await world.must(f"explain term {leader.term}")).split())
+        assert f"and {late} too late. Including its own, that is 3 of 5 votes" in explanation
+        assert f"{late} {leader.name} its vote was late" in explanation
 
 
 @simulated

@@ -51,7 +51,7 @@ def test_an_election_is_summarised_in_a_few_steps():
         "n3 and n4 would vote for n2",
         "n2 started term 7, voted for itself and asked for votes",
         "n3 and n4 voted for n2",
-        "n2 won term 7 with the votes of n2, n3 and n4",
+        "n2 won term 7 with the votes of n2, n3 and n4; n5 voted too late",
     ]
     assert [step.moment for step in steps] == sorted(step.moment for step in steps)
     assert summarise_election(events[1:13]) is None
