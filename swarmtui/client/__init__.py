@@ -16,6 +16,7 @@ From the public interface down:
     key_changes       a watch of keys; `streams` lets it outlast a cancelled read
     power_plan, power decide and carry out kill, stop, start and restart of services and tasks
     health            waits until services are healthy; task_ports says which tasks do not listen yet
+    confirmed_records reads tasks for `status` and the waits, so that none counts as running after its node has died
     targets           resolves an argument such as leader, web or web.2
     status            queries all nodes; `swarmtui.health` judges their answers
     replicated_state  reads, writes and watches records through any manager; lookups reads single keys

@@ -1,8 +1,7 @@
 """Waits until services are healthy, and reports the last output of those that are not.
 
 `health.readiness` decides from the stored records whether a service is ready. This module adds what the records do not
-show: no task may have died in a restart of its node or be paused by another program, and a recently started task must
-listen on its port.
+show: no task may be paused by another program, and a recently started task must listen on its port.
 """
 
 from __future__ import annotations
@@ -10,9 +9,11 @@ from __future__ import annotations
 import time
 from collections.abc import Collection, Sequence
 from contextlib import suppress
+from functools import partial
 
 import trio
 
+from swarmtui.client.confirmed_records import read_confirmed
 from swarmtui.client.errors import ClientError, NoCluster, NoHost, NotHealthy, Refused, TryAgain
 from swarmtui.client.replicated_state import ReplicatedState
 from swarmtui.client.routing.host import HostClient
@@ -27,13 +28,11 @@ from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.dependencies import names_to_complete
 from swarmtui.objects.health import is_unhealthy
 from swarmtui.objects.records import Node, Service, Task
-from swarmtui.objects.slots.lifecycle import is_running
 from swarmtui.objects.states import TaskState
 from swarmtui.util.screen_text import plain_line
-from swarmtui.wire.host_calls import HostReport, Power
+from swarmtui.wire.host_calls import Power
 from swarmtui.wire.node_calls import Consistency
 
-NODE_REPORT_TIMEOUT_S = 2.0
 OUTPUT_LINES = 20  # per service, in an error message
 OUTPUT_TIMEOUT_S = 3.0  # for reading that output; a paused node never answers
 
@@ -84,7 +83,8 @@ async def wait_for_procfile_servers(tasks: Tasks, host: HostClient, names: Colle
 async def _find_unhealthy(state: ReplicatedState, names: Collection[str]) -> dict[str, str]:
     """Return why each unhealthy service is unhealthy, keyed by its name."""
     host = await state.connections.host.report()
-    read = await state.records(Service.TABLE, Task.TABLE, Node.TABLE, consistency=Consistency.LINEARIZABLE)
+    read_tables = partial(state.records, Service.TABLE, Task.TABLE, Node.TABLE, consistency=Consistency.LINEARIZABLE)
+    read = await read_confirmed(read_tables, host.nodes, state.connections.report)
     if read.frozen:
         raise TryAgain(f"the tasks' states are not known: {read.frozen}")
     nodes = [record for record in read.records if isinstance(record, Node)]
@@ -108,8 +108,6 @@ async def _find_unhealthy(state: ReplicatedState, names: Collection[str]) -> dic
     reachable = [task for task in tasks if task.service_name in awaited and task.node_id not in off_node_ids]
     if reasons := judge(()):
         return reasons
-    if unconfirmed := await _find_unconfirmed(state, host, reachable):
-        return {task.service_name: f"the node of {task.name} has not confirmed that it runs" for task in unconfirmed}
     # Looking for frozen tasks takes time, so it is done only once the records show nothing wrong.
     frozen_tasks = await Tasks(state).frozen(reachable)
     if reasons := judge([task.id for task in frozen_tasks]):
@@ -123,30 +121,6 @@ async def _find_unhealthy(state: ReplicatedState, names: Collection[str]) -> dic
             reason = f"port {published.port} of {published.service} is not listening"
             reasons[published.service] = f"{reason}: {published.trouble}" if published.trouble else reason
     return reasons
-
-
-async def _find_unconfirmed(state: ReplicatedState, host: HostReport, tasks: Sequence[Task]) -> list[Task]:
-    """Return the tasks that are recorded as running, but may have died with a node that has started again since.
-
-    Their records are right only once that node has reported to the leader.
-    """
-    unconfirmed = []
-    for node in host.nodes:
-        running = [task for task in tasks if task.node_id == node.node_id and is_running(task)]
-        older_than_node = [task for task in running if task.status.timestamp < node.since]
-        if older_than_node:
-            confirmed_ids = await _read_running_ids(state, node.name)
-            unconfirmed += [task for task in older_than_node if task.id not in confirmed_ids]
-    return unconfirmed
-
-
-async def _read_running_ids(state: ReplicatedState, node: str) -> set[str]:
-    """Return the IDs of the running tasks, or none while the leader lacks this node's latest states."""
-    report = await state.connections.report(node, NODE_REPORT_TIMEOUT_S)
-    if report is None or report.is_behind:
-        return set()
-    read = await state.records(Task.TABLE, consistency=Consistency.LINEARIZABLE)
-    return {record.id for record in read.records if isinstance(record, Task) and is_running(record)}
 
 
 def _select_services(services: Sequence[Service], names: Collection[str]) -> list[Service]:

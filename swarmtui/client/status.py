@@ -8,13 +8,16 @@ refused connection counts as down.
 
 from __future__ import annotations
 
+from contextlib import suppress
+from functools import partial
 from typing import TYPE_CHECKING
 
 import attrs
 import trio
 from msgspec import Struct, field
 
-from swarmtui.client.errors import ClientError, NoQuorum, NotReached
+from swarmtui.client.confirmed_records import read_confirmed
+from swarmtui.client.errors import ClientError, NoQuorum, NotReached, TryAgain
 from swarmtui.health.assessment import Quorum as Quorum  # the public classes are re-exported
 from swarmtui.health.assessment import QuorumAssessment, assess_quorum
 from swarmtui.health.faults import faults_of_poll
@@ -66,7 +69,11 @@ async def gather_status(connections: NodeConnections) -> tuple[ClusterStatus, Re
     )
     objects = None
     if best is not None:
-        objects = await _read_records(connections, best, assessment)
+        nodes = responses.host.nodes if responses.host is not None else ()
+        running_nodes = [node for node in nodes if node.power is Power.RUNNING]  # the others' tasks count as lost
+        read = partial(_read_records, connections, best, assessment)
+        with suppress(ClientError):
+            objects = await read_confirmed(read, running_nodes, connections.report, responses.reports)
     return _build_status(responses, objects, assessment), objects, responses.host
 
 
@@ -149,10 +156,8 @@ async def _ask_all_nodes(connections: NodeConnections) -> _Responses:
     return responses
 
 
-async def _read_records(
-    connections: NodeConnections, manager: NodeReport, assessment: QuorumAssessment
-) -> Records | None:
-    """Read the nodes, services and tasks from a manager.
+async def _read_records(connections: NodeConnections, manager: NodeReport, assessment: QuorumAssessment) -> Records:
+    """Read the nodes, services and tasks from a manager. Raises ClientError.
 
     Only a follower must confirm the read with a quorum. A leader has just reported that it has one, and without a
     leader nothing can be confirmed.
@@ -160,12 +165,9 @@ async def _read_records(
     is_leader = manager.node_id == assessment.leader
     is_follower = assessment.quorum.held and not is_leader
     call = ListRecords((Node.TABLE, Service.TABLE, Task.TABLE), Consistency.VIEW if is_follower else Consistency.STALE)
-    try:
-        records = await connections.ask(manager.name, call, OBJECTS_TIMEOUT_S)
-    except ClientError:
-        return None
+    records = await connections.ask(manager.name, call, OBJECTS_TIMEOUT_S)
     if not isinstance(records, Records):
-        return None
+        raise TryAgain(f"{manager.name} did not send its records")
     if is_follower:
         return records
     return attrs.evolve(records, stale=not is_leader or bool(records.frozen))

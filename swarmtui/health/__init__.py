@@ -15,6 +15,7 @@ Callers bring the facts, which they get by polling, from event streams or from a
     port_memory    what both remember of a service's earlier tasks
     real_ports     where the tasks really listen, for display
     obstacles      which failing dependency keeps a service from starting
+    unconfirmed    which tasks may have died with their node, although they are recorded as running
     verdict        a service's convergence and troubles together, with dead nodes and frozen tasks
     readiness      which verdicts end the wait of each command (`swarm_deploy`: of a deploy to a Docker swarm)
     faults         the injected faults that are in force

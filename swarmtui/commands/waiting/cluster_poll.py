@@ -10,7 +10,8 @@ from msgspec.structs import replace
 
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.query.problems import LATE_HOST_S
-from swarmtui.commands.query.views import TableSnapshot, fetch, tables_from_records
+from swarmtui.commands.query.views import TableSnapshot, tables_from_records
+from swarmtui.commands.waiting.confirmed_tables import fetch_confirmed
 from swarmtui.health.polled_facts import polled_facts
 from swarmtui.health.problems import Problem, find_problems
 from swarmtui.health.status import ClusterStatus, with_counts
@@ -47,6 +48,6 @@ async def complete_poll(context: Context, status: ClusterStatus, records: Record
     if records:
         tables = tables_from_records(records)
     else:
-        tables = await fetch(context, "service", "task", "node")
+        tables = await fetch_confirmed(context)
         status = with_counts(status, tables.nodes, tables.services, tables.tasks)
     return ClusterPoll(status, tables, tables.verdicts(), context.wall())

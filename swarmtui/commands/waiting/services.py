@@ -17,6 +17,7 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note, WaitProgress
 from swarmtui.commands.query.views import fetch
+from swarmtui.commands.waiting.confirmed_tables import fetch_confirmed
 from swarmtui.commands.waiting.dependencies import observe_with_dependencies, wait_for_one_shots
 from swarmtui.commands.waiting.ending import AwaitedService
 from swarmtui.commands.waiting.jobs import wait_for_job
@@ -77,7 +78,7 @@ async def wait_for_service(
     wait = _ServiceWait(outcome, until_updated, stall_timeout_s)
     only_service_id = service_id
     while True:
-        tables = await fetch(context, "service", "task", "node", service_id=only_service_id)
+        tables = await fetch_confirmed(context, only_service_id)
         service = next((service for service in tables.services if service.id == service_id), None)
         if service is None:
             raise CommandFailed(f"service {service_id[:12]} was removed before it converged")
@@ -86,7 +87,7 @@ async def wait_for_service(
             return AwaitedService(service.name)
         if only_service_id and service.spec.depends_on:  # the tasks of its dependencies are needed too
             only_service_id = ""
-            tables = await fetch(context, "service", "task", "node")
+            tables = await fetch_confirmed(context)
         verdict = judge_service(service, tables.tasks, tables.nodes)
         tasks = verdict.tasks
         convergence = verdict.convergence

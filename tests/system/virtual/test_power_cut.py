@@ -72,3 +72,50 @@ async def test_wait_healthy_does_not_count_a_task_that_died_with_a_node_that_is_
         await cluster.host.power("n1", "resume")
         await cluster.services.wait_healthy("web")
         assert len(world.running("web")) == 1
+
+
+async def restart_unnoticed(world: World, fault: str = "kill") -> None:
+    """Run `web` on n2, and let that node come back from the fault. For 3 s it cannot report on its tasks."""
+    await world.must("up -d --managers 1 --workers 1")
+    await world.must("service create --name web --constraint node.role==worker -- sleep infinity")
+    async with connect_to(world.cluster_directory) as cluster:
+        await world.must("partition n2 --for 3s")
+        await world.must("pause --yes n1")  # the leader does not see that the node is gone
+        await cluster.host.power("n2", fault)
+        await cluster.host.power("n2", "start" if fault == "kill" else "resume")
+        await cluster.host.power("n1", "resume")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("fault", "count"), [("kill", 0), ("pause", 1)])
+@simulated
+async def test_status_counts_only_the_tasks_that_have_outlived_the_fault_of_their_node(world: World, fault, count):
+    await restart_unnoticed(world, fault)
+    [status] = await world.rows("status")
+    [task] = await world.rows("ps")
+    assert task["CurrentState"].startswith("Running")  # as recorded
+    assert len(world.running("web")) == count
+    assert status["services"][0]["running"] == status["tasks"].get("running", 0) == count
+    assert any(problem["subject"] == "web" for problem in status["problems"]) == (not count)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("line", ["up -d", "scale web=1"])
+@simulated
+async def test_no_command_succeeds_with_a_task_that_died_with_a_node_that_is_back(world: World, line: str):
+    await restart_unnoticed(world)
+    await world.must(line)
+    assert len(world.running("web")) == 1
+
+
+@pytest.mark.slow
+@simulated
+async def test_a_wait_does_not_count_the_task_of_a_dead_node_that_the_leader_has_yet_to_miss(world: World):
+    await world.must("up -d --managers 1 --workers 1")
+    await world.must("service create --name web --replicas 2 -- sleep infinity")
+    await world.must("partition n2")
+    await world.must("pause --yes n1")
+    await world.must("kill --yes n2")
+    await world.must("resume n1")
+    await world.must("scale web=2")
+    assert len(world.running("web")) == 2
