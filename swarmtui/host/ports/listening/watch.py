@@ -48,12 +48,16 @@ class _Watched(Struct):
     looks: Looks
     container: ContainerSockets | None = None
     scope: trio.CancelScope = field(default_factory=trio.CancelScope)  # of a container's looks
-    is_doubted: bool = False  # a caller was dropped or held, and no look has followed yet
+    look_after_doubt: trio.Event | None = None  # the end of the first look to begin after a caller was dropped or held
     test: trio.CancelScope | None = None  # of the last resort, once it has begun; cancelled when it is over
 
     @property
     def history(self) -> TaskHistory:
         return self.judge.history
+
+    @property
+    def is_doubted(self) -> bool:
+        return self.look_after_doubt is not None and not self.look_after_doubt.is_set()
 
     @property
     def notes(self) -> tuple[PortNote, ...]:
@@ -214,7 +218,6 @@ class ListenerWatch:
         return TaskFacts() if watched.test and not watched.test.cancel_called else None
 
     def _observe(self, watched: _Watched, facts: TaskFacts | None) -> None:
-        watched.is_doubted = False
         if watched.history.task.id not in self._watched:  # it has ended during the look
             return
         if watched.judge.observe(facts, trio.current_time(), time.time(), is_active=self._is_active(watched)):
@@ -339,10 +342,11 @@ class ListenerWatch:
 
     async def look_again(self, targets: Iterable[PortTarget]) -> None:
         """Look at these targets, and send no caller to a container among them meanwhile."""
-        in_doubt = [watched for watched in map(self._find, targets) if watched]
-        for watched in in_doubt:
-            watched.is_doubted = True
-        await _wait_for_all([watched.looks.request() for watched in in_doubt])
+        looks = []
+        for watched in filter(None, map(self._find, targets)):
+            watched.look_after_doubt = watched.looks.request()
+            looks.append(watched.look_after_doubt)
+        await _wait_for_all(looks)
 
 
 async def _wait_for_all(looks: list[trio.Event]) -> None:
