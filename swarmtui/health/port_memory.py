@@ -1,7 +1,7 @@
 """Carries what is known about ports from each task of a service to the next.
 
    what is remembered                                  until
-   for the verdict: an alarm, and that a port opened   the task's settings change; a restart does not change them
+   for the verdict: an alarm, and that a port opened   the task's settings change, other than its restarts or placement
    for waiting commands: that the program listened     the service is removed; kept for each command and its ports
    for the notes: which ports have had a listener      see `port_notebook`
 
@@ -17,8 +17,10 @@ from swarmtui.health.port_history import InheritedAlarm, TaskFacts, TaskHistory
 from swarmtui.health.port_notebook import PortNotebook
 from swarmtui.health.port_verdict import NO_ALARM, judge_ports, summarize_ports
 from swarmtui.health.ports import LISTEN_TIMEOUT_S, can_use_nat, must_listen_somewhere
+from swarmtui.objects.image_label import without_image_label
 from swarmtui.objects.records import Task
 from swarmtui.objects.slots.lifecycle import is_running
+from swarmtui.objects.specs import Placement, RestartPolicy
 from swarmtui.wire.host_calls import PortNote, TaskPorts
 
 
@@ -34,6 +36,13 @@ class _Program(Struct):
     """What the tasks with the same command and ports share."""
 
     has_listened: bool = False
+
+
+def _listener_settings(task: Task) -> tuple[object, ...]:
+    """Return the settings that could turn a listener off. When and where a task is started cannot."""
+    spec = without_image_label(task.spec)  # a process's default label is a digest of all its settings
+    spec = attrs.evolve(spec, force_update=0, restart_policy=RestartPolicy(), placement=Placement())
+    return spec, task.ports
 
 
 class TaskJudge:
@@ -93,7 +102,7 @@ class PortMemory:
         self._notebooks: dict[str, PortNotebook] = {}  # of each slot's newest task, by its name
 
     def begin_task(self, task: Task, now: float, wall: float) -> TaskJudge:
-        settings = (attrs.evolve(task.spec, force_update=0), task.ports)
+        settings = _listener_settings(task)
         if settings != self._version.settings:
             self._version = _Version(settings)
         program = self._programs.setdefault((task.spec.container_spec.args, task.ports), _Program())

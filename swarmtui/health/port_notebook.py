@@ -1,11 +1,13 @@
 """Finds the ports of a task that have closed, or that listen only where their callers cannot reach them.
 
 One rule serves all tasks, whatever their names and the order of their ports. It covers the declared ports, and those
-below the ephemeral range that a Procfile's line chose itself and kept. `notes` words the result for users.
+that a Procfile's line chose itself and kept. A port in the ephemeral range may be the kernel's choice, so it counts
+only if the line has its number. `notes` words the result for users.
 """
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 
 from msgspec import Struct
@@ -31,6 +33,7 @@ class PortNotebook:
     def __init__(self, history: TaskHistory) -> None:
         self._history = history
         self._declared = {port.number for port in history.declared}
+        self._numbers_in_line = set(re.findall("[0-9]+", " ".join(history.task.spec.container_spec.args)))
         self._outages: dict[int, _Outage | None] = {}  # by port; None while it listens
 
     def inherit(self, earlier: PortNotebook, now: float, wall: float) -> None:
@@ -90,7 +93,10 @@ class PortNotebook:
 
     def _new_own_ports(self) -> list[PortHistory]:
         listening = (port for port in self._history.own_ports if port.is_listening)
-        return [port for port in listening if port.number < EPHEMERAL_PORT_MIN and port.number not in self._outages]
+        return [port for port in listening if self._is_chosen(port.number) and port.number not in self._outages]
+
+    def _is_chosen(self, number: int) -> bool:
+        return number < EPHEMERAL_PORT_MIN or str(number) in self._numbers_in_line
 
     def _replaced_by(self, new_port: PortHistory) -> list[int]:
         """Return the line's own ports that were closed when it opened the new one, to which it has probably moved."""

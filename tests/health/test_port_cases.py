@@ -8,8 +8,9 @@ import pytest
 
 from swarmtui.health.port_history import PortFacts, TaskFacts
 from swarmtui.health.port_memory import PortMemory
+from swarmtui.objects.image_label import image_label
 from swarmtui.objects.records import Task, TaskStatus
-from swarmtui.objects.specs import ContainerSpec, PortConfig, TaskSpec
+from swarmtui.objects.specs import ContainerSpec, Placement, PortConfig, RestartPolicy, TaskSpec
 from swarmtui.objects.states import Runtime, TaskState
 
 FACTS_BY_SUFFIX = {
@@ -25,12 +26,13 @@ VERDICTS = ("alarm", "healthy", "note", "quiet")
 def make_task(description, runtime=Runtime.CONTAINER, **settings):
     name, *words = description.split()
     env = ("PORT={{add 4999 .Task.Slot}}",) if "procfile" in words else ()
+    args = tuple(word.removeprefix("runs:") for word in words if word.startswith("runs:"))
     return Task(
         id="t",
         service_id="s",
         service_name=name,
         slot=1,
-        spec=TaskSpec(ContainerSpec(env=env, **settings), runtime=runtime),
+        spec=TaskSpec(ContainerSpec(args=args, env=env, **settings), runtime=runtime),
         ports=tuple(PortConfig(10_000 + int(word), int(word)) for word in words if word.isdecimal()),
         job_iteration=int("job" in words),
         status=TaskStatus(TaskState.RUNNING),
@@ -61,6 +63,9 @@ class Timeline:
         self._begin(task, 0)
 
     def _begin(self, task, now):
+        if not task.spec.is_container:  # as when a file is read, the label follows the settings
+            program = attrs.evolve(task.spec.container_spec, image=image_label(task.spec))
+            task = attrs.evolve(task, spec=attrs.evolve(task.spec, container_spec=program))
         self.judge = self._memory.begin_task(task, now, now)
         self.facts = TaskFacts()
 
@@ -75,6 +80,12 @@ class Timeline:
                 program = task.spec.container_spec
                 changed = attrs.evolve(program, env=(*program.env, f"CHANGED={now}"))
                 self._begin(attrs.evolve(task, spec=attrs.evolve(task.spec, container_spec=changed)), now)
+            case ["policy"]:
+                policy = RestartPolicy(max_attempts=now)
+                self._begin(attrs.evolve(task, spec=attrs.evolve(task.spec, restart_policy=policy)), now)
+            case ["placement"]:
+                placement = Placement((f"node.labels.rack=={now}",))
+                self._begin(attrs.evolve(task, spec=attrs.evolve(task.spec, placement=placement)), now)
             case ["stop"]:
                 self._memory.note_stopped()
                 self._begin(task, now)
