@@ -39,7 +39,7 @@ from swarmtui.project.cluster_nodes import NodeDefinition, named_tables, read_no
 from swarmtui.project.compose.build import Build
 from swarmtui.project.compose.depends_on import check_dependencies, convert_awaited_to_jobs, with_inherited_files
 from swarmtui.project.compose.engine_values import texts
-from swarmtui.project.compose.ignored import ignored_key_warnings
+from swarmtui.project.compose.ignored import ignored_key_warnings, provider_warning
 from swarmtui.project.compose.networks import with_networks
 from swarmtui.project.compose.ports import shared_port_notes, start_first_notes
 from swarmtui.project.compose.secrets import ValueSource, read_sources
@@ -172,7 +172,8 @@ def parse_project(
         services = normalize_services(root, project, profiles, named, reader, is_stack)
         root = with_relative_source_paths(root).with_entries(services=services.table)
         if not services.names and not may_be_empty and not is_cluster_file(root.source):
-            raise InvalidClusterFile("", _no_services_message(services.inactive))
+            reasons = (_no_services_message(services.inactive), *map(provider_warning, services.provided))
+            raise InvalidClusterFile("", "; ".join(reasons))
         tables = root.without("volumes").plain()  # their settings are now in the mounts
         cluster_file = _read_cluster(tables, name, managers, workers, inputs, problems, _default_manager_count(root))
     if cluster_file is None or problems.errors:
@@ -183,6 +184,7 @@ def parse_project(
         *shared_port_notes(cluster_file.services),
         *start_first_notes(cluster_file.services),
     ]
+    notes += map(provider_warning, services.provided)
     notes += ignored_key_warnings(problems.skipped, cluster_file.services)
     return attrs.evolve(
         cluster_file,

@@ -55,3 +55,9 @@ def ignored_key_warnings(paths: Iterable[str], services: Mapping[str, ServiceSpe
         f"{name}: ignored {', '.join(keys)}: {consequence}".removeprefix(": ")
         for (name, consequence), keys in grouped.items()
     ]
+
+
+def provider_warning(name: str) -> str:
+    """Return the warning for a service that has nothing to run but its provider."""
+    consequence = "so the service is left out, and its dependents start without its variables"
+    return f"{name}: ignored provider: {CONSEQUENCES['provider']}, {consequence}"

@@ -29,11 +29,13 @@ from swarmtui.project.normalize.containers import (
     with_name_aliases,
 )
 from swarmtui.project.normalize.literals import preserve_literals
+from swarmtui.project.normalize.providers import is_only_provided, without_dependencies_on
 
 ALL_PROFILES = "*"
 
 _CONTAINER_KEYS = ("image", "build", "runtime")
 _COMMANDS = ("command", "entrypoint")
+_OLDER_INITIAL_SYNC = "x-initialsync"  # the loader has made the keys lower case
 
 
 class ProjectServices(Struct, frozen=True):
@@ -43,6 +45,7 @@ class ProjectServices(Struct, frozen=True):
     inactive: tuple[str, ...] = ()
     builds: Mapping[str, Build] = {}
     profiles: frozenset[str] = frozenset()  # every profile that a service names
+    provided: tuple[str, ...] = ()  # left out, because only a provider would create them
 
     @property
     def names(self) -> tuple[str, ...]:
@@ -67,6 +70,7 @@ def normalize_services(
     profiles = {*profiles, *(profile for name in named for profile in _service_profiles(services.get(name)))}
     table: dict[str, Located] = {}
     inactive: list[str] = []
+    provided: list[str] = []
     builds: dict[str, Build] = {}
     for name, service in services.table().items():
         if not isinstance(service.value, dict):
@@ -77,6 +81,9 @@ def normalize_services(
             continue
         service = _merge_x_swarmtui(service.without("profiles"))
         service = service.without(*(key for key, item in service.table().items() if item.value is None))
+        if is_only_provided(service):
+            provided.append(name)
+            continue
         if not is_cluster_file(service.source):
             if service.get("build"):
                 image = service.get("image")
@@ -89,11 +96,12 @@ def normalize_services(
             if is_stack and not service.get("restart"):
                 service = service.with_entries(restart="always")
         table[name] = _to_cluster_file_form(service, f"services.{name}", root, reader)
+    table = {name: without_dependencies_on(service, provided) for name, service in table.items()}
     for name, service in table.items():
         if depends_on := service.get("depends_on"):
             _refuse_inactive_dependencies(depends_on, name, services, inactive, reader)
     all_profiles = frozenset(profile for service in services.table().values() for profile in _service_profiles(service))
-    return ProjectServices(services.with_value(table), tuple(inactive), builds, all_profiles)
+    return ProjectServices(services.with_value(table), tuple(inactive), builds, all_profiles, tuple(provided))
 
 
 def with_relative_source_paths(root: Located) -> Located:
@@ -176,7 +184,7 @@ def _to_cluster_file_form(service: Located, key: str, root: Located, reader: Pro
     if develop := service.get("develop"):
         watch = develop.get("watch")
         if watch and isinstance(watch.value, list):
-            relative_rules = [_relative_to_project(rule) for rule in watch.value]
+            relative_rules = [_relative_to_project(_with_initial_sync(rule)) for rule in watch.value]
             changed["develop"] = develop.with_entries(watch=watch.with_value(relative_rules))
     if not is_container:
         for ignored in volume_keys_needing_engine(service, root):
@@ -195,6 +203,14 @@ def _to_cluster_file_form(service: Located, key: str, root: Located, reader: Pro
             changed["restart"] = "no"
         return preserve_literals(service.with_entries(**changed), is_container=is_container)
     return service.with_entries(**changed)
+
+
+def _with_initial_sync(rule: Located) -> Located:
+    """Rename a watch rule's `x-initialSync` to `initial_sync`. As in Compose, either can turn it on."""
+    older = rule.get(_OLDER_INITIAL_SYNC)
+    if older is None or is_false(older.value):
+        return rule
+    return rule.without(_OLDER_INITIAL_SYNC).with_entries(initial_sync=older)
 
 
 def _has_auto_port(service: Located) -> bool:
