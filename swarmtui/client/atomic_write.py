@@ -65,7 +65,25 @@ class AtomicWrite(Struct, frozen=True):
             return required + self.deletions_without_version()
         return []
 
-    def error_at(self, refusal: Refused, key: str, found: int | None) -> Refused | None:
+    def error_among(self, refusal: Refused, versions: Mapping[str, int | None]) -> Refused:
+        """Return the error for a refusal, given the versions of those of its possible causes that are known."""
+        for key, found in versions.items():
+            if error := self._error_at(refusal, key, found):
+                return error
+        # The cause could not be read, or has been created or deleted again since. The store's own text names it.
+        if refusal.rule == Verdict.EXISTS:
+            return Conflict(0, None, str(refusal))
+        if refusal.rule == Verdict.ABSENT and self.possible_causes(refusal) and not self.deletions_without_version():
+            return Conflict(None, 0, str(refusal))
+        return refusal
+
+    def has_two_meanings(self, refusal: Refused) -> bool:
+        """Whether only a read can tell a failed condition from a key to delete that does not exist."""
+        deletions = set(self.deletions_without_version())
+        has_condition = not deletions.issuperset(self.possible_causes(refusal))
+        return refusal.rule == Verdict.ABSENT and bool(deletions) and has_condition
+
+    def _error_at(self, refusal: Refused, key: str, found: int | None) -> Refused | None:
         """Return the error for a possible cause that is at version `found`, or None if that version is no obstacle."""
         expected = self.expected.get(key)
         if expected is not None and expected != found:

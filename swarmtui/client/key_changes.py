@@ -14,6 +14,7 @@ from __future__ import annotations
 
 from collections.abc import AsyncGenerator, Sequence
 from contextlib import aclosing, suppress
+from itertools import pairwise
 
 import attrs
 import trio
@@ -31,12 +32,14 @@ from swarmtui.wire.node_calls import Consistency, GetKey, RecordsChanged, WatchR
 class KeyChange:
     """A change to a key. `record` is None for a deletion. `version` is the version of the change and never decreases.
     `missed` means that changes before this one may have been skipped. If `key` is "", some of them cannot be
-    reported, so list the keys again."""
+    reported, so list the keys again. `more` means that the next change must be applied together with this one,
+    because it has the same version or belongs to the same gap."""
 
     key: str
     record: KeyValue | None
     version: int = 0
     missed: bool = False
+    more: bool = attrs.field(default=False, eq=False, repr=False, kw_only=True)
 
 
 def watch_keys(state: ReplicatedState, prefix: str, after: int) -> Stream[KeyChange]:
@@ -141,7 +144,7 @@ class ChangeReader:
             return []  # this manager is behind the previous one
         changes = self._skip_to(parts) if parts[0].reset else self._follow(parts)
         self._version = part.index
-        return changes
+        return _with_more(changes)
 
     def _follow(self, parts: Sequence[RecordsChanged]) -> list[KeyChange]:
         """Take an update that continues from the last one, and return its changes."""
@@ -180,6 +183,15 @@ class ChangeReader:
         if went_back or not changes or not knew_all_keys:
             changes.append(KeyChange("", None, index, missed=True))
         return changes
+
+
+def _with_more(changes: Sequence[KeyChange]) -> list[KeyChange]:
+    """Set `more` in the changes of a complete update. No version and no gap continues in the next update."""
+    marked = [
+        attrs.evolve(change, more=True) if change.missed or change.version == following.version else change
+        for change, following in pairwise(changes)
+    ]
+    return [*marked, *changes[-1:]]
 
 
 def _key_records(part: RecordsChanged) -> list[KeyValue]:

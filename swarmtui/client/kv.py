@@ -8,7 +8,7 @@ from contextlib import AbstractAsyncContextManager, suppress
 from swarmtui.client.arguments import as_bytes, as_text, as_version
 from swarmtui.client.atomic_write import AtomicWrite, describe_conflict, found_version, no_such_key
 from swarmtui.client.elections import read_consistent
-from swarmtui.client.errors import Conflict, Refused
+from swarmtui.client.errors import Conflict, Refused, TryAgain
 from swarmtui.client.key_changes import KeyChange, watch_keys
 from swarmtui.client.locks.claim import PREFIX as LOCK_PREFIX
 from swarmtui.client.locks.claim import short_holder
@@ -21,6 +21,7 @@ from swarmtui.client.replicated_state import ReplicatedState
 from swarmtui.objects.one_put import OnePut
 from swarmtui.objects.operations import Put, Remove, Result, Verdict
 from swarmtui.objects.records import KeyValue
+from swarmtui.util.exception_groups import open_unwrapping_nursery
 from swarmtui.wire.node_calls import Consistency, ListRecords
 
 
@@ -84,20 +85,30 @@ class Keys:
             raise await self._error_with_key(write, refusal) from None
 
     async def _error_with_key(self, write: AtomicWrite, refusal: Refused) -> Refused:
-        """Return the error for a refused write. Raises TryAgain if that needs a read, and an outage has just begun."""
+        """Return the error for a refused write. Raises TryAgain if an outage hides whether a condition has failed."""
         keys = write.possible_causes(refusal)
-        for key in keys:
-            if len(keys) == 1:
-                found = found_version(refusal)
-            else:
-                record = await self.get(key)
-                found = 0 if record is None else record.version
-            if error := write.error_at(refusal, key, found):
-                return error
-        # If a key was the cause, it has been created or deleted again since. The store's own text names it.
-        if refusal.rule == Verdict.EXISTS:
-            return Conflict(0, None, str(refusal))
-        return refusal
+        if len(keys) == 1:
+            return write.error_among(refusal, {keys[0]: found_version(refusal)})
+        try:
+            versions = await self._read_versions(keys)
+        except TryAgain:
+            if write.has_two_meanings(refusal):
+                raise
+            versions = {}
+        return write.error_among(refusal, versions)
+
+    async def _read_versions(self, keys: Sequence[str]) -> dict[str, int]:
+        """Return the version of each key, or 0 if it is absent. The reads are concurrent, so they share one call."""
+        versions = dict.fromkeys(keys, 0)
+
+        async def read(key: str) -> None:
+            if record := await self.get(key):
+                versions[key] = record.version
+
+        async with open_unwrapping_nursery() as nursery:
+            for key in keys:
+                nursery.start_soon(read, key)
+        return versions
 
     def _set(self, key: str, value: bytes | None, expected: int | None, fence: Fence | None) -> Awaitable[Result]:
         """Set a key, or delete it if `value` is None."""
@@ -165,7 +176,7 @@ class Keys:
     def watch(self, prefix: str = "", *, after: int = 0) -> AsyncGenerator[KeyChange]:
         """Yield changes to keys with this prefix in order, starting now or after version `after`. If the history is no
         longer available or the reader falls too far behind, the watch skips to the current values and sets `missed`.
-        A change whose key is "" stands for changes that it cannot name. Changes can share a version, so resume from
-        the last one's version minus 1.
+        A change whose key is "" stands for changes that it cannot name. Changes can share a version, so apply them
+        together once one has `more` unset, and resume after that one's version.
         Raises NoHost or NoCluster when the cluster is stopped or deleted."""
         return watch_keys(self._state, as_text("prefix", prefix), as_version("after", after or 0))

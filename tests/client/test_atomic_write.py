@@ -5,7 +5,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from swarmtui.client import Conflict, Refused
+from swarmtui.client import Conflict, NoQuorum, Refused
 from swarmtui.objects.operations import VALUE_BYTES_MAX
 
 
@@ -102,3 +102,41 @@ async def test_invalid_arguments_change_nothing(world, cluster, changes, expecte
     with pytest.raises(error, match=text):
         await cluster.kv.write(changes, expected=expected)
     assert contents(world) == {}
+
+
+@pytest.mark.parametrize(
+    ("changes", "conditions", "error_type"),
+    [
+        ({"a": "1", "b": "1"}, {"a": "old", "b": "old"}, Conflict),
+        ({"c": "1"}, {"a": "absent", "gone": "absent"}, Conflict),
+        ({"c": "1"}, {"b": "old", "gone": "old"}, Conflict),
+        ({"a": None, "gone": None}, {}, Refused),
+        ({"gone": None}, {"b": "old"}, NoQuorum),  # either key may be the one that does not exist
+    ],
+)
+async def test_a_refusal_keeps_its_meaning_if_an_outage_hides_its_key(
+    cluster, monkeypatch, changes, conditions, error_type
+):
+    async def fail_to_get(key):
+        raise NoQuorum(1, 2, 3)
+
+    versions = {"old": await cluster.kv.write({"a": "0", "b": "0"}), "absent": 0}
+    await cluster.kv.put("a", "new")
+    monkeypatch.setattr(cluster.kv, "get", fail_to_get)
+    with pytest.raises(error_type) as caught:
+        await cluster.kv.write(changes, expected={key: versions[word] for key, word in conditions.items()})
+    assert type(caught.value) is error_type
+    assert getattr(caught.value, "key", "") == ""
+
+
+async def test_the_keys_that_may_have_caused_a_conflict_are_read_together(world, cluster):
+    def count_reads():
+        return sum(count for node in world.nodes.values() for name, count in node.calls.items() if "GetKey" in name)
+
+    keys = dict.fromkeys(map(str, range(100)), "old")
+    version = await cluster.kv.write(keys)
+    await cluster.kv.put("99", "new")
+    with pytest.raises(Conflict) as caught:
+        await cluster.kv.write(keys, expected=dict.fromkeys(keys, version))
+    assert caught.value.key == "99"
+    assert 1 <= count_reads() < 10

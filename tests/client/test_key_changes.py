@@ -185,3 +185,16 @@ def test_a_gap_ends_with_a_marker_unless_all_its_changes_can_be_named(after, ear
     changes = reader.receive(reset)
     assert seen(changes) == reported
     assert all(change.missed for change in changes)
+
+
+def test_each_change_of_a_gap_but_its_last_has_more():
+    reader = ChangeReader("", 0)
+    reader.receive(all_keys(5, a=1, b=2, c=3))
+    changes = reader.receive(all_keys(9, a=7, b=8))
+    assert [(change.key, change.more) for change in changes] == [("a", True), ("b", True), ("c", False)]
+
+
+def test_more_takes_no_part_in_comparing_or_printing():
+    change = KeyChange("a", None, 3, more=True)
+    assert {change} == {KeyChange("a", None, 3)}
+    assert repr(change) == "KeyChange(key='a', record=None, version=3, missed=False)"

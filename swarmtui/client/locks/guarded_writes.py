@@ -40,6 +40,8 @@ async def write_guarded(
         try:
             return await state.transact(Transaction((*guards, *operations)))
         except Refused as refusal:
+            if guards and len(guards) + len(operations) > OPERATIONS_MAX:
+                raise Refused(refusal.rule, f"{refusal}; each lock that guards the write counts as one") from None
             for fence in fences:
                 if _may_come_from_guard(refusal, fence):
                     await _raise_if_lost(lease_of(fence), state)

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import base64
 import re
-from collections.abc import Mapping
-from contextlib import ExitStack
+import shlex
+from collections.abc import Iterator, Mapping
+from contextlib import ExitStack, contextmanager
 from typing import Any
 
 from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, Risk, flag, option, positional
@@ -133,17 +134,25 @@ async def run_get(context: Context, arguments: Arguments) -> None:
     context.out.show(Document(key_json(record), data=record.value))
 
 
+@contextmanager
+def _writing(context: Context, key: str) -> Iterator[None]:
+    """While the body waits for a write of this key, let Ctrl-C say that it does not take the write back."""
+    context.interrupted = f"the write may still be applied; check with: swarmtui kv get {shlex.quote(key)}"
+    yield
+    context.interrupted = ""
+
+
 async def run_put(context: Context, arguments: Arguments) -> None:
     key = arguments.value(KEY)
     value = _read_value(context, arguments.value(VALUE))
-    with context.request_log.track("put", key, value):
+    with context.request_log.track("put", key, value), _writing(context, key):
         _show_version(context, key, await context.cluster.kv.put(key, value))
 
 
 async def run_cas(context: Context, arguments: Arguments) -> None:
     key = arguments.value(KEY)
     value = _read_value(context, arguments.value(VALUE))
-    with context.request_log.track("cas", key, value):
+    with context.request_log.track("cas", key, value), _writing(context, key):
         _show_version(context, key, await context.cluster.kv.cas(key, arguments.value(VERSION), value))
 
 
@@ -155,7 +164,7 @@ async def run_write(context: Context, arguments: Arguments) -> None:
     expected = _expected_versions(arguments)
     texts = _requested_changes(arguments)
     changes = {key: None if text is None else _read_value(context, text) for key, text in texts.items()}
-    with ExitStack() as requests:
+    with ExitStack() as requests, _writing(context, next(iter(changes))):
         for key, value in changes.items():
             requests.enter_context(context.request_log.track("delete" if value is None else "write", key, value))
         version = await context.cluster.kv.write(changes, expected=expected)
@@ -197,7 +206,7 @@ def _requested_changes(arguments: Arguments) -> dict[str, str | None]:
 
 async def run_delete(context: Context, arguments: Arguments) -> None:
     async def delete(key: str) -> None:
-        with context.request_log.track("delete", key):
+        with context.request_log.track("delete", key), _writing(context, key):
             await context.cluster.kv.delete(key)
         context.out.show(Line(key, "key"))
 
@@ -243,7 +252,8 @@ async def run_watch(context: Context, arguments: Arguments) -> None:
         else:
             value = {**key_json(record), "deleted": False}
             text = f"{record.id} = {_key_row(record, 0).cell('value')} (version {record.version})"
-        context.out.show(Document({**value, "index": change.version, "missed": change.missed}, text))
+        position = {"index": change.version, "missed": change.missed, "more": change.more}
+        context.out.show(Document({**value, **position}, text))
 
 
 COMMANDS: tuple[Command, ...] = (
@@ -297,7 +307,8 @@ COMMANDS: tuple[Command, ...] = (
         summary="Stream changes to keys",
         detail="Changes arrive in commit order, even if managers fail. If the watch falls thousands of changes "
         "behind, or starts from a very old version, it prints a note and skips to the net changes since then. "
-        "If it cannot name all keys that changed meanwhile, it says so; in JSON, that line has an empty key.",
+        "If it cannot name all keys that changed meanwhile, it says so; in JSON, that line has an empty key. "
+        "`more` is true if the next line must be applied with this one, as within one write.",
         parameters=(AFTER, positional("prefix", required=False)),
         run=run_watch,
         in_console=False,

@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-from types import SimpleNamespace
-
 import pytest
 
+from swarmtui.client import KeyChange
 from swarmtui.client.errors import NoQuorum, Refused, Unknown
 from swarmtui.commands.framework.errors import CommandFailed, SomeFailed, WrongUsage
 from swarmtui.commands.framework.output import Document, Line
@@ -76,9 +75,9 @@ async def test_an_oversized_value_is_refused_before_it_is_sent(run_command, clus
 async def test_watch_shows_each_change(run_command, cluster):
     record = KeyValue("a", 9, 0.0, 0.0, b"1")
     cluster.kv.changes = [
-        SimpleNamespace(key="a", record=record, version=9, missed=False),
-        SimpleNamespace(key="a", record=None, version=12, missed=True),
-        SimpleNamespace(key="b", record=None, version=12, missed=True),
+        KeyChange("a", record, 9),
+        KeyChange("a", None, 12, missed=True, more=True),
+        KeyChange("b", None, 12, missed=True),
     ]
     first, note, *others = (await run_command("kv watch")).items
     assert [item.text for item in (first, *others)] == [
@@ -92,13 +91,14 @@ async def test_watch_shows_each_change(run_command, cluster):
         (12, True),
         (12, True),
     ]
+    assert [item.value["more"] for item in (first, *others)] == [False, True, False]
     assert "skipped" in note.text
     (_, *after) = (await run_command("kv watch --after 9")).items
     assert after == others
 
 
 async def test_watch_says_when_it_cannot_name_the_deleted_keys(run_command, cluster):
-    cluster.kv.changes = [SimpleNamespace(key="", record=None, version=12, missed=True)]
+    cluster.kv.changes = [KeyChange("", None, 12, missed=True)]
     note, marker = (await run_command("kv watch --after 9")).items
     assert "skipped" in note.text
     assert marker.text == "other keys may have changed too; list them again (version 12)"

@@ -80,6 +80,7 @@ class RunningCommand:
             return self._terminal.report(primary_error(error))
         self._terminal.close()
         if self._interruption.cancelled_caught:
+            self._terminal.fail(f"interrupted; {context.interrupted}" if context.interrupted else "")
             return 128 + signal.SIGINT
         return 0
 

@@ -1,8 +1,11 @@
 """Writes of several keys on a whole cluster: the command, the store's limits, and transfers under faults."""
 
+import ast
 import random
 import re
+import signal
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 import trio
@@ -13,6 +16,7 @@ from swarmtui.objects.operations import OPERATIONS_MAX, TRANSACTION_BYTES_MAX
 from swarmtui.sim.checkers import bank
 from tests.system.nemesis.recorder import Record
 from tests.system.nemesis.teller import Teller, open_bank
+from tests.system.virtual.commands import count_writes
 from tests.system.virtual.world import simulated
 
 pytestmark = pytest.mark.slow
@@ -48,10 +52,10 @@ async def test_a_write_over_the_limits_is_refused_whole(world):
     async with connect_to(world.cluster_directory) as cluster:
         most = {str(number): "x" for number in range(OPERATIONS_MAX)}
         half = bytes(TRANSACTION_BYTES_MAX // 2)
-        with pytest.raises(Refused, match="1 to 200 operations, not 201"):
+        with pytest.raises(Refused, match=r"1 to 200 operations, not 201$"):
             await cluster.kv.write(most, expected={"other": 0})
         async with cluster.kv.lock("job"):
-            with pytest.raises(Refused, match="1 to 200 operations, not 201"):
+            with pytest.raises(Refused, match="1 to 200 operations, not 201; each lock that guards the write counts"):
                 await cluster.kv.write(most)
         with pytest.raises(Refused, match="at most 1572864 bytes"):
             await cluster.kv.write({"a": half, "b": half})
@@ -111,3 +115,47 @@ async def test_the_command_warns_if_a_key_and_its_value_both_look_like_assignmen
     assert "wrote the key 'a=1'" in (await world.run("kv write a=1 b=2")).error
     assert "wrote the key" not in (await world.run("kv write c=1 2 d e=3")).error
     assert values(world) == {"a=1": "b=2", "c=1": "2", "d": "e=3"}
+
+
+@simulated
+async def test_the_manuals_copy_of_the_keys_never_shows_half_a_write(world):
+    async def look_between_changes(*arguments, **options):
+        async for change in watch(*arguments, **options):
+            yield change
+            seen.add(tuple(sorted((key, job.value) for key, job in example["jobs"].items())))
+
+    code = re.search(r"To keep a copy of the keys.*?```python\n(.*?)```", MANUAL.read_text(), re.DOTALL)[1]
+    program = compile(code, "python.md", "exec", flags=ast.PyCF_ALLOW_TOP_LEVEL_AWAIT)
+    seen = set()
+    await world.must("up -d --managers 1")
+    async with connect_to(world.cluster_directory) as cluster, trio.open_nursery() as nursery:
+        await cluster.kv.write({"jobs/a": "0", "jobs/b": "0"})
+        watch = cluster.kv.watch
+        example = {"cluster": SimpleNamespace(kv=SimpleNamespace(list=cluster.kv.list, watch=look_between_changes))}
+        nursery.start_soon(lambda: eval(program, example))
+        await world.until(lambda: "jobs" in example, 5, "the list")
+        await cluster.kv.write({"jobs/a": "1", "jobs/b": "1"})
+        await world.must("kv write --delete jobs/a jobs/b 2 jobs/c 2")
+        last = (("jobs/b", b"2"), ("jobs/c", b"2"))
+        await world.until(lambda: last in seen, 5, "the last write")
+        nursery.cancel_scope.cancel()
+    assert seen == {(("jobs/a", b"0"), ("jobs/b", b"0")), (("jobs/a", b"1"), ("jobs/b", b"1")), last}
+
+
+@pytest.mark.parametrize("line", ["kv put a 1", "kv cas a 0 1", "kv write a 1 b 2", "kv delete a"])
+@simulated
+async def test_ctrl_c_says_that_a_write_may_still_be_applied(world, line):
+    await world.must("up -d --managers 2")
+    await world.must("kv put a 0" if "delete" in line else "kv put other 0")
+    await world.must("link n1 n2 delay=50ms")
+    before = values(world)
+    sent = []
+    command = world.start(line)
+    command.process.on_send = sent.append
+    await world.until(lambda: any(map(count_writes, sent)), 5, "the request")
+    await trio.sleep(0.01)  # it arrives, but is not committed yet
+    command.send_signal(signal.SIGINT)
+    result = await command.wait()
+    assert result.code == 130
+    assert "interrupted; the write may still be applied; check with: swarmtui kv get a" in result.error
+    await world.until(lambda: values(world) != before, 5, "the write")
