@@ -11,17 +11,25 @@ from __future__ import annotations
 import math
 from collections import Counter
 from collections.abc import Collection, Mapping
+from typing import NamedTuple
 
 from swarmtui.health.readiness import CHANGE, why_not_ready
 from swarmtui.health.slot_progress import SlotMark, SlotProgress
-from swarmtui.health.troubles import TroubleKind, exited_server_trouble
+from swarmtui.health.troubles import (
+    Trouble,
+    TroubleKind,
+    Wording,
+    exited_server_trouble,
+    paused_update_advice,
+    stuck_advice,
+)
 from swarmtui.health.verdict import ServiceVerdict
 from swarmtui.objects.health import enabled_health_check, health_timing
 from swarmtui.objects.jobs import run_progress
 from swarmtui.objects.matching import matches_spec
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Service, Task
-from swarmtui.objects.slots.crash_loops import EXITS_MIN
+from swarmtui.objects.slots.crash_loops import EXITS_MIN, failure_hint
 from swarmtui.objects.slots.exits import unrequested_exit
 from swarmtui.objects.slots.lifecycle import creation_order, has_ended, is_running
 from swarmtui.objects.specs import replicas_of
@@ -33,6 +41,14 @@ STEADY_MIN_S = 1.0
 STEADY_MAX_S = 5.0
 STUCK_S = 15.0  # longer than a removed service normally takes to free its ports and reservations
 START_AND_STOP_S = 60.0  # allowed for in a task's lifetime, besides the time of its health checks
+
+
+class _Decision(NamedTuple):
+    """A service's mark, the reason to show beside it, and the kind of trouble if it has one."""
+
+    mark: SlotMark
+    reason: str
+    kind: TroubleKind | None = None
 
 
 class DeployedService:
@@ -48,16 +64,19 @@ class DeployedService:
     ) -> None:
         self.name = name
         self.is_migrating = False  # at the last poll, a run that the deploy started had neither completed nor failed
+        self.trouble: Trouble | None = None  # why it has failed, or will have if the wait ends now
         self.healthy_at: float | None = None  # when the service first became healthy
         self._earlier_exit_ids = earlier_exit_ids
         self._earlier_live_ids = earlier_live_ids
         self._is_migration = is_migration
         self._earlier_run_slots: set[int | str] = set()  # kept here because Docker deletes old tasks
         self._own_run: list[Task] = []  # the tasks of a migration's run that the deploy started
+        self._last_own_ends: dict[int | str, Task] = {}  # the last of those that has ended, by slot
         self._seen_exit_ids = set(earlier_exit_ids)
         self._exit_counts = Counter[str]()  # by slot; counted here because Docker deletes old tasks
         self._last_exit_at = -math.inf
         self._last_error = ""
+        self._has_last_exit_run = False  # whether that task's program was started at all
         self._running_polls = Counter[str]()  # by task ID
         self._unstarted_at: dict[str, float] = {}  # the last poll that saw each task before its start
         self._ended_at: dict[str, float] = {}  # the first poll that saw it ended
@@ -93,11 +112,21 @@ class DeployedService:
         self._record_exits(verdict, now)
         if self._is_migration and not verdict.service.is_job:
             self._record_run(verdict)
-        mark, reason = self._decide(verdict, now - self._unchanged_since, others_healthy_at)
-        self.is_migrating = bool(self._own_run) and mark is SlotMark.MOVING and not is_rolling_back(verdict.service)
+        mark, reason, kind = self._decide(verdict, now - self._unchanged_since, others_healthy_at)
+        text = "; ".join(filter(None, (_describe_counts(verdict), reason)))
+        self.trouble = Trouble(self.name, kind, text, _advice(kind, verdict), Wording.NAMED) if kind else None
+        is_progressing = mark is SlotMark.MOVING and kind is None and not is_rolling_back(verdict.service)
+        self.is_migrating = bool(self._own_run) and is_progressing
         if mark is SlotMark.RUNNING and self.healthy_at is None:
             self.healthy_at = now
-        return SlotProgress(self.name, mark, "; ".join(filter(None, (_describe_counts(verdict), reason))))
+        return SlotProgress(self.name, mark, text)
+
+    def observe_removal(self) -> SlotProgress:
+        """Record a poll that has not found the service."""
+        text = "the service was removed"
+        self.is_migrating = False
+        self.trouble = Trouble(self.name, TroubleKind.FAILED, text, "see: swarmtui events", Wording.NAMED)
+        return SlotProgress(self.name, SlotMark.FAILED, text)
 
     def _record_states(self, verdict: ServiceVerdict, now: float) -> None:
         for task in verdict.tasks:
@@ -111,13 +140,15 @@ class DeployedService:
     def _record_exits(self, verdict: ServiceVerdict, now: float) -> None:
         slots = {task_exit.task_id: slot.name for slot in verdict.slots for task_exit in slot.exits}
         for task in sorted(verdict.tasks, key=creation_order):
-            if task.id in self._seen_exit_ids or unrequested_exit(task) is None:
+            task_exit = unrequested_exit(task)
+            if task.id in self._seen_exit_ids or task_exit is None:
                 continue
             self._seen_exit_ids.add(task.id)
             if task.id in slots:
                 self._exit_counts[slots[task.id]] += 1
             self._last_exit_at = now
             self._last_error = task.status.error or "exit code 0"
+            self._has_last_exit_run = task_exit.ran
 
     def _record_run(self, verdict: ServiceVerdict) -> None:
         """Find the tasks that the deploy has started. Docker's retries of an earlier run are not among them."""
@@ -125,43 +156,61 @@ class DeployedService:
         self._earlier_run_slots.update(_slot_of(task) for task in tasks if task.id in self._earlier_live_ids)
         recent_tasks = (task for task in tasks if task.id not in self._earlier_exit_ids)
         self._own_run = [task for task in recent_tasks if _slot_of(task) not in self._earlier_run_slots]
+        for task in sorted(filter(has_ended, self._own_run), key=creation_order):
+            self._last_own_ends[_slot_of(task)] = task
 
-    def _decide(self, verdict: ServiceVerdict, unchanged_s: float, others_healthy_at: float) -> tuple[SlotMark, str]:
-        """Return the service's mark and the reason to show beside it."""
+    def _awaits_retry(self) -> bool:
+        """Whether the migration's latest run has failed, and none is under way.
+
+        Docker creates the next task at once, but wants it only ready until the restart delay has passed.
+        """
+        if any(task.desired_state is TaskState.RUNNING and not has_ended(task) for task in self._own_run):
+            return False
+        exits = filter(None, map(unrequested_exit, self._last_own_ends.values()))
+        return any(task_exit.failed for task_exit in exits)
+
+    def _decide(self, verdict: ServiceVerdict, unchanged_s: float, others_healthy_at: float) -> _Decision:
         service = verdict.service
         error = f": {self._last_error}" if self._last_error else ""
+        state = service.update_status.state if service.update_status else None
         if message := _why_update_failed(verdict):
-            return SlotMark.FAILED, message + error
+            kind = TroubleKind.ROLLED_BACK if state is UpdateState.ROLLBACK_COMPLETED else TroubleKind.PAUSED
+            return _Decision(SlotMark.FAILED, message + error, kind)
         if any(slot.failure and slot.final in self._own_run for slot in verdict.slots):
-            return SlotMark.FAILED, _describe_obstacle(verdict)
+            return _Decision(SlotMark.FAILED, _describe_obstacle(verdict), TroubleKind.FAILED)
         activity = _describe_activity(verdict)
         if not activity and (obstacle := _describe_obstacle(verdict)):
-            return SlotMark.FAILED if unchanged_s >= STUCK_S else SlotMark.WAITING, obstacle
-        state = service.update_status.state if service.update_status else None
+            mark = SlotMark.FAILED if unchanged_s >= STUCK_S else SlotMark.WAITING
+            has_only_failures = verdict.convergence.failures and not verdict.convergence.stuck
+            return _Decision(mark, obstacle, TroubleKind.FAILED if has_only_failures else TroubleKind.STUCK)
         if state is UpdateState.ROLLBACK_STARTED:
-            return SlotMark.MOVING, f"rolling back{error}"
+            return _Decision(SlotMark.MOVING, f"rolling back{error}")
         is_ready = not activity and _is_ready(verdict)
         has_migrated = bool(self._own_run) and verdict.has_completed
         if is_ready and (has_migrated or unchanged_s >= _steady_period_s(service)):
-            if any(map(is_running, self._own_run)):
-                return SlotMark.MOVING, "waiting for it to complete"
-            if state is UpdateState.UPDATING:
-                return SlotMark.MOVING, "update in progress"
-            if reason := self._why_server_is_dead(verdict):
-                return SlotMark.FAILED, reason
-            return SlotMark.RUNNING, ""
+            return self._decide_when_steady(verdict, state)
         if max(self._exit_counts.values(), default=0) >= EXITS_MIN and self._last_exit_at > others_healthy_at:
-            return SlotMark.FAILED, f"keeps failing{error}"
+            kind = TroubleKind.CRASHING if self._has_last_exit_run else TroubleKind.NOT_STARTING
+            return _Decision(SlotMark.FAILED, f"keeps failing{error}", kind)
+        if self._awaits_retry():
+            return _Decision(SlotMark.MOVING, f"waiting for a retry after its run failed{error}", TroubleKind.FAILED)
         activity = "verifying" if is_ready else activity or "waiting for Docker"
-        return SlotMark.MOVING, f"{activity}; last exit{error}" if error else activity
+        return _Decision(SlotMark.MOVING, f"{activity}; last exit{error}" if error else activity)
 
-    def _why_server_is_dead(self, verdict: ServiceVerdict) -> str:
+    def _decide_when_steady(self, verdict: ServiceVerdict, state: UpdateState | None) -> _Decision:
+        """Decide about a service whose tasks have all been running, or complete, for long enough."""
+        if any(map(is_running, self._own_run)):
+            return _Decision(SlotMark.MOVING, "waiting for it to complete")
+        if state is UpdateState.UPDATING:
+            return _Decision(SlotMark.MOVING, "update in progress")
         tasks = _exited_servers(verdict)
         if any(self._check_failures.get(task.id) for task in tasks):
-            return "Docker has stopped it for failing its health check, and will not restart it"
+            reason = "Docker has stopped it for failing its health check, and will not restart it"
+            return _Decision(SlotMark.FAILED, reason, TroubleKind.UNHEALTHY)
         if tasks and all(map(self._has_likely_failed_check, tasks)):
-            return "it has ended for good, and was never seen to pass its health check"
-        return ""
+            reason = "it has ended for good, and was never seen to pass its health check"
+            return _Decision(SlotMark.FAILED, reason, TroubleKind.EXITED)
+        return _Decision(SlotMark.RUNNING, "")
 
     def _has_likely_failed_check(self, task: Task) -> bool:
         if task.id in self._check_failures:
@@ -180,6 +229,18 @@ class DeployedService:
         """Return how long an ended task ran at most. Docker's own times include the pull of the image."""
         between_polls_s = self._ended_at[task.id] - self._unstarted_at.get(task.id, -math.inf)
         return min(task.status.healthy_s, between_polls_s)
+
+
+def _advice(kind: TroubleKind, verdict: ServiceVerdict) -> str:
+    service = verdict.service
+    match kind:
+        case TroubleKind.PAUSED:
+            return paused_update_advice(service, verdict.convergence)
+        case TroubleKind.STUCK:
+            return stuck_advice(service, verdict.convergence)
+        case TroubleKind.ROLLED_BACK:  # the failed tasks may never have run, and are no longer among the attempts
+            return f"see: swarmtui service ps --no-trunc {service.name}"
+    return failure_hint(service, verdict.slots)
 
 
 def _slot_of(task: Task) -> int | str:

@@ -11,11 +11,12 @@ import trio
 from swarmtui.commands.docker_swarm.deploy.stack_poll import judge_deployed_service
 from swarmtui.commands.docker_swarm.deploy.wait import StackWatch
 from swarmtui.commands.framework.errors import TryLater
-from swarmtui.commands.framework.output import CollectedOutput, Note
+from swarmtui.commands.framework.output import CollectedOutput, Line, Note
 from swarmtui.docker_swarm.errors import NoSwarmLeader
 from swarmtui.docker_swarm.snapshot import SnapshotBuilder
 from swarmtui.health.slot_progress import SlotMark
 from swarmtui.health.swarm_deploy import STEADY_MAX_S, STUCK_S, DeployedService
+from swarmtui.health.troubles import TroubleKind
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Cluster
 
@@ -126,13 +127,16 @@ def test_crashes_before_the_deploy_or_before_the_database_was_up_are_no_crash_lo
 
 async def test_a_lasting_outage_is_reported_once_and_ends_the_wait(autojump_clock):
     class Leaderless:
+        name = "prod"
+
         async def read_nodes(self, *_):
             raise NoSwarmLeader("no leader")
 
     out = CollectedOutput()
     with pytest.raises(TryLater, match="its state is unknown: no leader"):
         await StackWatch(Leaderless(), "shop", out, (), quiet=False).wait(["shop_web"], float("inf"))
-    assert out.items == [Note("no leader; still waiting")]
+    assert out.items == [Note("no leader; still waiting"), Line("stack shop is not healthy (NO LEADER)")]
+    assert out.items[-1].more_fields["Healthy"] is False
 
 
 def test_a_rejected_task_that_docker_is_about_to_replace_is_part_of_a_crash_loop():
@@ -232,7 +236,6 @@ RETRIED = service_json(RestartPolicy=ON_FAILURE)
         (ONE_SHOT, [task("a")], SlotMark.MOVING),
         (ONE_SHOT, [COMPLETE], SlotMark.RUNNING),
         (ONE_SHOT, CRASHES[:1], SlotMark.FAILED),
-        (RETRIED, [CRASHES[0], task("next", "ready", "ready")], SlotMark.MOVING),
         (RETRIED, [CRASHES[0], task("next")], SlotMark.MOVING),
         (RETRIED, [CRASHES[0], task("next", "complete", "shutdown")], SlotMark.RUNNING),
         (RETRIED, [*CRASHES, task("next", "ready", "ready")], SlotMark.FAILED),
@@ -260,3 +263,48 @@ def test_a_job_and_a_migration_without_a_node_still_fail_at_the_timeout(service,
     health = DeployedService("web", (), is_migration=True)
     assert health.observe(verdict(service, tasks), 0).mark is not SlotMark.RUNNING
     assert not health.is_migrating
+
+
+WAITING_RETRY = task("next", "ready", "ready")
+
+
+@pytest.mark.parametrize(
+    ("service", "tasks", "kind"),
+    [
+        (WEB, [task("a")], None),
+        (WEB, [task("a", "starting")], None),
+        (WEB, [*CRASHES, WAITING_RETRY], TroubleKind.CRASHING),
+        (WEB, [task(name, "rejected", "shutdown") for name in "abc"], TroubleKind.NOT_STARTING),
+        (WEB, [UNPLACED], TroubleKind.STUCK),
+        (GLOBAL, [], TroubleKind.STUCK),
+        (ONE_SHOT, CRASHES[:1], TroubleKind.FAILED),
+        (SERVER, [COMPLETE], TroubleKind.EXITED),
+        (WEB | {"UpdateStatus": {"State": "paused"}}, [task("a")], TroubleKind.PAUSED),
+        (WEB | {"UpdateStatus": {"State": "rollback_paused"}}, [task("a")], TroubleKind.PAUSED),
+        (WEB | {"UpdateStatus": {"State": "rollback_completed"}}, [task("a")], TroubleKind.ROLLED_BACK),
+    ],
+)
+def test_each_failure_has_its_status_word(service, tasks, kind):
+    health = DeployedService("web", ())
+    assert (final_mark(health, verdict(service, tasks)) is SlotMark.FAILED) is (kind is not None)
+    assert (health.trouble and health.trouble.kind) is kind
+
+
+@pytest.mark.parametrize(
+    ("polls", "has_failed"),
+    [
+        ([[CRASHES[0]]], True),
+        ([[CRASHES[0], WAITING_RETRY]], True),
+        ([[CRASHES[0]], [WAITING_RETRY]], True),  # Docker has deleted the failed task
+        ([[task("a", "rejected", "ready", error="No such image")]], True),
+        ([[CRASHES[0], task("next", "preparing")]], False),
+        ([[CRASHES[0], task("next")]], False),
+        ([[task("old", "failed", "shutdown"), WAITING_RETRY]], False),
+    ],
+)
+def test_a_migration_is_merely_unfinished_unless_its_own_run_has_failed_and_none_is_under_way(polls, has_failed):
+    health = DeployedService("web", {"old"}, is_migration=True)
+    for now, tasks in enumerate(polls):
+        assert health.observe(verdict(RETRIED, tasks), now).mark is SlotMark.MOVING
+    assert health.is_migrating is not has_failed
+    assert (health.trouble and health.trouble.kind) is (TroubleKind.FAILED if has_failed else None)

@@ -20,6 +20,7 @@ from swarmtui.health.polled_facts import polled_facts
 from swarmtui.health.problems import Problem, ProblemKind, SwarmFacts, find_problems, leaderless_swarm_problem
 from swarmtui.health.stalled_update import describe_unreported_update
 from swarmtui.health.status import ClusterStatus, with_counts
+from swarmtui.health.troubles import Trouble
 from swarmtui.health.update_progress import task_generations, update_progress
 from swarmtui.health.verdict import ServiceVerdict, find_swarm_notes, judge_services
 from swarmtui.objects.counting import down_nodes
@@ -97,13 +98,19 @@ def _describe_updates(verdicts: Sequence[ServiceVerdict], noted_names: Collectio
 
 
 def judge_swarm(
-    swarm: DockerSwarm, snapshot: Snapshot, verdicts: Sequence[ServiceVerdict]
+    swarm: DockerSwarm, snapshot: Snapshot, verdicts: Sequence[ServiceVerdict], seen: Sequence[Trouble] = ()
 ) -> tuple[ClusterStatus, Sequence[Problem]]:
-    """Return the status and the problems of the swarm, and of those of its services that have a verdict."""
+    """Return the status and the problems of the swarm, and of those of its services that have a verdict.
+
+    `seen` has the troubles that a wait has found. They replace what a single poll says about their services.
+    """
     services = (verdict.service for verdict in verdicts)
     status = with_counts(status_of_nodes(swarm, snapshot), snapshot.nodes, services, snapshot.tasks)
     swarm_facts = SwarmFacts(swarm.context, snapshot.quorum.addresses)
-    problems = find_problems(polled_facts(status, snapshot.nodes, verdicts, None, snapshot.time, swarm_facts))
+    facts = polled_facts(status, snapshot.nodes, verdicts, None, snapshot.time, swarm_facts)
+    seen_names = {trouble.service for trouble in seen}
+    other_troubles = (trouble for trouble in facts.troubles if trouble.service not in seen_names)
+    problems = find_problems(replace(facts, troubles=[*seen, *other_troubles]))
     return status, [replace(problem, next_step=_next_step(swarm, snapshot, problem)) for problem in problems]
 
 

@@ -1,11 +1,13 @@
 """What a failed deploy says about the task that exited."""
 
+import json
 import re
 
 import pytest
 
-from swarmtui.commands.docker_swarm.deploy.exits import TaskExits
+from swarmtui.commands.docker_swarm.deploy.exits import SuspectedCheck, TaskExits, with_suspected_check
 from swarmtui.docker_swarm.redaction import redacted_output
+from swarmtui.health.troubles import Trouble, TroubleKind
 from swarmtui.objects.records import Task, TaskStatus
 from swarmtui.objects.specs import ContainerSpec, HealthConfig, TaskSpec
 from swarmtui.objects.states import TaskState
@@ -36,6 +38,19 @@ def test_a_health_check_is_named_only_if_the_task_never_passed_it(states, check,
         exits.observe([task(state, check)])
     exits.observe([])
     assert bool(exits.describe_health_check(exits.last_exit("web"))) is is_named
+
+
+@pytest.mark.parametrize(
+    ("kind", "is_proven", "expected"),
+    [
+        (TroubleKind.CRASHING, True, TroubleKind.UNHEALTHY),
+        (TroubleKind.CRASHING, False, TroubleKind.CRASHING),
+        (TroubleKind.ROLLED_BACK, True, TroubleKind.ROLLED_BACK),
+    ],
+)
+def test_a_crash_is_called_unhealthy_only_on_proof(kind, is_proven, expected):
+    trouble = with_suspected_check(Trouble("web", kind, "exit 137", ""), SuspectedCheck("its check", is_proven))
+    assert (trouble.kind, trouble.detail) == (expected, "exit 137; its check")
 
 
 @pytest.mark.parametrize(
@@ -79,7 +94,10 @@ def test_a_real_crash_and_a_rollback_are_explained_and_a_retry_is_warned_of(one_
     polite = "trap 'exit 0' TERM; echo serving $$WORD; sleep 1000 & wait"
     api = box(polite, rolls_back, healthcheck=check, stop_grace_period="10s", environment={"WORD": "hunter3"})
     project.write({"web": web, "api": api}, secrets={"motto": {"environment": "MOTTO"}})
-    done = project.run(*project.options, "stack", "deploy", "--resolve-image=never", expect=1)
+    done = project.run(*project.options, "stack", "deploy", "--resolve-image=never", "--format=json", expect=1)
+    problems = json.loads(done.stdout.splitlines()[-1])["Problems"]
+    words = {problem["subject"]: problem["word"] for problem in problems}
+    assert words == {"app_web": "UPDATE PAUSED", "app_api": "ROLLED BACK"}
     assert re.search(r"output of app_web.1:\n  \| 42\n.*FATAL <hidden \w+> <hidden", done.stderr, re.DOTALL)
     assert re.search("app_api.1 ended before it became healthy.*health check: false", done.stderr)
     assert "| serving <hidden" in done.stderr

@@ -7,5 +7,6 @@ ports          the label that makes Docker apply new ports
 preview, diff  the specs that a deploy would post, and how they differ from the swarm's
 report         that diff as text and JSON
 wait           the wait after a deploy (`stack_poll`: what it reads)
+result         the last line of that wait, for scripts
 exits          the output and the health check of a task that made it fail
 """

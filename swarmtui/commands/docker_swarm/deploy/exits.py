@@ -5,13 +5,16 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Collection, Iterable
 from contextlib import suppress
+from typing import NamedTuple
 
 import trio
+from msgspec.structs import replace
 
 from swarmtui.docker_swarm.client import DockerSwarm
 from swarmtui.docker_swarm.errors import SwarmError
 from swarmtui.docker_swarm.logs import SwarmLogLine, open_logs
 from swarmtui.docker_swarm.redaction import redacted_output
+from swarmtui.health.troubles import Trouble, TroubleKind
 from swarmtui.objects.records import Task
 from swarmtui.objects.states import TaskState
 
@@ -56,6 +59,22 @@ class TaskExits:
             f"{_task_name(task)} ended before it became healthy; "
             f"unless it exited by itself, the likely cause is its health check: {command}"
         )
+
+
+class SuspectedCheck(NamedTuple):
+    """A health check that may have ended a task. `is_proven` if the container says that the check has failed."""
+
+    text: str
+    is_proven: bool
+
+
+def with_suspected_check(trouble: Trouble, check: SuspectedCheck | None) -> Trouble:
+    """Add the check to the trouble's cause. Docker stops an unhealthy task, so that its failure looks like a crash."""
+    if check is None:
+        return trouble
+    is_unhealthy = check.is_proven and trouble.kind in (TroubleKind.CRASHING, TroubleKind.FAILED)
+    kind = TroubleKind.UNHEALTHY if is_unhealthy else trouble.kind
+    return replace(trouble, kind=kind, detail=f"{trouble.detail}; {check.text}")
 
 
 def _has_exited(task: Task) -> bool:
