@@ -2,7 +2,7 @@
 
 Tasks end with their node. The records show that only once the leader has missed the node or, if the node is back before
 then, once the node has reported. Until then these tasks are *unconfirmed*. `status` and the waits read them as
-starting, so they are neither running nor failed.
+preparing, so they have neither started nor failed.
 """
 
 from __future__ import annotations
@@ -38,22 +38,22 @@ def nodes_to_ask(records: Records, nodes: Iterable[NodePower]) -> list[str]:
 
 
 def mark_unconfirmed(records: Records, nodes: Iterable[NodePower], reports: Mapping[str, NodeReport]) -> Records:
-    """Return the records with the unconfirmed tasks of these nodes as starting. `reports` is keyed by node name."""
+    """Return the records with the unconfirmed tasks of these nodes as preparing. `reports` is keyed by node name."""
     nodes_by_id = {node.node_id: node for node in nodes}
 
     def mark(task: Task) -> Task:
         node = nodes_by_id.get(task.node_id)
         if node is None or not is_unconfirmed(task, node, reports.get(node.name)):
             return task
-        return _as_starting(task, node)
+        return _as_preparing(task, node)
 
     marked = (mark(record) if isinstance(record, Task) else record for record in records.records)
     return attrs.evolve(records, records=tuple(marked))
 
 
-def _as_starting(task: Task, node: NodePower) -> Task:
+def _as_preparing(task: Task, node: NodePower) -> Task:
     why = f"{node.name} has not confirmed that it runs"
     status = attrs.evolve(
-        task.status, state=TaskState.STARTING, message=why, error=why, cause="", detail="", health="", paused_at=0.0
+        task.status, state=TaskState.PREPARING, message=why, error=why, cause="", detail="", health="", paused_at=0.0
     )
     return attrs.evolve(task, status=status)

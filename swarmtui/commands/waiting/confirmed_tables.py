@@ -20,7 +20,7 @@ _TABLES = ("service", "task", "node")
 
 
 async def fetch_confirmed(context: Context, service_id: str = "") -> TableSnapshot:
-    """Fetch the services, tasks and nodes. A task that may have died with its node is starting, not running."""
+    """Fetch the services, tasks and nodes. A task that may have died with its node is preparing, not running."""
     if context.connected_swarm is not None:  # only the host knows more than the managers, and a swarm has none
         return await fetch(context, *_TABLES, service_id=service_id)
     cluster = context.cluster
