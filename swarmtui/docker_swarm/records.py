@@ -38,6 +38,11 @@ from swarmtui.objects.specs import EndpointSpec, GlobalMode, ReplicatedJobMode, 
 from swarmtui.objects.states import NodeRole, NodeState, RestartCondition, TaskState, UpdateState
 
 DOCKER_RESTART_DELAY_S = 5.0
+AS_UPDATE_STATES = {
+    UpdateState.ROLLBACK_STARTED: UpdateState.UPDATING,
+    UpdateState.ROLLBACK_PAUSED: UpdateState.PAUSED,
+    UpdateState.ROLLBACK_COMPLETED: UpdateState.COMPLETED,
+}
 NAME_ID_LENGTH = 6
 TEMPLATES_CACHED_MAX = 2048
 
@@ -141,6 +146,21 @@ def with_rollback_result(service: Service, tasks: Sequence[Task], now: float) ->
         completed = attrs.evolve(status, state=UpdateState.ROLLBACK_COMPLETED, message="rollback completed")
         return attrs.evolve(service, update_status=completed)
     return service
+
+
+def has_same_previous_spec(service: JsonFields) -> bool:
+    """Whether a rollback changes nothing, as after an unchanged deploy. Our records lack some fields of a spec."""
+    return "PreviousSpec" in service and service["PreviousSpec"].json == service["Spec"].json
+
+
+def with_rollback_as_update(service: Service) -> Service:
+    """Return the service with its rollback reported as an update, for one whose two specs are the same."""
+    status = service.update_status
+    if status is None or not status.state.is_rollback:
+        return service
+    message = status.message if status.state.is_paused else ""  # that of a pause names the task that failed
+    status = attrs.evolve(status, state=AS_UPDATE_STATES[status.state], message=message)
+    return attrs.evolve(service, update_status=status)
 
 
 def with_update_failure(service: Service, tasks: Sequence[Task]) -> Service:

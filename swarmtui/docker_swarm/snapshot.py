@@ -16,11 +16,13 @@ import trio
 from swarmtui.docker_swarm.fields import JsonFields
 from swarmtui.docker_swarm.quorum import SwarmQuorum, read_quorum
 from swarmtui.docker_swarm.records import (
+    has_same_previous_spec,
     read_node,
     read_service,
     read_task,
     with_healthy_times,
     with_job_result,
+    with_rollback_as_update,
     with_rollback_result,
     with_unique_names,
     with_update_failure,
@@ -55,6 +57,7 @@ class SnapshotBuilder:
         self._quorum = SwarmQuorum()
         self._services: dict[int, Service] = {}
         self._tasks: dict[str, dict[int, Task]] = {}  # by service ID
+        self._has_same_previous_spec: dict[str, bool] = {}  # by service ID
         self._network_names: Mapping[str, str] = {}
 
     def set_nodes(self, listing: Listing) -> bool:
@@ -78,8 +81,16 @@ class SnapshotBuilder:
         services = {}
         for raw in listing:
             key = _content_hash(raw)
-            services[key] = old_services.get(key) or read_service(_decode(raw, network_names))
+            if key in old_services:
+                services[key] = old_services[key]
+                continue
+            fields = _decode(raw, network_names)
+            services[key] = read_service(fields)
+            self._has_same_previous_spec[services[key].id] = has_same_previous_spec(fields)
         self._services = services
+        self._has_same_previous_spec = {
+            service.id: self._has_same_previous_spec[service.id] for service in services.values()
+        }
         self._tasks = {service.id: self._tasks.get(service.id, {}) for service in self._services.values()}
         return {service.id for key, service in self._services.items() if key not in old_services}
 
@@ -132,6 +143,8 @@ class SnapshotBuilder:
         tasks = list(self._tasks[service.id].values())
         service = with_job_result(service, tasks)
         service = with_rollback_result(service, tasks, now)
+        if self._has_same_previous_spec[service.id]:
+            service = with_rollback_as_update(service)
         return with_update_failure(service, tasks)
 
 

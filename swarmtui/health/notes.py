@@ -1,25 +1,33 @@
-"""Lists the notes that stand beside the verdict: facts about ports that may or may not be a failure.
+"""Lists the notes that stand beside the verdict: facts about ports and tasks that may or may not be a failure.
 
 A dead server and a finished breakpoint both leave a closed port, and only the user can tell which it is. So a note
-changes no headline, exit code or wait.
+changes no headline, exit code or wait. A fact that a problem already states gets no note.
 """
 
 from __future__ import annotations
 
 from msgspec import Struct
 
+from swarmtui.health.convergence import Convergence
 from swarmtui.health.ports import troubled_port
+from swarmtui.health.troubles import exited_server_trouble
+from swarmtui.objects.records import Service
+from swarmtui.objects.slots.account import SlotAccount
+from swarmtui.objects.slots.crash_loops import EXITS_MIN, QUIET_S, failure_hint, find_crash_loop
+from swarmtui.objects.slots.exits import TaskExit, unrequested_exit
+from swarmtui.objects.slots.lifecycle import has_ended
 from swarmtui.wire.host_calls import HostReport, PortNote
 
 MINUTE_S = 60
 HOUR_S = 3600
+RECOVERY_FACTOR = 2  # a task has recovered once it has run this many times as long as those that failed
 
 
 class HealthNote(Struct, frozen=True):
     """A note, with the fields of the JSON output. `text` names the subject, as in `api: port 80 closed 9 s ago`."""
 
     subject: str  # the name of a service
-    port: int  # 0 for the note on an update, from `stalled_update`
+    port: int  # 0 for a note on an update or on tasks
     text: str
 
 
@@ -44,6 +52,48 @@ def _sum_up(notes: list[PortNote], now: float) -> HealthNote:
         connections = sum(note.connections for note in notes)
         fact = f"closed {_format_age(now - newest.since)} ago{_describe_connections(connections)}"
     return HealthNote(newest.service, newest.port, f"{newest.service}: port {newest.port} {fact}")
+
+
+def find_task_notes(service: Service, convergence: Convergence, now: float) -> list[HealthNote]:
+    """Return the notes on the tasks of a Docker swarm's service. `now` is by the manager's clock."""
+    facts = (_describe_ended_replicas(service, convergence), _describe_failed_runs(service, convergence, now))
+    return [HealthNote(service.name, port=0, text=f"{service.name}: {fact}") for fact in facts if fact]
+
+
+def _describe_ended_replicas(service: Service, convergence: Convergence) -> str:
+    """Say that only some replicas still run. A worker that has quit looks like one that has done its share."""
+    if service.is_job or not convergence.running or not convergence.is_over:
+        return ""
+    if convergence.failures or exited_server_trouble(service, convergence):
+        return ""
+    others = "the other has" if convergence.ended == 1 else "the others have"
+    counts = f"{convergence.running}/{convergence.wanted} running"
+    return f"{counts}; {others} exited with code 0 and will not be restarted; see: swarmtui service ps {service.name}"
+
+
+def _describe_failed_runs(service: Service, convergence: Convergence, now: float) -> str:
+    """Say that slots keep failing, although too slowly for a crash loop."""
+    failures = {slot.name: failure for slot in convergence.accounts if (failure := _repeated_failure(slot, now))}
+    if not failures or find_crash_loop(convergence.accounts, now):
+        return ""
+    slots = f"{service.name}.{next(iter(failures))}" if len(failures) == 1 else f"{len(failures)} slots"
+    last = max(failures.values(), key=lambda task_exit: task_exit.at)
+    latest = f"the latest {_format_age(now - last.at)} ago: {last.why}"
+    return f"the last {EXITS_MIN} runs of {slots} have failed, {latest}; {failure_hint(service, convergence.accounts)}"
+
+
+def _repeated_failure(slot: SlotAccount, now: float) -> TaskExit | None:
+    """Return the slot's last exit if its last runs have all failed, unless it has ended for good or has recovered."""
+    if len(slot.exits) < EXITS_MIN or slot.final is not None or not slot.is_wanted:
+        return None
+    exits = [unrequested_exit(task) for task in slot.attempts if has_ended(task)][-EXITS_MIN:]
+    failures = [task_exit for task_exit in exits if task_exit is not None and task_exit.failed]
+    if len(failures) < EXITS_MIN:
+        return None
+    recovery_s = max(QUIET_S, RECOVERY_FACTOR * max(failure.healthy_s for failure in failures))
+    if slot.serving is not None and slot.is_updated and now - slot.serving.status.timestamp >= recovery_s:
+        return None
+    return failures[-1]
 
 
 def _format_age(age_s: float) -> str:

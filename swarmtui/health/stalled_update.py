@@ -65,6 +65,14 @@ def describe_unreported_update(convergence: Convergence) -> str:
     return f"{convergence.service}: {counts} updated, but Docker reports no update in progress"
 
 
+def repeated_deploy_warning(service: Service) -> str:
+    """Return the warning for a deploy that does not change a service whose update has stalled."""
+    text = f"the update of {service.name} has stalled, and deploying the same spec replaces no task"
+    if service.update_status is None:
+        return f"{text}; to replace the old tasks, use: swarmtui service update --force {service.name}"
+    return f"{text}; Docker will forget the update and the spec to roll back to; for the remedies, see: swarmtui status"
+
+
 def _force_advice(service: Service) -> str:
     return f"although that overwrites the spec to roll back to, use: swarmtui service update --force {service.name}"
 

@@ -1,5 +1,6 @@
 """Converting Engine JSON to specs, records and the quorum."""
 
+import copy
 import time
 from datetime import UTC, datetime, timedelta
 
@@ -47,6 +48,25 @@ async def test_any_field_may_be_missing_or_of_an_unknown_kind():
                 snapshot = await snapshot_of(state)
                 assert (len(snapshot.nodes), len(snapshot.services)) == (3, 1)
             owner[key] = original
+
+
+@pytest.mark.parametrize(
+    ("reported", "as_update"),
+    [("rollback_started", "updating"), ("rollback_paused", "paused"), ("rollback_completed", "completed")],
+)
+async def test_a_rollback_to_the_same_spec_is_not_called_one(reported, as_update):
+    state = FakeState()
+    service = state.add_service("web", env=["PASSWORD=new"])
+    service["UpdateStatus"] = {"State": reported}
+
+    async def state_with_previous(**fields):
+        service["PreviousSpec"] = copy.deepcopy(service["Spec"])
+        service["PreviousSpec"]["TaskTemplate"]["ContainerSpec"].update(fields)
+        return (await snapshot_of(state)).services[0].update_status.state
+
+    assert await state_with_previous() == as_update
+    assert await state_with_previous(Env=["PASSWORD=old"]) == reported
+    assert await state_with_previous(FieldOfANewerEngine=1) == reported
 
 
 async def test_plugin_tasks_are_shown_and_attachments_are_not():

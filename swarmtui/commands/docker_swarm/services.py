@@ -106,7 +106,9 @@ async def rollback(context: Context, arguments: Arguments) -> None:
         effects=lambda view: [*rollback_warnings(service, view), *effects(view)],
     )
     await write_change(context, change)
-    context.out.show(Line(arguments.get_text("service")))
+    # The console would turn the name alone into "web rolled back".
+    is_unchanged_in_console = context.stays_connected and not change.describe()
+    context.out.show(Line(f"{service.name} is unchanged" if is_unchanged_in_console else arguments.get_text("service")))
     if not arguments.get_flag("quiet"):
         for line in details:
             context.out.show(Note(line))

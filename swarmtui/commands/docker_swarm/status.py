@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 
 from msgspec.structs import replace
 
@@ -15,7 +15,7 @@ from swarmtui.docker_swarm.client import DockerSwarm
 from swarmtui.docker_swarm.errors import NoSwarmLeader
 from swarmtui.docker_swarm.snapshot import Snapshot
 from swarmtui.health.assessment import Quorum
-from swarmtui.health.notes import HealthNote
+from swarmtui.health.notes import HealthNote, find_task_notes
 from swarmtui.health.polled_facts import polled_facts
 from swarmtui.health.problems import Problem, ProblemKind, SwarmFacts, find_problems, leaderless_swarm_problem
 from swarmtui.health.stalled_update import describe_unreported_update
@@ -44,7 +44,7 @@ def _status_with_leader(swarm: DockerSwarm, snapshot: Snapshot) -> Document:
     verdicts = judge_services(snapshot.services, snapshot.tasks, snapshot.nodes)
     status, problems = judge_swarm(swarm, snapshot, verdicts)
     notes = list_notes(swarm, snapshot, verdicts)
-    updates = list(_describe_updates(verdicts, {note.subject for note in notes}))
+    updates = list(_describe_updates(verdicts, notes))
     text = format_status(status, problems, waiting=updates, notes=notes, is_local=False)
     values = status_json(status, problems, notes)
     values["term"] = None
@@ -84,7 +84,7 @@ def _recovery_advice(swarm: DockerSwarm) -> str:
     return f"only if the other managers are gone for good, run on a manager that has the data: docker {recovery}"
 
 
-def _describe_updates(verdicts: Sequence[ServiceVerdict], noted_names: Collection[str]) -> Iterator[str]:
+def _describe_updates(verdicts: Sequence[ServiceVerdict], notes: Sequence[HealthNote]) -> Iterator[str]:
     """Yield a line for each unfinished update, as in `web: updating 1/3`, unless a note has it."""
     for verdict in verdicts:
         generations = task_generations(verdict)
@@ -93,8 +93,10 @@ def _describe_updates(verdicts: Sequence[ServiceVerdict], noted_names: Collectio
         running = [generation for id, generation in generations.items() if id in running_ids]
         if progress := update_progress(verdict, running, verdict.convergence.wanted):
             yield f"{verdict.service.name}: {progress.summary}"
-        elif verdict.convergence.outdated and verdict.service.name not in noted_names:
-            yield describe_unreported_update(verdict.convergence)
+        elif verdict.convergence.outdated:
+            line = describe_unreported_update(verdict.convergence)
+            if not any(note.text.startswith(line) for note in notes):
+                yield line
 
 
 def judge_swarm(
@@ -127,5 +129,7 @@ def list_notes(swarm: DockerSwarm, snapshot: Snapshot, verdicts: Sequence[Servic
     """Return the notes on the services. There are none without a quorum, because their advice needs one."""
     if not snapshot.quorum.is_held:
         return []
-    notes = find_swarm_notes(verdicts, snapshot.time)
+    notes = list(find_swarm_notes(verdicts, snapshot.time))
+    for verdict in verdicts:
+        notes += find_task_notes(verdict.service, verdict.convergence, snapshot.time)
     return [replace(note, text=add_docker_flags(note.text, swarm.name)) for note in notes]

@@ -67,6 +67,28 @@ def test_a_new_constraint_replaces_the_tasks_whose_node_no_longer_fits(shell, co
     assert service["Replaces"] == replaces
 
 
+@pytest.mark.parametrize(
+    ("situation", "replaces", "warning"),
+    [
+        ("stalled", "none", "Docker will forget the update and the spec to roll back to"),
+        ("forgotten", "none", "use: swarmtui --docker prod --write service update --force shop_web"),
+        ("advancing", "some", ""),
+        ("changed", "some", ""),
+    ],
+)
+def test_an_unchanged_deploy_does_not_promise_to_end_a_stall(shell, fake_swarm, situation, replaces, warning):
+    service, _ = fake_swarm.stall_update("shop_web", "n3")
+    service["Spec"]["Labels"]["com.docker.stack.image"] = "box:2"
+    fake_swarm.clock_ahead_s = 0 if situation == "advancing" else 40
+    if situation == "forgotten":
+        del service["UpdateStatus"]
+    write({"web": WEB | {"image": "box:2", "deploy": {"replicas": 4 if situation == "changed" else 3}}})
+    result = shell(f"{DRY_RUN} --format json")
+    assert result.json[0]["Services"][0]["Replaces"] == replaces
+    assert ("the update of shop_web has stalled" in result.err) is bool(warning)
+    assert warning in result.err
+
+
 def test_a_task_that_an_update_has_not_reached_is_replaced_without_a_change(shell, fake_swarm):
     task = fake_swarm.tasks_of("shop_web")[0]
     task["Spec"] = copy.deepcopy(task["Spec"])

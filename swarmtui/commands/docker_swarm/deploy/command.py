@@ -25,8 +25,10 @@ from swarmtui.commands.docker_swarm.deploy.diff import (
     Deployed,
     ServiceDiff,
     diff_service,
+    find_stalled_updates,
     moved_volume_warnings,
     read_deployed_stack,
+    without_replacements,
 )
 from swarmtui.commands.docker_swarm.deploy.images import Registries, check_images
 from swarmtui.commands.docker_swarm.deploy.plan import (
@@ -57,6 +59,7 @@ from swarmtui.docker_swarm import credentials
 from swarmtui.docker_swarm.engine import version_numbers
 from swarmtui.docker_swarm.errors import SwarmError
 from swarmtui.docker_swarm.redaction import redacted
+from swarmtui.health.stalled_update import repeated_deploy_warning
 from swarmtui.objects.stacks import check_stack_name
 from swarmtui.project.export.cluster_toml import escape_dollars, unescape_dollars
 from swarmtui.project.export.legacy_values import restore_deployed_values
@@ -176,7 +179,9 @@ async def _prepare_deploy(
             plan.warnings += _docker_warnings(preview)
             check_specs(plan, preview, version_numbers(swarm.api_version))
             plan.warnings += await resumed_update_warnings(swarm, deployed.services.values())
-            report = _build_report(context, project, plan, preview, deployed, diffs)
+            stalled = await find_stalled_updates(swarm, diffs, deployed)
+            plan.warnings += map(repeated_deploy_warning, stalled)
+            report = _build_report(context, project, plan, preview, deployed, without_replacements(diffs, stalled))
             check_volume_subpaths(plan, preview.specs, report.services)
             check_networks(plan, preview.created)
             plan.warnings += [text for diff in report.services for text in volume_warnings(diff)]

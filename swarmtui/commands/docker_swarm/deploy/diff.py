@@ -18,7 +18,9 @@ from swarmtui.docker_swarm.spec_diff import FieldChange, changed_fields
 from swarmtui.docker_swarm.spec_fields import field_name
 from swarmtui.docker_swarm.specs import read_task_spec
 from swarmtui.docker_swarm.stored_spec import StoredForm
-from swarmtui.objects.records import Node
+from swarmtui.health.stalled_update import stalled_update_trouble, unreported_update_note
+from swarmtui.health.verdict import judge_services
+from swarmtui.objects.records import Node, Service
 
 LIVE_DESIRED_STATES = ("new", "pending", "assigned", "accepted", "ready", "running")
 UNFINISHED_UPDATES = ("updating", "paused", "rollback_started", "rollback_paused")
@@ -94,6 +96,28 @@ def diff_service(posted: Json, deployed: Deployed, credentials: Collection[str])
     keeps_old_ports = bool(tasks) and may_keep_old_ports(new, [*tasks, after_rollback])
     fields = changed_fields(old, new, credentials)
     return ServiceDiff(name, tuple(fields), predict_replacement(new, tasks), ignored_fields, keeps_old_ports)
+
+
+async def find_stalled_updates(swarm: DockerSwarm, diffs: Sequence[ServiceDiff], deployed: Deployed) -> list[Service]:
+    """Return the unchanged services whose update has stalled. Docker restarts its updater only for a different spec."""
+    with_old_tasks = (diff for diff in diffs if diff.replacement in (Replacement.SOME, Replacement.ALL))
+    ids = {deployed.services[diff.name]["ID"] for diff in with_old_tasks if not diff.fields}
+    if not ids:
+        return []
+    snapshot = await swarm.snapshot(tasks=ids)
+    services = (service for service in snapshot.services if service.id in ids)
+    return [
+        verdict.service
+        for verdict in judge_services(services, snapshot.tasks, snapshot.nodes)
+        if stalled_update_trouble(verdict.service, verdict.tasks, verdict.nodes, snapshot.time)
+        or unreported_update_note(verdict.service, verdict.convergence, verdict.tasks, verdict.nodes, snapshot.time)
+    ]
+
+
+def without_replacements(diffs: Sequence[ServiceDiff], services: Collection[Service]) -> list[ServiceDiff]:
+    """Return the diffs, with those of these services saying that no task is replaced."""
+    names = {service.name for service in services}
+    return [attrs.evolve(diff, replacement=Replacement.NONE) if diff.name in names else diff for diff in diffs]
 
 
 def moved_volume_warnings(posted: Json, deployed: Deployed) -> Iterator[str]:

@@ -1,0 +1,67 @@
+"""Facts about a service's tasks that `status` shows as notes, because they may or may not be a failure."""
+
+import pytest
+
+from tests.docker_swarm.fake_state import now
+
+
+def status_of(shell):
+    (status,) = shell("status --format json").json
+    return status["headline"], [note["text"] for note in status["notes"]]
+
+
+def end_for_good(swarm, count, state):
+    service = swarm.find("services", "shop_web")
+    tasks = swarm.tasks_of("shop_web")
+    for template in (service["Spec"]["TaskTemplate"], *(task["Spec"] for task in tasks)):
+        template["RestartPolicy"] = {"Condition": "none"}
+    for task in tasks[:count]:
+        swarm.set_task(task, state)
+        task["DesiredState"] = "shutdown"
+
+
+def test_replicas_that_have_ended_beside_running_ones_get_a_note(shell, fake_swarm):
+    end_for_good(fake_swarm, 3, "complete")
+    text = (
+        "shop_web: 1/4 running; the others have exited with code 0 and will not be restarted; "
+        "see: swarmtui --docker prod service ps shop_web"
+    )
+    assert status_of(shell) == ("HEALTHY", [text])
+
+
+@pytest.mark.parametrize(("count", "state", "headline"), [(4, "complete", "HEALTHY"), (1, "failed", "shop_web FAILED")])
+def test_a_completed_service_and_one_with_a_problem_get_none(shell, fake_swarm, count, state, headline):
+    end_for_good(fake_swarm, count, state)
+    assert status_of(shell) == (headline, [])
+
+
+def fail_three_times(swarm, run_s, running_s):
+    """Return the tasks that have failed. The next one has run for `running_s`."""
+    swarm.add_crashes("solo", run_s, delay_s=0, ended_in_s=-running_s)
+    current, *failed = swarm.tasks_of("solo")
+    current["DesiredState"] = "running"
+    current["Status"] = {"State": "running", "Timestamp": now(-running_s)}
+    return failed
+
+
+@pytest.mark.parametrize(("run_s", "running_s"), [(31, 5), (86400, 100000), (1, 40)])
+def test_three_failed_runs_get_a_note_however_long_they_ran(shell, fake_swarm, run_s, running_s):
+    fail_three_times(fake_swarm, run_s, running_s)
+    headline, (text,) = status_of(shell)
+    assert headline == "HEALTHY"
+    assert text.startswith("solo: the last 3 runs of solo.1 have failed, the latest ")
+    assert text.endswith(" ago: exit 1; see: swarmtui --docker prod logs solo")
+
+
+@pytest.mark.parametrize(
+    ("run_s", "running_s", "headline"), [(1, 70, "HEALTHY"), (100, 210, "HEALTHY"), (1, 1, "solo CRASHING")]
+)
+def test_a_slot_that_has_recovered_or_is_crashing_gets_none(shell, fake_swarm, run_s, running_s, headline):
+    fail_three_times(fake_swarm, run_s, running_s)
+    assert status_of(shell) == (headline, [])
+
+
+@pytest.mark.parametrize("state", ["complete", "shutdown"])
+def test_a_run_that_has_not_failed_ends_the_series(shell, fake_swarm, state):
+    fail_three_times(fake_swarm, run_s=100, running_s=5)[1]["Status"]["State"] = state
+    assert status_of(shell) == ("HEALTHY", [])
