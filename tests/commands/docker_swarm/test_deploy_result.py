@@ -42,6 +42,14 @@ async def test_a_timeout_is_a_problem_although_all_tasks_run(service, limit_s):
     assert (result["Healthy"], result["Headline"]) == (False, "shop_db UNFINISHED")
 
 
+async def test_a_stall_is_named_as_the_cause_of_a_timeout(fake_swarm):
+    fake_swarm.add_service("shop_db", 3, stack="shop")
+    fake_swarm.stall_update("shop_db", "n3")
+    fake_swarm.clock_ahead_s = 40
+    result, _ = await wait(ONE_POLL_S, fails=True)
+    assert result["Headline"] == "shop_db UPDATE STALLED"
+
+
 async def test_a_migration_that_is_under_way_is_no_failure(service):
     result, _ = await wait(ONE_POLL_S, fails=False, migrations=["shop_db"])
     (problem,) = result["Problems"]

@@ -57,6 +57,7 @@ class StackWatch:
         self._earlier_exit_ids: set[str] = set()
         self._earlier_live_ids: set[str] = set()
         self._stalled_names: set[str] = set()  # of the services whose stall has been reported
+        self._stalls: dict[str, Trouble] = {}  # by service, at the last successful poll
         self._exits = TaskExits(())
         self._states: list[SlotProgress] = []  # of the services, at the last successful poll
         self._verdicts: Sequence[ServiceVerdict] = ()
@@ -91,11 +92,10 @@ class StackWatch:
             with trio.move_on_at(timeout.deadline):
                 await self._wait_for_recoveries(services.values())
         has_failed = not all(services[state.name].is_migrating for state in unhealthy)
-        troubles = {state.name: services[state.name].trouble for state in unhealthy}
-        unfinished = [
-            unfinished_problem(state, limit_s, self._swarm.name) for state in unhealthy if not troubles[state.name]
-        ]
-        await self._report_result(unhealthy if has_failed else (), filter(None, troubles.values()), unfinished)
+        troubles = [services[state.name].trouble or self._stalls.get(state.name) for state in unhealthy]
+        timed_out = [state for state in unhealthy if services[state.name].trouble is None]
+        unfinished = [unfinished_problem(state, limit_s, self._swarm.name) for state in timed_out]
+        await self._report_result(unhealthy if has_failed else (), filter(None, troubles), unfinished)
         if not has_failed:
             return
         see = f"see: swarmtui stack ps --no-trunc {self._stack}"
@@ -133,13 +133,13 @@ class StackWatch:
 
     def _report_new_stalls(self, snapshot: Snapshot) -> None:
         """Say at once why an update waits. The verdicts cannot tell, because they lack the tasks of lost nodes."""
+        self._stalls = {}
         for verdict in self._verdicts:
             service = verdict.service
-            if service.name in self._stalled_names:
-                continue
-            stall = stalled_update_trouble(service, snapshot.tasks, snapshot.nodes, snapshot.time)
+            if stall := stalled_update_trouble(service, snapshot.tasks, snapshot.nodes, snapshot.time):
+                self._stalls[service.name] = stall
             note = unreported_update_note(service, verdict.convergence, verdict.tasks, verdict.nodes, snapshot.time)
-            if stall or note:
+            if (stall or note) and service.name not in self._stalled_names:
                 self._stalled_names.add(service.name)
                 self._out.show(Note(note.text if note else str(stall)))
 
