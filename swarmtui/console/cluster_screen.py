@@ -293,13 +293,10 @@ class ClusterScreen(Screen[None]):
         framed = [number for number, region in regions.items() if region.height > NOTICE_ROWS_MAX + 1]
         bottom_pane = max(framed, key=lambda number: (regions[number].bottom, regions[number].width), default=None)
         for number, pane in self._all_panes.items():
-            region = regions.get(number, Region())
             pane.display = number in regions
-            pane.styles.offset = region.offset
-            pane.styles.width = region.width
-            pane.styles.height = region.height
             pane.hidden_tabs = tabs if number == bottom_pane else ()
             pane.shows_echo = number == bottom_pane
+            pane.place(regions.get(number, Region()))
 
     def _tabs_for_hidden_panes(self, regions: Regions) -> tuple[tuple[int, str], ...]:
         if not self._shows_tabs or self.is_full:

@@ -7,7 +7,6 @@ from pathlib import Path
 
 from swarmtui.console.actions.context import KeyContext
 from swarmtui.console.terminal.screen_files import save_screen, unused_paths
-from swarmtui.console.terminal.textual_internals import has_notifications
 
 
 def sort_current_list(context: KeyContext, step: int) -> None:
@@ -36,7 +35,7 @@ def handle_escape(context: KeyContext) -> None:
     """Close the first of: notification, story, selection, search, filter, output, full screen, pane, banner."""
     pane = context.screen.current_list
     screen = context.screen
-    if has_notifications(context.app):
+    if context.app.has_notification:
         context.app.clear_notifications()
     elif context.state.story_player.frame is not None:
         context.state.story_player.close()

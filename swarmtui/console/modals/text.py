@@ -72,11 +72,9 @@ class TextPage(Dialog[None]):
     def on_mount(self) -> None:
         self.app.clear_notifications()  # a notification would cover part of the page
         self._page.focus()
+        self.screen_layout_refresh_signal.subscribe(self, lambda _: self._show_key_hints())
         if self.source is not None:
             self.set_interval(RELOAD_INTERVAL_S, self.reload)
-
-    def on_resize(self) -> None:
-        self.call_after_refresh(self._show_key_hints)
 
     def _show_key_hints(self) -> None:
         """List the page's keys in its frame. The arrows appear only if the page can scroll."""

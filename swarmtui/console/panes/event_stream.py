@@ -44,7 +44,7 @@ class EventStream(StreamPane):
         self._utc = view.utc
         self._now = view.now
         if self.following and not self.filter:  # load only the visible rows, for speed
-            self.events, self._repeats = merge_repeats(view.events, max(1, self.size.height))
+            self.events, self._repeats = merge_repeats(view.events, max(1, self.planned_size.height))
         else:
             self.events = filter_events(view.events, self.filter, EVENTS_MAX)
             self._repeats = {}

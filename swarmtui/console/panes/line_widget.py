@@ -35,6 +35,8 @@ class LineWidget(Widget):
         self._styles_by_ink: dict[str, Style] = {}
         self._base_style: Style | None = None
         self._drawn_size = Size()
+        self._placed_size = Size()
+        self._is_outdated = False  # whether `_lines` must be drawn again for the next frame
         self._cursor: int | None = None
         self._was_current = False
 
@@ -46,12 +48,23 @@ class LineWidget(Widget):
         """Return the number of the line to highlight as the cursor, if any."""
         return None
 
+    def place(self, region: Region) -> None:
+        self.styles.offset = region.offset
+        self.styles.width = region.width
+        self.styles.height = region.height
+        self._placed_size = region.size
+
+    @property
+    def planned_size(self) -> Size:
+        """The size in the next frame. Textual's `size` changes only with that frame, but a key may come before it."""
+        return self._placed_size or self.size
+
     def show(self, view: View) -> None:
         self.view = view
         self.ascii = view.ascii
         if not self.display:
             return
-        width, height = self.size
+        width, height = self.planned_size
         if width and height:
             self.show_lines(self.draw(view, width, height)[:height])
 
@@ -71,6 +84,7 @@ class LineWidget(Widget):
         if (size := self.size) != self._drawn_size:
             self._strips.clear()
         self._lines = lines
+        self._is_outdated = False
         self._drawn_size = size
         self._cursor = self.cursor_line()
         self._was_current = self.is_current_pane
@@ -80,6 +94,12 @@ class LineWidget(Widget):
         if self.view is not None:
             self.show(self.view)
 
+    def redraw_with_next_frame(self) -> None:
+        """Like `redraw`, for a change to every line. Any number of calls before that frame cost one `draw`."""
+        if not self._is_outdated:
+            self._is_outdated = True
+            self.refresh()
+
     def spans_before_click(self, x: int, y: int) -> Line:
         """Return the spans of line `y` up to and including the one at `x`, to find what a click hit."""
         return spans_up_to(self._lines[y], x) if 0 <= y < len(self._lines) else ()
@@ -87,7 +107,7 @@ class LineWidget(Widget):
     def render_lines(self, crop: Region) -> list[Strip]:
         """Redraw first if the size has changed, because Textual sends Resize only after painting a frame."""
         size = self.size
-        if size and size != self._drawn_size:
+        if size and (size != self._drawn_size or self._is_outdated):
             self._store_lines(self._lines if self.view is None else self.draw(self.view, *size)[: size.height])
         return super().render_lines(crop)
 

@@ -8,6 +8,7 @@ from itertools import chain
 from typing import ClassVar
 
 from textual import events
+from textual.geometry import Region
 
 from swarmtui.console.drawing.frame import FRAME_CELLS
 from swarmtui.console.drawing.ink import LITERAL_INK, Line, Pen, Span, one_line, shorten
@@ -146,6 +147,12 @@ class ListPane(FramedPane, can_focus=True):
 
     # ---------------------------------------------------------------------------------------------------- drawing
 
+    def place(self, region: Region) -> None:
+        is_resized = region.size != self.planned_size
+        super().place(region)
+        if is_resized:
+            self.redraw()  # the next key may scroll by the new height
+
     def draw(self, view: View, width: int, height: int) -> list[Line]:
         self.count = self.load(view)
         self._head = 1 + self.has_header  # the frame's top edge, and any header
@@ -275,7 +282,7 @@ class ListPane(FramedPane, can_focus=True):
 
     def sort_by_next_column(self, step: int) -> None:
         """Sort by the next or previous visible column. Each column takes two steps, one for each direction."""
-        titles = [text.strip() for text, _ in self.header(self.size.width - FRAME_CELLS - MARGIN)]
+        titles = [text.strip() for text, _ in self.header(self.planned_size.width - FRAME_CELLS - MARGIN)]
         self.sorting.cycle_order([title for title in titles if title.isalpha()], step)
         self._after_sort()
 

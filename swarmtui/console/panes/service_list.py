@@ -208,7 +208,7 @@ class ServiceList(ListPane):
 
     @property
     def _is_table(self) -> bool:
-        return self.size.width >= TABLE_WIDTH_MIN
+        return self.planned_size.width >= TABLE_WIDTH_MIN
 
     @property
     def _has_usage(self) -> bool:
@@ -216,7 +216,7 @@ class ServiceList(ListPane):
 
     def load(self, view: View) -> int:
         snapshot = view.snapshot
-        room = max(0, self.size.height - FRAME_CELLS - self.has_header - self.offers_all)
+        room = max(0, self.planned_size.height - FRAME_CELLS - self.has_header - self.offers_all)
         inputs = (
             snapshot.services,
             snapshot.notes,

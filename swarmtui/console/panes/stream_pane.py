@@ -82,7 +82,10 @@ class StreamPane(ListPane):
             self.top += rows
             self.following = self.top >= self.count - self.window
         self._remember_position()
-        self.redraw()
+        if self._has_cursor or self.following:
+            self.redraw()
+        else:
+            self.redraw_with_next_frame()
 
     def action_home(self) -> None:
         self.follow(False)

@@ -212,7 +212,7 @@ class WhatHappenedPane(FramedPane, can_focus=True):
             self._choose(banners[position])
 
     def action_page(self, pages: int) -> None:
-        self.action_move(pages * max(1, self.size.height - FRAME_CELLS))
+        self.action_move(pages * max(1, self.planned_size.height - FRAME_CELLS))
 
     def action_home(self) -> None:
         self.action_move(-len(self.banners))

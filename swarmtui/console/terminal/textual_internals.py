@@ -4,23 +4,25 @@ from __future__ import annotations
 
 import asyncio
 from collections import deque
+from collections.abc import Callable
 from typing import Any, TypeVar
 
 from rich.console import RenderableType
 from textual import events
 from textual._compositor import ChopsUpdate, CompositorUpdate
 from textual._context import active_message_pump
-from textual._time import get_time
 from textual.app import App
 from textual.binding import Binding
 from textual.drivers.linux_driver import LinuxDriver
 from textual.geometry import Size
 from textual.message import Message
-from textual.notifications import Notify
+from textual.notifications import Notification, Notify
 from textual.screen import ModalScreen, Screen
 from textual.strip import Strip
-from textual.widget import Widget
+from textual.widget import AwaitMount, Widget
+from textual.widgets import Input
 
+from swarmtui.console.terminal.input_backlog import FrameDelay, InputBacklog, typed_character
 from swarmtui.util.window import window_size
 
 __all__ = ["ChopsUpdate", "CompositorUpdate"]
@@ -37,33 +39,54 @@ class BaseApp(App[int]):
 
     Textual passes a key through the queues of several widgets. Its effects, such as a field's binding for Enter, then
     return to the end of the application's queue, behind any later keys. This class handles those effects first.
+    It draws once no more input waits.
     """
 
-    _input_effects: deque[Message] | None = None  # what widgets have sent to the application during this input
-
-    async def on_event(self, event: events.Event) -> None:
-        if not isinstance(event, events.InputEvent | events.Paste):
-            await super().on_event(event)
-            return
-        await self._wait_until_screen_is_mounted()
-        if not self._admit(event):
-            return
-        if self._input_effects is not None or isinstance(event, events.MouseMove):
-            await super().on_event(event)
-            return
-        self._input_effects = deque()
-        try:
-            await super().on_event(event)
-            await self._finish_input(self._input_effects)
-        finally:
-            self._input_effects = None
+    def __init__(self) -> None:
+        self._input_effects: deque[Message] | None = None  # what widgets have sent to the application during this input
+        self._backlog = InputBacklog()
+        self._frame_delay = FrameDelay(self)
+        self._newest_notification: Notification | None = None
+        super().__init__()
 
     def post_message(self, message: Message) -> bool:
         is_effect = isinstance(message, Notify) or isinstance(active_message_pump.get(None), Widget)
         if self._input_effects is not None and is_effect:
             self._input_effects.append(message)
             return True
-        return super().post_message(message)
+        is_posted = super().post_message(message)
+        if is_posted and _is_input(message):
+            self._backlog.add(message)
+        return is_posted
+
+    async def on_event(self, event: events.Event) -> None:
+        if not _is_input(event):
+            await super().on_event(event)
+        elif self._input_effects is not None:  # a key that a widget has passed on, or has simulated
+            if await self._admit(event):
+                await super().on_event(event)
+        elif self._backlog.take(event):
+            if self._backlog:
+                self._frame_delay.begin()
+            if await self._admit(event):
+                await self._handle_input(event)
+            if not self._backlog:
+                self._frame_delay.end()
+
+    async def _handle_input(self, event: events.Event) -> None:
+        if isinstance(event, events.MouseMove):
+            await super().on_event(event)
+            return
+        if isinstance(event, events.MouseUp) and self._is_on_notification(event):
+            self.clear_notifications()
+        if isinstance(event, events.Key) and isinstance(self.focused, Input) and (text := typed_character(event)):
+            event.character = text + self._backlog.take_text()  # so the field completes or filters only once
+        self._input_effects = deque()
+        try:
+            await super().on_event(event)
+            await self._finish_input(self._input_effects)
+        finally:
+            self._input_effects = None
 
     async def _finish_input(self, effects: deque[Message]) -> None:
         """Handle the effects of an input, until no widget on the screen has a message left."""
@@ -86,10 +109,11 @@ class BaseApp(App[int]):
     async def _wait_until_screen_is_mounted(self) -> None:
         """Textual would deliver a key before the screen has its widgets and its focus."""
         while self.screen_stack and not self.screen.is_mounted:
-            await self.screen._mounted_event.wait()
+            await AwaitMount(self.screen, [self.screen])
 
-    def _admit(self, event: events.Event) -> bool:
-        """Return whether to handle this input."""
+    async def _admit(self, event: events.Event) -> bool:
+        """Wait until the screen can take input, and return whether to handle this one."""
+        await self._wait_until_screen_is_mounted()
         if not self.screen_stack or self._is_on_removed_widget(event):  # Textual would crash
             return False
         if isinstance(self._driver, LinuxDriver) and not is_in_application_mode(self._driver):
@@ -102,13 +126,39 @@ class BaseApp(App[int]):
             return False
         return any(not widget.is_attached for widget, _ in self.screen.get_widgets_at(event.x, event.y))
 
+    def _is_on_notification(self, event: events.MouseEvent) -> bool:
+        return any(toast.region.contains(event.x, event.y) for toast in self.screen.query("Toast"))
+
+    def on_notify(self, message: Notify) -> None:
+        self._newest_notification = message.notification
+
+    def clear_notifications(self) -> None:
+        self._newest_notification = None
+        super().clear_notifications()
+
+    @property
+    def has_notification(self) -> bool:
+        """Whether a notification is open, even if it has not been drawn yet."""
+        return self._newest_notification is not None and not self._newest_notification.has_expired
+
+    def call_after_refresh(self, callback: Callable[..., Any], *args: Any, **kwargs: Any) -> bool:
+        self._frame_delay.require_frame()  # during a delay, Textual would call back without a refresh
+        return super().call_after_refresh(callback, *args, **kwargs)
+
     def filter_update(self, update: RenderableType) -> RenderableType:
         return update
 
     def _display(self, screen: Screen[Any], renderable: RenderableType | None) -> None:
-        if isinstance(screen, BaseModalScreen) and renderable is not None and not self._batch_count:
-            screen.mark_as_drawn(get_time())
-        super()._display(screen, None if renderable is None else self.filter_update(renderable))
+        if renderable is not None:
+            self._frame_delay.on_frame()
+            if isinstance(screen, BaseModalScreen) and not self._batch_count:
+                screen.mark_as_drawn(Message().time)  # by the clock that dates the input
+            renderable = self.filter_update(renderable)
+        super()._display(screen, renderable)
+
+
+def _is_input(message: Message) -> bool:
+    return isinstance(message, events.InputEvent | events.Paste)
 
 
 class WindowSizeDriver(LinuxDriver):
@@ -141,10 +191,6 @@ def is_in_application_mode(driver: LinuxDriver) -> bool:
 
 def rebind(app: App[Any], key: str, action: str) -> None:
     app._bindings.key_to_bindings[key] = [Binding(key, action, show=False, priority=True)]
-
-
-def has_notifications(app: App[Any]) -> bool:
-    return bool(app._notifications)
 
 
 def unhandled_error(app: App[Any]) -> Exception | None:

@@ -23,6 +23,7 @@ UP = "\x1b[A"
 RIGHT = "\x1b[C"
 LEFT = "\x1b[D"
 END = "\x1b[F"
+PAGE_UP = "\x1b[5~"
 PAGE_DOWN = "\x1b[6~"
 ESCAPE = "\x1b[27u"
 BACKSPACE = "\x7f"
@@ -65,6 +66,8 @@ async def type_slowly(app, pilot, typed: str) -> None:
         pytest.param("2/web\rN7\r3", ["service scale web=7"], id="filter"),
         pytest.param(f"3{CTRL_F}web\rnma\r@-0s\r2", [], id="search, marker and time"),
         pytest.param(f"{RIGHT}X{RIGHT} \r2", ["partition n2 n3"], id="partition"),
+        pytest.param(f"5f{UP}{PAGE_UP}{UP}", [], id="moving in a pane that has just opened"),
+        pytest.param(f"?{PAGE_DOWN}{PAGE_DOWN}", [], id="paging in a page that has just opened"),
         pytest.param("eq\r:heal\r?jj", ["heal"], id="pages"),
     ],
 )
