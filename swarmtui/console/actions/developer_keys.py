@@ -76,6 +76,7 @@ class DeveloperKeys:
             "browse": self.open_service_url,
             "previous": self.show_last_exited_output,
             "wrap": self.toggle_wrap,
+            "raw": self.toggle_json,
             "follow": self.toggle_follow,
             "full_screen": self._screen.toggle_full_screen,
             "layout": self.switch_layout,
@@ -215,6 +216,11 @@ class DeveloperKeys:
         if not self._screen.output_view.display:
             self._screen.show_pane(OUTPUT)
         self._screen.output_view.toggle_wrap()
+
+    def toggle_json(self) -> None:
+        """Unlike `toggle_wrap`, never open the pane, because this key may be a repeated answer to a question."""
+        if self._screen.output_view.display:
+            self._screen.output_view.toggle_json()
 
     def toggle_follow(self) -> None:
         current_pane = self._screen.current_pane

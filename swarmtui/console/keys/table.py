@@ -101,6 +101,7 @@ SERVICE_KEYS: tuple[Key, ...] = (
 OUTPUT_KEYS: tuple[Key, ...] = (
     Key("view.full", "f", "f", "dev_key('full_screen')", "full", "toggle full screen for this pane"),
     Key("output.wrap", "w", "w", "dev_key('wrap')", "wrap", "toggle line wrapping"),
+    Key("output.raw", "y", "y", "dev_key('raw')", "raw", "show lines of JSON raw, or formatted again"),
     Key("output.clear", "z", "z", "dev_key('clear')", "clear", "clear the output; swarmtui logs keeps it"),
     Key("output.previous", "p", "p", "dev_key('previous')", "crashed", "show the output of the last crashed attempt"),
     Key("view.follow", "f5", "F5", "dev_key('follow')", "", "toggle following new lines"),

@@ -1,12 +1,13 @@
 """Draws the Output pane: the selected tasks' output, merged by time.
 
-A faint `·` marks a line on standard error, where many programs write their ordinary log.
+A faint `·` marks a line on standard error, where many programs write their ordinary log. A log line in JSON is shown
+formatted, but filters, searches and copies use its raw text.
 """
 
 from __future__ import annotations
 
 from functools import lru_cache
-from typing import ClassVar
+from typing import ClassVar, NamedTuple
 
 from rich.cells import chop_cells
 from rich.text import Text
@@ -27,6 +28,7 @@ from swarmtui.console.drawing.ink import (
 )
 from swarmtui.console.model.output_buffer import OUTPUT_LINES_MAX, OutputRow
 from swarmtui.console.model.row_filter import row_filter
+from swarmtui.console.panes.json_line import format_json_line
 from swarmtui.console.panes.list_pane import MARGIN, SHIFT_LETTERS
 from swarmtui.console.panes.stream_pane import StreamPane
 from swarmtui.console.view import View
@@ -43,6 +45,25 @@ RULE = "── "
 LINES_CACHED = 256  # more lines than fit on a screen
 
 
+class Piece(NamedTuple):
+    """What one row shows of an output line: `text`, which begins at `start` in that line's `part`.
+
+    Only a formatted line of JSON has several parts, such as the lines of a stack trace.
+    """
+
+    part: int
+    start: int
+    text: str
+
+
+class _Splitting(NamedTuple):
+    """The settings that decide how a line is split into rows."""
+
+    width: int
+    wraps: bool
+    formats_json: bool
+
+
 class OutputView(StreamPane):
     """The Output pane. It follows the newest line until the user scrolls up."""
 
@@ -53,8 +74,9 @@ class OutputView(StreamPane):
 
     def __init__(self, *, id: str | None = None) -> None:
         super().__init__(id=id)
-        self.rows: list[tuple[OutputRow, int, str]] = []  # (line, piece number, piece text) after wrapping
+        self.rows: list[tuple[OutputRow, int, Piece]] = []  # (line, piece number, piece) after wrapping
         self.wraps = True
+        self.formats_json = True
         self.key_hints: list[Span] = []  # shown in the frame while it has nothing else to say
         self._target = ""
         self._unfollowed_task_count = 0
@@ -65,6 +87,10 @@ class OutputView(StreamPane):
         self._missing: list[str] = []
         self._utc = False
         self._now = 0.0
+        self._loaded: list[OutputRow] = []  # the lines that `rows` was made of
+        self._split_for: _Splitting | None = None  # how `rows` was made
+        self._first_rows: dict[int, int] = {}  # the position of each line's first row, by the line's identity
+        self._oldest_time: float | None = None
         self._time_width = TIME_WIDTH
 
     def load(self, view: View) -> int:
@@ -74,27 +100,51 @@ class OutputView(StreamPane):
         self._skipped_line_count = output.skipped
         self._utc = view.utc
         self._missing = [f"{label}: {why}" for label, why in output.missing.items()]
-        self._label_width = min(LABEL_WIDTH_MAX, output.label_width, self.size.width // LABEL_SHARE)
+        self._label_width = min(LABEL_WIDTH_MAX, output.label_width, self.planned_size.width // LABEL_SHARE)
         matching = row_filter(self.filter).select(output.rows, _searchable_texts)
         self._line_count = len(matching)
         self._is_buffer_full = len(output.rows) == OUTPUT_LINES_MAX
         newest = matching
         if self.following and not self.filter:
-            newest = matching[max(0, len(matching) - self.size.height) :]
+            newest = matching[max(0, len(matching) - self.planned_size.height) :]
+        if newest != self._loaded:
+            self._loaded = newest
+            self._oldest_time = min((row.time for row in newest if row.has_time), default=None)
+            self._split_for = None
         self._now = view.now
-        oldest = min((row.time for row in newest if row.has_time), default=view.now)
+        oldest = view.now if self._oldest_time is None else self._oldest_time
         self._time_width = len(view.format_time(oldest))  # all rows make room for a day if one needs it
-        room = self._text_width
-        self.rows = []
-        for row in newest:
-            pieces = wrap_line(row.text, room) if self.wraps else (self.scrolled_text(row.text),)
-            for number, piece in enumerate(pieces):
-                self.rows.append((row, number, piece))
+        splitting = _Splitting(self._text_width, self.wraps, self.formats_json)
+        if splitting != self._split_for:  # scrolling must not split thousands of lines again at each step
+            self._split_lines(splitting)
         return len(self.rows)
+
+    def _split_lines(self, splitting: _Splitting) -> None:
+        self._split_for = splitting
+        self.rows = []
+        self._first_rows = {}
+        for row in self._loaded:
+            self._first_rows[id(row)] = len(self.rows)
+            for number, piece in enumerate(_pieces(row.text, splitting)):
+                self.rows.append((row, number, piece))
 
     def row_key(self, position: int) -> object:
         row, number, _ = self.rows[position]
         return id(row), number  # by identity, because two lines can be equal
+
+    def position_of(self, key: object) -> int | None:
+        """Find a row. If its line now has fewer rows, as after wrapping was turned off, find the last of them."""
+        if not isinstance(key, tuple) or key[0] not in self._first_rows:
+            return None
+        identity, number = key
+        rows = self._rows_of_line(self._first_rows[identity])
+        return min(rows.start + int(number), rows[-1])
+
+    def _rows_of_line(self, first: int) -> range:
+        end = first + 1
+        while end < len(self.rows) and self.rows[end][1]:
+            end += 1
+        return range(first, end)
 
     def row_fields(self, position: int) -> tuple[str, ...]:
         row = self.rows[position][0]
@@ -112,16 +162,14 @@ class OutputView(StreamPane):
 
     def show_match(self, position: int) -> None:
         """Jump to a matching row, and scroll the matching part of a long line into view."""
-        offset = row_filter(self.search).match_offset(self.rows[position][0].text)
-        if self.wraps:
-            while position + 1 < self.count:
-                _, _, piece = self.rows[position]
-                _, next_piece_number, _ = self.rows[position + 1]
-                if not next_piece_number or offset < len(piece):
-                    break
-                offset -= len(piece)
-                position += 1
-        else:
+        texts = [self.rows[row][2].text for row in self._rows_of_line(position)]
+        offset = row_filter(self.search).match_offset("".join(texts))
+        for text in texts[:-1]:
+            if offset < len(text):
+                break
+            offset -= len(text)
+            position += 1
+        if not self.wraps:
             is_near_start = offset < self._text_width - SHIFT_LETTERS  # then the match is visible without scrolling
             centring_shift = max(0, offset - self._text_width // 2)
             self.shift = 0 if is_near_start else centring_shift
@@ -129,11 +177,11 @@ class OutputView(StreamPane):
 
     @property
     def _text_width(self) -> int:
-        return max(TEXT_WIDTH_MIN, self.size.width - FRAME_CELLS - MARGIN - self._prefix_width)
+        return max(TEXT_WIDTH_MIN, self.planned_size.width - FRAME_CELLS - MARGIN - self._prefix_width)
 
     @property
     def _shows_time(self) -> bool:
-        return self.size.width >= TIME_FROM_WIDTH
+        return self.planned_size.width >= TIME_FROM_WIDTH
 
     @property
     def _prefix_width(self) -> int:
@@ -156,6 +204,11 @@ class OutputView(StreamPane):
         self.shift = 0
         self.redraw()
 
+    def toggle_json(self) -> None:
+        self.formats_json = not self.formats_json
+        self.shift = 0
+        self.redraw()
+
     def action_move_sideways(self, steps: int) -> None:
         if not self.wraps:
             super().action_move_sideways(steps)
@@ -171,7 +224,14 @@ class OutputView(StreamPane):
             detail.insert(query_count, (" older: swarmtui logs ", "warn"))  # a narrow frame drops the last spans
         if self._skipped_line_count:
             detail.append((f" {counted(self._skipped_line_count, 'line')} skipped ", "warn"))
-        return [*left_out, *detail] or self.key_hints
+        return [*([*left_out, *detail] or self.key_hints), *self._json_hint()]
+
+    def _json_hint(self) -> list[Span]:
+        key = self.key_hint.shown["output.raw"]
+        visible = self.rows[self.top : self.top + self.window]
+        if not key or not any(format_json_line(row.text) for row, _, _ in visible):
+            return []
+        return [(f" {key}", "key"), (" raw " if self.formats_json else " formatted ", "quiet")]
 
     def empty_text(self) -> str:
         time = self.view.time if self.view is not None else None
@@ -181,10 +241,14 @@ class OutputView(StreamPane):
         return one_line(self._missing[0]) if self._missing else "no output yet"
 
     def row(self, position: int, width: int) -> Line:
-        row, number, text = self.rows[position]
-        start = self.shift + sum(len(piece) for _, _, piece in self.rows[position - number : position])
+        row, number, piece = self.rows[position]
+        text = self.scrolled_text(piece.text)
+        start = piece.start + self.shift
         pen = Pen(width)
-        spans = coloured_spans(row, start, start + len(text))
+        if self.formats_json and (parts := format_json_line(row.text)):
+            spans = _sliced(parts[piece.part], start, start + len(text))
+        else:
+            spans = coloured_spans(row, start, start + len(text))
         if row.mark_ink:
             spans = [(text if len(text) + len(RULE) > self._text_width else f"{RULE}{text}", row.mark_ink)]
             spans.append((" ".ljust(self._text_width - line_width(spans), "─"), row.mark_ink))
@@ -204,6 +268,29 @@ def _searchable_texts(row: OutputRow) -> tuple[str, str]:
 
 
 @lru_cache(maxsize=OUTPUT_LINES_MAX)
+def _pieces(text: str, splitting: _Splitting) -> tuple[Piece, ...]:
+    parts = [text]
+    if splitting.formats_json and (formatted := format_json_line(text)):
+        parts = ["".join(span_text for span_text, _ in line) for line in formatted]
+    pieces = []
+    for number, part in enumerate(parts):
+        start = 0
+        for piece_text in wrap_line(part, splitting.width) if splitting.wraps else (part,):
+            pieces.append(Piece(number, start, piece_text))
+            start += len(piece_text)
+    return tuple(pieces)
+
+
+def _sliced(line: Line, start: int, end: int) -> list[Span]:
+    """Return the line's characters from `start` to `end`."""
+    spans = []
+    for text, ink in line:
+        spans.append((text[max(0, start) : max(0, end)], ink))
+        start -= len(text)
+        end -= len(text)
+    return spans
+
+
 def wrap_line(text: str, width: int) -> tuple[str, ...]:
     """Split a line into pieces of at most `width` cells. Break at a space if there is one past a piece's middle."""
     pieces: list[str] = []
