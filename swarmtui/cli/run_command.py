@@ -20,9 +20,10 @@ import trio
 
 from swarmtui.client.discovery import CLUSTER_VARIABLE
 from swarmtui.commands.framework.command import Arguments, Command, Context, DockerTarget, Needs, Place, Risk
+from swarmtui.commands.framework.output import Note
 from swarmtui.commands.machine.machine import ThisMachine
 from swarmtui.commands.registry import REGISTRY
-from swarmtui.commands.selection.project import ProjectNotStarted, select, selecting_options
+from swarmtui.commands.selection.project import ProjectNotStarted, describe_other_checkout, select, selecting_options
 from swarmtui.commands.selection.scopes import Scope, command_scope
 from swarmtui.interpreter.execution import (
     command_pipes,
@@ -173,6 +174,8 @@ async def execute(
         if accept_teardown(context, command, arguments, str(error)):
             return
         raise
+    if note := describe_other_checkout(context, directory):
+        context.out.show(Note(note))
     # A command that may change something must not act on a cluster that was created for another project.
     if command.risk is not Risk.READ or scope is Scope.OWN_CLUSTER:
         from swarmtui.commands.selection.identity import command_intent, refuse_other_project

@@ -30,14 +30,13 @@ from swarmtui.datadir.directory_identity import Origin, judge_origin, read_origi
 from swarmtui.datadir.host_info import is_same_directory, running_host
 from swarmtui.datadir.layout import CLUSTER_FILE_NAME, DIRECTORY_NAME
 from swarmtui.datadir.markers.home import COPIED_NAME, MOVED_NAME
-from swarmtui.datadir.user_state import registered_directory, registry_directory, state_directory
+from swarmtui.datadir.user_state import CLUSTERS_MAX, registered_directory, registry_directory, state_directory
 from swarmtui.objects.manifest import Manifest
 from swarmtui.storage.files import replace_file
 
 CLUSTER_VARIABLE = "SWARMTUI_CLUSTER"
 DEFAULT_NAME = "demo"
 DIRECTORY_DELETED = "the current directory no longer exists; change to another one"
-CLUSTERS_MAX = 1_000  # the most registration files that are read
 
 
 class FoundCluster(Struct, frozen=True):

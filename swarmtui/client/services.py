@@ -22,7 +22,8 @@ from swarmtui.client.replicated_state import ReplicatedState
 from swarmtui.client.secrets import reference_binder
 from swarmtui.client.targets import ServiceTarget, live_tasks
 from swarmtui.client.tasks import wait_until_ended
-from swarmtui.objects.addresses import published_address, slot_ports
+from swarmtui.datadir.markers.moved_ports import read_port_table
+from swarmtui.objects.addresses import slot_ports
 from swarmtui.objects.fixed_ports import why_limited_to_one_task
 from swarmtui.objects.image_label import with_image_label
 from swarmtui.objects.notations import merge_env
@@ -92,7 +93,9 @@ class Services:
         """Return the service's published address, such as `127.0.0.1:8080`: the first, or the one for the `port`
         that the service listens on. TCP ports come before UDP ports. Raises Refused if there is none."""
         record = await self.inspect(service)
-        if address := published_address(record.spec, port) or published_address(record.spec, port, "udp"):
+        connections = self._state.connections
+        table = read_port_table(connections.directory, connections.manifest.id)
+        if address := table.address_of(record.spec, port) or table.address_of(record.spec, port, "udp"):
             return address
         ports = [
             f"{config.published_port}:{config.target_port or 'auto'}" for config in record.spec.endpoint_spec.ports

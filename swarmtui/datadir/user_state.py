@@ -9,6 +9,7 @@ from pathlib import Path
 import platformdirs
 
 NOWHERE = Path(os.devnull) / "no-home-directory"  # a path that cannot exist or be created
+CLUSTERS_MAX = 1_000  # the most registration files that are read
 
 
 def state_directory() -> Path:

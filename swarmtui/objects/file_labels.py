@@ -13,6 +13,12 @@ DEPLOYED_LABEL = "swarmtui.deployed"  # the file outside the project that deploy
 NO_DOT_ENV_LABEL = "swarmtui.no-dot-env"  # marks a process that does not read `.env`, as after --env-file
 
 
+def reads_dot_env(spec: ServiceSpec) -> bool:
+    """Whether the service's tasks get the variables of `.env` when they start."""
+    task = spec.task_template
+    return not task.is_container and NO_DOT_ENV_LABEL not in task.container_spec.labels
+
+
 def is_from_project(service: Service) -> bool:
     """Whether the service came from the project's files, and was not created by hand or deployed from elsewhere."""
     return is_from(service, stack="", outside_file="")

@@ -8,7 +8,7 @@ from pathlib import PurePath
 
 import attrs
 
-from swarmtui.objects.specs import Placement, TaskSpec, fields_for_digest
+from swarmtui.objects.specs import ContainerSpec, Placement, ServiceSpec, TaskSpec, fields_for_digest
 
 DIGEST_LENGTH = 7  # in characters
 
@@ -30,6 +30,12 @@ def with_image_label(spec: TaskSpec, before: TaskSpec | None = None) -> TaskSpec
     if has_custom_label:
         return spec
     return attrs.evolve(spec, container_spec=attrs.evolve(spec.container_spec, image=image_label(spec)))
+
+
+def with_container(spec: ServiceSpec, container: ContainerSpec) -> ServiceSpec:
+    """Return the service with these settings for its tasks, and with an up-to-date default label."""
+    template = attrs.evolve(spec.task_template, container_spec=container)
+    return attrs.evolve(spec, task_template=with_image_label(template, before=spec.task_template))
 
 
 def with_placement(spec: TaskSpec, placement: Placement) -> TaskSpec:

@@ -6,9 +6,9 @@ from collections.abc import Mapping
 
 import attrs
 
-from swarmtui.objects.image_label import with_image_label
+from swarmtui.objects.image_label import with_container
 from swarmtui.objects.notations import check_name, check_service_name
-from swarmtui.objects.specs import ContainerSpec, Mount, ServiceSpec
+from swarmtui.objects.specs import Mount, ServiceSpec
 from swarmtui.objects.states import MountType
 
 STACK_LABEL = "com.docker.stack.namespace"
@@ -51,15 +51,10 @@ def as_stack_member(spec: ServiceSpec, stack: str) -> ServiceSpec:
     labels = {**container.labels, STACK_LABEL: stack}
     mounts = tuple(map(with_prefixed_source, container.mounts))
     return attrs.evolve(
-        _with_container(spec, attrs.evolve(container, labels=labels, mounts=mounts)),
+        with_container(spec, attrs.evolve(container, labels=labels, mounts=mounts)),
         name=check_service_name(prefix + spec.name),
         labels={**spec.labels, STACK_LABEL: stack},
         depends_on=tuple(
             attrs.evolve(dependency, service=prefix + dependency.service) for dependency in spec.depends_on
         ),
     )
-
-
-def _with_container(spec: ServiceSpec, container: ContainerSpec) -> ServiceSpec:
-    template = attrs.evolve(spec.task_template, container_spec=container)
-    return attrs.evolve(spec, task_template=with_image_label(template, before=spec.task_template))

@@ -23,13 +23,29 @@ def place_in_repository(directory: Path) -> str:
     return first_commit and f"{first_commit}:{_run_git(directory, 'rev-parse', '--show-prefix').strip()}"
 
 
+def linked_worktree_around(directory: Path) -> Path | None:
+    """Return the root of the linked worktree that holds the directory, or None. This starts no process."""
+    root = _root_of(directory)
+    try:
+        if root is None or not (root / ".git").is_file():
+            return None
+        git_directory = root / os.fsdecode((root / ".git").read_bytes()).removeprefix("gitdir:").strip()
+        return root if (git_directory / "commondir").is_file() else None  # a submodule's has no such file
+    except (OSError, ValueError):
+        return None
+
+
 def in_main_worktree(directory: Path) -> Path | None:
     """Return the same directory in the repository's main worktree, or None unless this is a linked worktree."""
-    root = next((path for path in (directory, *directory.parents) if os.path.lexists(path / ".git")), None)
-    if root is None or not (root / ".git").is_file():
+    root = linked_worktree_around(directory)
+    if root is None:
         return None
     common = Path(root, _run_git(root, "rev-parse", "--git-common-dir").strip())
     return common.parent / directory.relative_to(root) if common.name == ".git" else None
+
+
+def _root_of(directory: Path) -> Path | None:
+    return next((path for path in (directory, *directory.parents) if os.path.lexists(path / ".git")), None)
 
 
 def _run_git(directory: Path, *arguments: str) -> str:

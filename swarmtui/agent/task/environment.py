@@ -2,7 +2,7 @@
 
 Variables come from these sources, each overriding the previous: the shell that ran `up`, the `.env` beside the cluster
 file, swarmtui, and the service. Finally SWARMTUI_TASK is set, and the directory of swarmtui's interpreter is appended
-to PATH.
+to PATH. Addresses in the first two follow the ports that `up --free-ports` has moved.
 """
 
 from __future__ import annotations
@@ -26,6 +26,7 @@ from swarmtui.agent.task.stored_paths import resolve_path
 from swarmtui.agent.task.sweep import MARK, mark_for
 from swarmtui.agent.task.volume_claims import WritableVolume
 from swarmtui.agent.task.volumes import Volumes, writable_volumes
+from swarmtui.datadir.markers.moved_ports import UnreadablePortTable, read_port_table
 from swarmtui.datadir.markers.piped_env import read_piped_env
 from swarmtui.datadir.markers.shell_variables import with_saved_shell, withheld_names
 from swarmtui.objects.addresses import first_address
@@ -131,6 +132,7 @@ def make_program(
     dotenv = EnvFile({}) if NO_DOT_ENV_LABEL in container.labels else _read_default_env(env, shell)
     hidden_names = {SECRETS_VARIABLE, *env.withheld, *withheld_names(env.state_directory)}
     environ = {key: value for key, value in {**shell, **dotenv.variables}.items() if key not in hidden_names}
+    environ = _with_moved_ports(task, env, environ)
     secrets = private.with_name(SECRETS_NAME)
     if container.secrets or container.configs:
         environ[SECRETS_VARIABLE] = str(secrets)
@@ -169,6 +171,17 @@ def make_program(
     return Program(
         tuple(argv), environ, cwd, tuple(notes), test, _stdin_kind(container), uid, writable_volumes(container)
     )
+
+
+def _with_moved_ports(task: Task, env: TaskEnvironment, inherited: Mapping[str, str]) -> dict[str, str]:
+    """Return the inherited variables with the cluster's own ports in their addresses. Raises TaskRejected.
+
+    They are rewritten only now, because a spec is stored and shown, and such a value may hold a password.
+    """
+    try:
+        return read_port_table(env.state_directory, env.manifest.id).with_new_variables(task.spec, inherited)
+    except UnreadablePortTable as error:
+        raise TaskRejected(str(error)) from None
 
 
 def _stdin_kind(container: ContainerSpec) -> str:

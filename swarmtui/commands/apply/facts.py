@@ -17,6 +17,7 @@ from swarmtui.commands.images.newer_images import newer_images
 from swarmtui.commands.query.views import TableSnapshot, fetch
 from swarmtui.commands.resources.port_choice import plan_ports
 from swarmtui.commands.resources.secrets import collect_rejection, non_external_sources, plan_value
+from swarmtui.commands.resources.taken_ports import dependencies_among, find_taken_ports
 from swarmtui.datadir.markers.left_out import removed_services
 from swarmtui.objects.image_pins import built_image
 from swarmtui.objects.records import Service
@@ -39,6 +40,10 @@ async def read_facts(context: Context, request: ApplyRequest, tables: TableSnaps
     selected = [service for service in tables.services if service.name in file.services]
     if request.verb is not Verb.DEPLOY and not request.is_restore:
         facts = replace(facts, newer_images=await _find_newer_images(context, selected))
+    if request.was_running and request.verb is not Verb.DEPLOY:
+        processes = [spec for spec in file.services.values() if not spec.task_template.is_container]
+        dependencies = dependencies_among(file.services, processes)
+        facts = replace(facts, taken_ports=await find_taken_ports(context, dependencies, context.cluster.directory))
     if request.was_running:
         return replace(facts, changed_programs=find_changed_processes(context, selected, tables, request.previous_path))
     return replace(facts, orphans_at_start=removed_services(context.cluster.directory, tables.services))

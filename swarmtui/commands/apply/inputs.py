@@ -8,6 +8,7 @@ from collections.abc import Collection, Mapping, Sequence
 from msgspec import Struct
 
 from swarmtui.commands.query.views import TableSnapshot
+from swarmtui.commands.resources.taken_ports import TakenPort
 from swarmtui.objects.operations import Create, Update
 from swarmtui.objects.records import Config, Secret, Service, Task
 from swarmtui.objects.renewal import NO_RENEWAL, Renewal
@@ -108,3 +109,4 @@ class ApplyFacts(Struct, frozen=True, kw_only=True):
     old_tasks: Sequence[OldTask] = ()
     orphan_ports: Sequence[OrphanPort] = ()
     port_notes: Sequence[str] = ()
+    taken_ports: Sequence[TakenPort] = ()  # of the processes' dependencies; another cluster holds them

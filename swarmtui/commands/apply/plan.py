@@ -2,7 +2,8 @@
 
 Each service that the command selects gets the first action that applies:
 
-    REJECT      it lacks a secret, cannot become what the file says, or the store has refused it
+    REJECT      it lacks a secret, cannot become what the file says, or the store has refused it;
+                or it would start on the database of another cluster (`held_back`)
     CREATE      the cluster does not have it
     UPDATE      its entry in the file has changed, or the value of one of its secrets or configs has
     RUN_AGAIN   it has finished or failed for good, an earlier `up` left it out, or it is stopped and is to start;
@@ -31,6 +32,7 @@ import attrs
 from msgspec.structs import replace
 
 from swarmtui.commands.apply.file_specs import find_orphans, merge_with_file, reset_to_file, without_file_labels
+from swarmtui.commands.apply.held_back import find_held_back
 from swarmtui.commands.apply.inputs import ApplyFacts, ApplyRequest, Verb
 from swarmtui.commands.apply.port_moves import find_port_moves, published_ports
 from swarmtui.commands.apply.records import needs_write
@@ -94,6 +96,11 @@ def decide_services(request: ApplyRequest, facts: ApplyFacts) -> list[ServiceDec
     names = [name for group in groups for name in group]
     decisions = [
         _decide(request, facts, facts.wanted_specs[name], verdicts.get(name), name in to_start) for name in names
+    ]
+    held_back = find_held_back(decisions, facts.taken_ports)
+    decisions = [
+        _rejection(decision.file, decision.stored, held_back[decision.name]) if decision.name in held_back else decision
+        for decision in decisions
     ]
     return _reject_dependents(decisions)
 

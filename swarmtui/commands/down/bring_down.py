@@ -20,6 +20,7 @@ from swarmtui.commands.selection.project import ProjectNotStarted
 from swarmtui.datadir.cluster_records import describe_cluster, remember_cluster
 from swarmtui.datadir.markers.exited import clear_exited_marker
 from swarmtui.datadir.markers.home import exists_elsewhere
+from swarmtui.datadir.markers.moved_ports import has_port_table
 from swarmtui.datadir.volume_lock import try_lock
 from swarmtui.util.exception_groups import open_unwrapping_nursery
 
@@ -116,8 +117,11 @@ async def _delete(context: Context, subject: DownSubject, facts: DownFacts) -> N
     record = subject.record
     if subject.target is DownTarget.CLUSTER:
         record = describe_cluster(directory, record.manifest)  # stopping may have recorded more
+    had_free_ports = has_port_table(directory) and subject.target in (DownTarget.CLUSTER, DownTarget.COPY)
     kept_volumes = await delete_data(context, subject.target, directory, record, facts.rules)
     for text in describe_kept(kept_volumes, directory, are_found_again=subject.target is not DownTarget.ABANDONED):
         context.out.show(Note(text))
+    if had_free_ports:
+        context.out.show(Note("the moved ports are forgotten too, so the next up needs --free-ports again"))
     text = describe_deleted(facts.name, directory, subject.original, has_kept=bool(kept_volumes))
     context.out.show(cluster_line(text, facts.name, "deleted"))

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
@@ -42,6 +43,8 @@ class DownSubject(Struct, frozen=True):
 
 async def find_subject(context: Context, options: DownOptions) -> DownSubject:
     """Return the cluster that `down` acts on, which may be a copy or deleted. Raises NoCluster if there is none."""
+    if subject := _find_removed_directory(context):
+        return subject
     try:
         directory = select(context, SCOPES["down"], stopped_default=True).directory
     except CopiedCluster as copy:
@@ -81,11 +84,47 @@ def _find_abandoned_cluster(context: Context) -> DownSubject | None:
     clusters = context.machine.clusters()
     if any(cluster.name == name for cluster in clusters):
         return None
-    cluster_ids = {cluster.id for cluster in clusters}
-    for record in abandoned_clusters():
-        if name == record.manifest.name and record.manifest.id not in cluster_ids:
+    for record in _removed_projects(context):
+        if name == record.manifest.name:
             return DownSubject(DownTarget.ABANDONED, record.directory, record)
     return None
+
+
+def _find_removed_directory(context: Context) -> DownSubject | None:
+    """Find the cluster of the directory that --project-directory names, if that is gone."""
+    options = context.place.project
+    if not options.directory or options.files or context.place.selector:
+        return None
+    path = Path(os.path.realpath(context.place.working_directory / os.path.expanduser(options.directory)))
+    if os.path.lexists(path):
+        return None
+    for record in _removed_projects(context):
+        if record.directory.parent == path and _is_named(record, options.name or record.manifest.name):
+            return DownSubject(DownTarget.ABANDONED, record.directory, record)
+    return None
+
+
+def _removed_projects(context: Context) -> list[ClusterRecord]:
+    """Return the clusters whose project directory is gone, the most recent first."""
+    cluster_ids = {cluster.id for cluster in context.machine.clusters()}
+    return [record for record in abandoned_clusters() if record.manifest.id not in cluster_ids]
+
+
+def _is_named(record: ClusterRecord, name: str) -> bool:
+    return name in (record.manifest.name, record.manifest.compose_project)
+
+
+def _with_removed_namesakes(context: Context, subject: DownSubject, facts: DownFacts) -> DownFacts:
+    """Add the removed projects that -p may mean instead. An older one is an earlier checkout, as in CI."""
+    place = context.place
+    project = subject.directory.parent
+    is_only_named = bool(place.project.name) and not place.project.paths and not place.selector
+    if subject.target is not DownTarget.CLUSTER or not is_only_named or place.working_directory.is_relative_to(project):
+        return facts
+    created_at = subject.record.manifest.created_at
+    later = (record for record in _removed_projects(context) if record.manifest.created_at > created_at)
+    removed = {record.directory.parent: None for record in later if _is_named(record, place.project.name)}
+    return attrs.evolve(facts, named_project=project, removed_namesakes=tuple(removed))
 
 
 async def read_down_facts(context: Context, subject: DownSubject, options: DownOptions) -> DownFacts:
@@ -106,6 +145,7 @@ async def read_down_facts(context: Context, subject: DownSubject, options: DownO
         return attrs.evolve(
             facts, rules=UNKNOWN_FILES, volumes=await find_volumes(context, subject.record, None, UNKNOWN_FILES)
         )
+    facts = _with_removed_namesakes(context, subject, facts)
     selection = subject.selection or select_files_of(context, subject.directory)
     rules, problem = read_rules(context, selection, manifest)
     if facts.keeps_cluster:

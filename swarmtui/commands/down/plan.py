@@ -9,7 +9,9 @@ protected it. With a second file, the cluster stays, and only the volumes of tha
 from __future__ import annotations
 
 import enum
-from collections.abc import Mapping
+import shlex
+from collections.abc import Mapping, Sequence
+from pathlib import Path
 
 import attrs
 from msgspec import Struct
@@ -129,6 +131,10 @@ class DownFacts:
     volumes: tuple[Volume, ...] = ()
     file_problem: str = ""  # why the Compose files are invalid, unless -p or --cluster was given
     names_services: bool = False  # as in `down web`
+    # If -p has selected the cluster from outside its project: that project, and the removed ones of the same name whose
+    # clusters were created later.
+    named_project: Path | None = None
+    removed_namesakes: tuple[Path, ...] = ()
 
     @property
     def keeps_cluster(self) -> bool:
@@ -176,6 +182,8 @@ def down_refusal(facts: DownFacts, options: DownOptions) -> CommandRefusal | Non
         )
     if not options.volumes:
         return None
+    if facts.named_project is not None and facts.removed_namesakes and not options.yes:
+        return _namesake_refusal(facts.name, facts.named_project, facts.removed_namesakes)
     if facts.origin_problem:
         return CommandRefusal(RefusalReason.MAYBE_A_COPY, facts.origin_problem)
     if facts.is_busy:
@@ -191,3 +199,15 @@ def down_refusal(facts: DownFacts, options: DownOptions) -> CommandRefusal | Non
             advice = f"remove that container with: docker rm --force {volume.outside_container}"
             return CommandRefusal(RefusalReason.IN_USE, f"{problem}; {advice}")
     return None
+
+
+def _namesake_refusal(name: str, existing: Path, removed: Sequence[Path]) -> CommandRefusal:
+    """The user is probably cleaning up after a removed worktree, and does not mean the checkout that still exists."""
+
+    def command(project: Path) -> str:
+        return f"swarmtui --project-directory {shlex.quote(str(project))} down --volumes"
+
+    lines = [f"several clusters are named {name}, so nothing was deleted"]
+    lines += [f"to clean up after the removed project in {project}: {command(project)}" for project in removed]
+    lines.append(f"to delete the data of the existing project in {existing}: {command(existing)}")
+    return CommandRefusal(RefusalReason.AMBIGUOUS_NAME, "\n".join(lines))

@@ -17,6 +17,7 @@ class RefusalReason(enum.Enum):
     UNREADABLE = enum.auto()  # the files that say what may be deleted cannot be read
     IN_USE = enum.auto()  # something else uses the data
     MISSING = enum.auto()  # an external volume or network does not exist, or the network is different
+    AMBIGUOUS_NAME = enum.auto()  # -p may mean the cluster of a removed project
     PORT_TAKEN = enum.auto()
     NOT_WRITABLE = enum.auto()
     NEWER_CLUSTER = enum.auto()
@@ -29,6 +30,6 @@ class CommandRefusal(Struct, frozen=True):
 
     @property
     def error(self) -> CommandFailed:
-        if self.reason in (RefusalReason.INCLUDED, RefusalReason.STOPPING):
+        if self.reason in (RefusalReason.INCLUDED, RefusalReason.AMBIGUOUS_NAME, RefusalReason.STOPPING):
             return TryLater(self.text)
         return CommandFailed(self.text)

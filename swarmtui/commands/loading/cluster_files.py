@@ -5,10 +5,12 @@ from __future__ import annotations
 import os
 import stat
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from pathlib import Path
 
 import attrs
 from msgspec import Struct
+from msgspec.structs import replace
 
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.commands.selection.resolved import ResolvedProject
@@ -134,6 +136,23 @@ def read_project_files(
         file = _with_paths_beside_link(file, directory, entered)
     notes = (*texts.notes, *file.notes, *_unknown_profiles(project, file))
     return _select_services(attrs.evolve(file, notes=notes), choice)
+
+
+def read_unselected_services(project: ResolvedProject, selected: ClusterFile) -> list[ServiceSpec]:
+    """Return the services of the files that `selected` leaves out.
+
+    Those that cannot be read are omitted: a service of an inactive profile may need a variable that is not set.
+    """
+    if not selected.inactive_services:
+        return []
+    with suppress(CommandFailed):
+        whole_file = read_project_files(replace(project, profiles=(ALL_PROFILES,)), Choice(), selected.name)
+        return [whole_file.services[name] for name in selected.inactive_services]
+    services = []
+    for name in selected.inactive_services:
+        with suppress(CommandFailed):
+            services.append(read_project_files(project, Choice(services=(name,)), selected.name).services[name])
+    return services
 
 
 def _with_paths_beside_link(file: ClusterFile, directory: Path, entered: Path) -> ClusterFile:

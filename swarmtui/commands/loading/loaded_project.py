@@ -13,8 +13,10 @@ from msgspec.structs import replace
 from swarmtui.commands.machine.machine import CLUSTER_DIRECTORY
 from swarmtui.commands.selection.identity import ProjectIdentity
 from swarmtui.commands.selection.project import Selection
+from swarmtui.commands.selection.resolved import ResolvedProject
 from swarmtui.datadir.cluster_records import ClusterRecord, is_remainder
 from swarmtui.objects.manifest import Manifest
+from swarmtui.objects.moved_ports import PortTable
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.project.cluster_file import ClusterFile
 
@@ -27,6 +29,7 @@ class SelectedFiles(Struct, frozen=True):
 
     file: ClusterFile
     selection: Selection
+    resolved: ResolvedProject  # with which the services that are not selected can be read
     name_in_compose: str  # the name that Compose gives them, whatever the cluster is named; "" for other formats
     states_name: bool  # the command or the files state a name that is not the directory's
 
@@ -91,6 +94,13 @@ class CopiedCluster(Struct, frozen=True):
 Origin = ExistingCluster | FormerCluster | RestoredBackup | CopiedCluster
 
 
+class ChosenPorts(Struct, frozen=True):
+    """The result of --free-ports, which the project's file already has."""
+
+    table: PortTable
+    services: Mapping[str, ServiceSpec]  # all of the file, with the table's numbers, also those that are not selected
+
+
 @attrs.frozen
 class LoadedProject:
     """The cluster and project that `up` acts on."""
@@ -99,6 +109,7 @@ class LoadedProject:
     source: Source | None  # None for a cluster that is resumed without a file
     origin: Origin | None = None  # None if there is no data to take over, or to protect from another project
     introduction: str = ""  # the first note that the command shows, which says what files or cluster it uses
+    ports: ChosenPorts | None = None  # None while the file has its own numbers
 
     def with_file(self, file: ClusterFile) -> LoadedProject:
         """Return the project with a changed version of its file."""

@@ -188,6 +188,7 @@ def _read_files(
     return SelectedFiles(
         file=read_project_files(resolved, choice, name, options.managers, options.workers, cluster),
         selection=selection,
+        resolved=resolved,
         name_in_compose=project_name if is_yaml(selection.files[0].name) else "",
         states_name=project_name != name_of_directory,
     )

@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+from contextlib import suppress
 from pathlib import Path
 
+from swarmtui.agent.processes.usage import pids_of_task
 from swarmtui.datadir.host_info import parse_host_directory
 from swarmtui.platforms.listeners import find_listener
 from swarmtui.platforms.psutil_errors import UNREADABLE
@@ -33,3 +36,11 @@ def cluster_at_port(port: int) -> Path | None:
     except UNREADABLE:
         return None
     return None
+
+
+def task_process_at_port(port: int, main_pids: Iterable[int]) -> int:
+    """Return the main process of the task that listens on the port, or 0 if it is none of these."""
+    with suppress(*UNREADABLE):
+        if listener := find_listener(port):
+            return next((pid for pid in main_pids if listener.pid in pids_of_task(pid)), 0)
+    return 0

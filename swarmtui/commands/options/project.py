@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from swarmtui.commands.framework.command import Completes, option
+from swarmtui.commands.framework.command import Completes, flag, option
 from swarmtui.objects.notations import check_name
 
 FILE_OPTIONS = (
@@ -29,3 +29,5 @@ FILE_OPTIONS = (
         completes=Completes.FILE,
     ),
 )
+
+FREE_PORTS = flag("--free-ports", "Move the project's ports to free ones, and keep them until down --volumes")

@@ -34,6 +34,7 @@ class UpOptions:
     workers: int | None = None
     timing: str = ""
     restore: str | None = None
+    free_ports: bool = False
 
     # How to apply the project
     build: bool = False

@@ -8,7 +8,7 @@ from pathlib import Path
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.selection.variables import unfilled_pipe_error
 from swarmtui.datadir.markers.piped_env import forget_piped_env, read_piped_env, save_piped_env
-from swarmtui.objects.file_labels import NO_DOT_ENV_LABEL
+from swarmtui.objects.file_labels import reads_dot_env
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.parsing.text_files import decode_text
 from swarmtui.parsing.user_files import UnfilledPipe, read_user_file
@@ -18,7 +18,7 @@ def record_piped_env(directory: Path, env_file: Path, services: Iterable[Service
     """Keep a copy of `env_file` if it is a pipe that one of the services needs. Raises CommandFailed."""
     if not env_file.is_fifo():
         forget_piped_env(directory)
-    elif any(map(_reads_dot_env, services)):
+    elif any(map(reads_dot_env, services)):
         _copy_pipe(directory, env_file)
 
 
@@ -27,11 +27,6 @@ def refresh_piped_env(directory: Path, service: ServiceSpec) -> None:
     copy = read_piped_env(directory)
     if copy is not None:
         record_piped_env(directory, copy.pipe, [service])
-
-
-def _reads_dot_env(service: ServiceSpec) -> bool:
-    task = service.task_template
-    return not task.is_container and NO_DOT_ENV_LABEL not in task.container_spec.labels
 
 
 def _copy_pipe(directory: Path, pipe: Path) -> None:

@@ -31,6 +31,8 @@ from swarmtui.commands.machine.shutdown import shut_down
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.query.views import TableSnapshot, fetch
 from swarmtui.commands.up.bring_up import bring_up
+from swarmtui.commands.up.port_report import taken_port_advice
+from swarmtui.commands.waiting.confirmed_tables import fetch_confirmed
 from swarmtui.commands.waiting.polling import POLL_S, STALL_TIMEOUT_S, Poller
 from swarmtui.commands.waiting.stop_start import report_stopped
 from swarmtui.datadir.markers.for_run import run_marker
@@ -127,7 +129,6 @@ class _Dependencies:
         self._direct_dependencies = tuple(
             dependency for dependency in project.services[name].depends_on if dependency.service in project.services
         )
-        self._advice = f"run it alone with: swarmtui run --no-deps {name}"
 
     async def are_met(self) -> bool:
         """Whether all dependencies are ready and up to date, so that no `up` is needed."""
@@ -138,7 +139,7 @@ class _Dependencies:
         if not machine.is_running(self._directory):
             return False
         async with machine.connect(self._directory) as cluster:
-            tables = await fetch(attrs.evolve(self._context, connected_cluster=cluster), "service", "task", "node")
+            tables = await fetch_confirmed(attrs.evolve(self._context, connected_cluster=cluster))
         deployed = [
             service
             for service in tables.services
@@ -175,7 +176,7 @@ class _Dependencies:
             await bring_up(self._context, up_options)
         except SomeFailed:
             if all(dependency.required for dependency in self._direct_dependencies):
-                raise CommandFailed(f"the dependencies of {self._name} failed to start; {self._advice}") from None
+                raise await self._failure(f"the dependencies of {self._name} failed to start") from None
 
     async def wait(self) -> None:
         """Wait until every dependency's condition holds, because `up` may return while a migration is running."""
@@ -187,11 +188,17 @@ class _Dependencies:
                 if not (missing := self._unmet_dependencies(tables)):
                     return
                 if trouble := self._find_trouble(tables, missing):
-                    raise CommandFailed(f"{trouble}\n{self._name} depends on it; {self._advice}")
+                    raise await self._failure(f"{trouble}\n{self._name} depends on it")
                 note = f"{self._name} {describe_waiting(missing)}"
                 if note != last_note:
                     last_note = note
                     context.out.show(Note(last_note))
+
+    async def _failure(self, problem: str) -> CommandFailed:
+        """If another cluster holds a dependency's port, --no-deps would run the command on that cluster's data."""
+        dependencies = [self._services[name] for name in sorted(self._all_dependency_names(self._direct_dependencies))]
+        advice = await taken_port_advice(self._context, self._project, dependencies)
+        return CommandFailed(f"{problem}; {advice or f'run it alone with: swarmtui run --no-deps {self._name}'}")
 
     def _all_dependency_names(self, dependencies: tuple[Dependency, ...]) -> set[str]:
         return set(select_services(self._services, [dependency.service for dependency in dependencies]))

@@ -18,6 +18,7 @@ class RunFacts:
     data: DataFacts
     has_dependencies: bool = False  # and --no-deps was not given
     needs_cluster_volumes: bool = False  # the service uses a volume that belongs to the cluster
+    uses_free_ports: bool = False
 
 
 @attrs.frozen
@@ -33,6 +34,7 @@ def plan_run(facts: RunFacts) -> RunPlan | CommandRefusal:
         return refusal
     if facts.has_dependencies:
         return RunPlan(starts_dependencies=True)
-    # Volumes must belong to a cluster, but it need not run.
-    needs_new_cluster = facts.needs_cluster_volumes and not facts.data.state.has_cluster
+    # Volumes and moved ports must belong to a cluster, but it need not run.
+    needs_cluster = facts.needs_cluster_volumes or facts.uses_free_ports
+    needs_new_cluster = needs_cluster and not facts.data.state.has_cluster
     return RunPlan(creation_steps(facts.data.state) if needs_new_cluster else ())

@@ -14,6 +14,8 @@ from swarmtui.commands.framework.output import Note
 from swarmtui.commands.framework.refusal import CommandRefusal
 from swarmtui.commands.loading.file_choice import refuse_unused_compose_file
 from swarmtui.commands.loading.loaded_project import LoadedProject
+from swarmtui.commands.loading.ports.option import choosing_ports, record_port_table, uses_free_ports
+from swarmtui.commands.loading.ports.remembered import with_remembered_ports
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.resources.data_rules import record_data_rules
 from swarmtui.commands.run.dependencies import StderrOutput, running_dependencies
@@ -40,6 +42,7 @@ async def prepared_for_run(
         data=survey.facts,
         has_dependencies=service is not None and bool(service.depends_on) and not no_deps,
         needs_cluster_volumes=service is not None and _needs_cluster_volumes(service),
+        uses_free_ports=uses_free_ports(context, options, project) and service is not None,
     )
     plan = plan_run(facts)
     if isinstance(plan, CommandRefusal):
@@ -48,21 +51,31 @@ async def prepared_for_run(
     if not plan.starts_dependencies or context.machine.is_running(project.directory):
         for note in survey.notes:
             context.out.show(Note(note))
-    if plan.prepare:
-        run_options = attrs.evolve(options, names=(name,), for_run=True)
-        await prepare_cluster(stderr_context, run_options, survey.project, state, plan.prepare)
-    # Both those steps and the `up` of the dependencies turn a copied directory into a cluster of its own.
-    has_own_cluster = bool(plan.prepare) or plan.starts_dependencies
-    prepared = attrs.evolve(project, origin=None) if project.is_copy and has_own_cluster else project
     async with AsyncExitStack() as stack:
         if plan.starts_dependencies:
-            await stack.enter_async_context(running_dependencies(context, options, name, project))
+            with_ports = with_remembered_ports(context, project)
+            await stack.enter_async_context(running_dependencies(context, options, name, with_ports))
+            project = _with_own_cluster(project)
+        # Only now is it known which numbers the dependencies have got.
+        async with choosing_ports(stderr_context, options, project, starts_cluster=False) as prepared:
+            if plan.prepare:
+                run_options = attrs.evolve(options, names=(name,), for_run=True)
+                narrowed = attrs.evolve(survey.project, ports=prepared.ports)
+                await prepare_cluster(stderr_context, run_options, narrowed, state, plan.prepare)
+                prepared = _with_own_cluster(prepared)
+            elif prepared.cluster_exists and not prepared.is_copy:
+                record_port_table(context, prepared)
         # The shared lock keeps `down --volumes` from deleting the volumes while the command uses them.
         if facts.needs_cluster_volumes and not stack.enter_context(try_lock(project.directory, alone=False)):
             raise TryLater(f"the cluster {survey.facts.name} is being deleted; try again when it is down")
         if state.has_cluster and project.file is not None and service is not None:
             record_data_rules(project.directory, project.file)
         yield prepared
+
+
+def _with_own_cluster(project: LoadedProject) -> LoadedProject:
+    """Both the steps of the plan and the `up` of the dependencies turn a copied directory into a cluster of its own."""
+    return attrs.evolve(project, origin=None) if project.is_copy else project
 
 
 def _narrowed(project: LoadedProject, name: str, *, no_deps: bool) -> LoadedProject:

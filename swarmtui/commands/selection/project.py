@@ -37,6 +37,7 @@ from swarmtui.datadir.layout import DIRECTORY_NAME, Layout
 from swarmtui.parsing.text_files import decode_text
 from swarmtui.parsing.user_files import BYTES_MAX
 from swarmtui.project.file_text import is_yaml
+from swarmtui.util.git import linked_worktree_around
 
 _FILE_ELSEWHERE = (
     "--project-directory must be the directory of the first file; to use a file from elsewhere, "
@@ -123,6 +124,17 @@ def explicit_selector(context: Context) -> str | None:
         return selector
     holds_credentials = os.path.isfile(layout.manifest) and not os.path.isdir(layout.nodes)
     return None if holds_credentials else selector
+
+
+def describe_other_checkout(context: Context, directory: Path) -> str:
+    """Say whose cluster answers a command that names none, in a linked worktree without one. Otherwise return ""."""
+    place = context.place
+    if place.selector or place.project.paths or place.project.name:
+        return ""
+    worktree = linked_worktree_around(place.working_directory)
+    if worktree is None or directory.is_relative_to(worktree):
+        return ""
+    return f"this worktree has no cluster, so the one in {directory.parent} answers; start its own with: swarmtui up"
 
 
 def selecting_options(context: Context) -> list[str]:

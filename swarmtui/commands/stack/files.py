@@ -17,6 +17,9 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Document, Note
 from swarmtui.commands.images.build import with_built_images
 from swarmtui.commands.loading.cluster_files import Choice, ProjectTexts, read_project_files, read_project_texts
+from swarmtui.commands.loading.inherited import inherited_variables
+from swarmtui.commands.loading.ports.apply import with_moved_ports
+from swarmtui.commands.loading.ports.choose import movable_ports
 from swarmtui.commands.loading.temporary_rules import refuse_project_files, refuse_shared_names
 from swarmtui.commands.resources.port_choice import refuse_port_conflicts
 from swarmtui.commands.selection.files import COMPOSE_FILE, NO_PROJECT, OVERRIDE_FILES
@@ -27,6 +30,7 @@ from swarmtui.commands.selection.scopes import Scope
 from swarmtui.commands.selection.surroundings import Surroundings
 from swarmtui.datadir.layout import DIRECTORY_NAME
 from swarmtui.datadir.markers.kept_files import read_kept_files
+from swarmtui.datadir.markers.moved_ports import has_port_table, read_port_table
 from swarmtui.objects.file_labels import DEPLOYED_LABEL
 from swarmtui.objects.project_paths import rebase_paths
 from swarmtui.objects.stacks import STACK_LABEL, as_stack_member, prefix_of
@@ -59,6 +63,8 @@ async def read_stack_file(context: Context, arguments: Arguments, stack: str) ->
         raise CommandFailed(f"{paths[0].name}: no services defined")
     refuse_port_conflicts(file.services)
     refuse_shared_names(cluster.manifest, file.services.values())
+    if not stack:
+        file = _with_cluster_ports(context, file, project)
     for note in file.notes:
         context.out.show(Note(note))
     file = await with_built_images(context, file, directory, rebuild=False)
@@ -71,6 +77,22 @@ async def read_stack_file(context: Context, arguments: Arguments, stack: str) ->
     elif kept_names and project / kept_names[0] not in paths:
         file = _with_deployed_label(file, paths[0], project)
     return file, paths[0]
+
+
+def _with_cluster_ports(context: Context, file: ClusterFile, project: Path) -> ClusterFile:
+    """Apply the table of `up --free-ports`, if the cluster has one. Only `up` and `run` choose new numbers."""
+    cluster = context.cluster
+    if not has_port_table(cluster.directory):
+        return file
+    table = read_port_table(cluster.directory, cluster.manifest.id)
+    unmoved = [
+        name
+        for name, spec in file.services.items()
+        if any(port.key not in table.numbers for port in movable_ports(spec))
+    ]
+    notes = (f"{name} has a new port, which keeps its number, because only `up` moves ports" for name in unmoved)
+    moved = with_moved_ports(file, table, inherited_variables(file, project, context.place.environment))
+    return attrs.evolve(moved, notes=(*file.notes, *notes))
 
 
 def _with_deployed_label(file: ClusterFile, path: Path, project: Path) -> ClusterFile:

@@ -3,8 +3,7 @@
     directory     creates a temporary cluster's directory, and deletes it with everything that ran in it
     isolation     changes a project so that it shares no name, volume or network with its other clusters
     redis         gives its Redis processes a directory of their own
-    ports         gives it published ports of its own
-    addresses     updates the addresses that refer to the old ports
+    ports         gives it published ports of its own, and updates the addresses that refer to the old ones
     sharing       lists what it would still share with other programs
     databases     finds the databases for that list
     old_ports     finds the listeners for that list

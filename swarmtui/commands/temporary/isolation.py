@@ -12,9 +12,10 @@ import attrs
 
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.objects.compose_containers import NAME_LABEL
+from swarmtui.objects.image_label import with_container
 from swarmtui.objects.manifest import TEMPORARY_SUFFIX
 from swarmtui.objects.networks import NetworkAttachment
-from swarmtui.objects.specs import NAME_LENGTH_MAX, TESTED_PROJECT_LABEL, ContainerSpec, ServiceSpec, TaskSpec
+from swarmtui.objects.specs import NAME_LENGTH_MAX, TESTED_PROJECT_LABEL, ContainerSpec, TaskSpec
 from swarmtui.project.cluster_file import ClusterFile
 
 
@@ -37,10 +38,6 @@ def isolate_project(file: ClusterFile, project: Path, allowed_volumes: Collectio
         compose_project="",  # so that containers, volumes and networks are named after the cluster's ID
         base_directory=str(project),
     )
-
-
-def with_container(spec: ServiceSpec, container: ContainerSpec) -> ServiceSpec:
-    return attrs.evolve(spec, task_template=attrs.evolve(spec.task_template, container_spec=container))
 
 
 def _refuse_shared_volumes(file: ClusterFile, allowed: Collection[str]) -> None:

@@ -1,4 +1,4 @@
-"""Finds what listens on a port that a test's tasks may still use, and the variables that still have a replaced port.
+"""Finds what listens on a port that a test's tasks may still use.
 
 A service whose port is in its source code, or is a library's default, still connects to the old port. The development
 cluster refuses it (`host.network.guard`). Any other listener would serve it.
@@ -7,16 +7,12 @@ cluster refuses it (`host.network.guard`). Any other listener would serve it.
 from __future__ import annotations
 
 import errno
-from collections.abc import Mapping, Sequence
-from itertools import product
 from pathlib import Path
 
-from swarmtui.client.start_protocol import StartWarning
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.machine.port_holders import cluster_at_port, host_at_port
 from swarmtui.commands.resources.declared_volumes import ask_engine
-from swarmtui.commands.temporary.addresses import PortChange, variables_with_old_port
 from swarmtui.datadir.host_info import is_same_directory, running_host
 from swarmtui.datadir.temporary_clusters import is_test_of, project_directory
 from swarmtui.engine.virtual_machine import has_local_bridge
@@ -41,22 +37,6 @@ async def unguarded_listener(context: Context, port: int, file: ClusterFile, pro
     if _belongs_to_test(context, port):
         return ""
     return context.machine.describe_port_holder(port) or "another program"
-
-
-def old_port_warnings(
-    moved_file: ClusterFile, changes: Sequence[PortChange], inherited: Mapping[str, str]
-) -> list[StartWarning]:
-    """Return a warning for each old port that is left in a service's variables. Their values may be secret."""
-    warnings = []
-    for spec, change in product(moved_file.services.values(), changes):
-        if names := variables_with_old_port(spec, change, inherited):
-            text = (
-                f"{change.service.name} has a new port instead of {change.old}, "
-                f"but {spec.name} still has {change.old} in {', '.join(names)}; "
-                f"if it means that port, write it as HOST:{change.old}"
-            )
-            warnings.append(StartWarning(text, change.old))
-    return warnings
 
 
 async def _are_tasks_visible(context: Context, file: ClusterFile) -> bool:

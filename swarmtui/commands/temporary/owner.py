@@ -17,9 +17,9 @@ from swarmtui.client.start_protocol import OwnerFailed, StartReply, StartRequest
 from swarmtui.commands.framework.command import Context, Place
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import CollectedOutput
+from swarmtui.commands.loading.ports.reservations import Reservations, open_reservations
 from swarmtui.commands.machine.machine import ThisMachine
 from swarmtui.commands.temporary.directory import temporary_directory
-from swarmtui.commands.temporary.ports import Reservations, open_reservations
 from swarmtui.commands.temporary.project import IsolatedProject, read_isolated_project, start_project
 from swarmtui.datadir.old_port_uses import create_use_file
 from swarmtui.datadir.temporary_clusters import record_origin, temporary_root
@@ -41,7 +41,7 @@ def main(caller_pid: int) -> None:
     try:
         project = read_isolated_project(context, request)
         with (
-            open_reservations(root) as reservations,
+            open_reservations() as reservations,
             temporary_directory(context, root, for_other_users=project.switches_user) as base,
         ):
             work = partial(_start_and_keep_cluster, context, request, project, base, reservations, reply)

@@ -11,7 +11,6 @@ from pathlib import Path
 
 import attrs
 import trio
-from msgspec.structs import replace
 
 from swarmtui.agent.task.other_user import can_switch_user
 from swarmtui.client.errors import ClientError
@@ -20,28 +19,24 @@ from swarmtui.client.start_protocol import Started, StartRequest, StartWarning
 from swarmtui.commands.framework.command import Context, ProjectOptions
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import CollectedOutput, Failure, Note
-from swarmtui.commands.loading.cluster_files import Choice, read_project_files
+from swarmtui.commands.loading.cluster_files import Choice, read_project_files, read_unselected_services
+from swarmtui.commands.loading.inherited import without_hidden_variables
 from swarmtui.commands.loading.loaded_project import BorrowedFiles, LoadedProject
+from swarmtui.commands.loading.ports.apply import describe_old_ports_left
+from swarmtui.commands.loading.ports.choose import choose_ports, declared_ports, fixed_ports
+from swarmtui.commands.loading.ports.reservations import Reservations
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.query.views import fetch
 from swarmtui.commands.resources.declared_volumes import ask_engine
 from swarmtui.commands.resources.port_choice import refuse_port_conflicts
 from swarmtui.commands.selection.files import NO_PROJECT
 from swarmtui.commands.selection.project import select
-from swarmtui.commands.selection.resolved import ResolvedProject, resolve_project
+from swarmtui.commands.selection.resolved import resolve_project
 from swarmtui.commands.selection.scopes import Scope
 from swarmtui.commands.selection.variables import read_dot_env
 from swarmtui.commands.temporary.allowed_data import describe_used_databases
 from swarmtui.commands.temporary.isolation import isolate_project
-from swarmtui.commands.temporary.old_ports import old_port_warnings
-from swarmtui.commands.temporary.ports import (
-    Reservations,
-    declared_ports,
-    fixed_ports,
-    replaced_tcp_ports,
-    tcp_port_changes,
-    with_own_ports,
-)
+from swarmtui.commands.temporary.ports import with_own_ports
 from swarmtui.commands.temporary.redis import with_own_redis_data
 from swarmtui.commands.temporary.sharing import TemporaryPlan, describe_shared, list_shared
 from swarmtui.commands.up.bring_up import prepare, start_host, up_detached
@@ -55,7 +50,6 @@ from swarmtui.objects.states import TaskState
 from swarmtui.platforms.ports import bind_error
 from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.project.naming import cluster_name_for
-from swarmtui.project.normalize.services import ALL_PROFILES
 from swarmtui.util import loopback
 from swarmtui.util.errors import ExpectedError
 
@@ -87,27 +81,10 @@ def read_isolated_project(context: Context, request: StartRequest) -> IsolatedPr
     resolved = resolve_project(context, selection, request.profiles, is_standalone=True)
     choice = Choice(services=request.services)
     file = read_project_files(resolved, choice, cluster_name_for(project.name), request.managers, request.workers)
-    unstarted_ports = declared_ports(_read_unstarted_services(resolved, file))
+    unstarted_ports = declared_ports(read_unselected_services(resolved, file))
     file = isolate_project(file, project, request.allow_volumes)
     refuse_port_conflicts(file.services)
     return IsolatedProject(file, paths, unstarted_ports)
-
-
-def _read_unstarted_services(project: ResolvedProject, started: ClusterFile) -> list[ServiceSpec]:
-    """Return the services that the test does not start.
-
-    Those that cannot be read are omitted: a service of an inactive profile may need a variable that is not set.
-    """
-    if not started.inactive_services:
-        return []
-    with suppress(CommandFailed):
-        whole_file = read_project_files(replace(project, profiles=(ALL_PROFILES,)), Choice(), started.name)
-        return [whole_file.services[name] for name in started.inactive_services]
-    services = []
-    for name in started.inactive_services:
-        with suppress(CommandFailed):
-            services.append(read_project_files(project, Choice(services=(name,)), started.name).services[name])
-    return services
 
 
 async def start_project(
@@ -129,19 +106,20 @@ async def start_project(
     directory = project.paths[0].parent
     await _reserve_fixed_ports(context, request, file, reservations)
     dot_env = read_dot_env(directory, context.place.environment)[0]
-    inherited = _inherited_variables(file, {**context.place.environment, **dot_env})
-    moved_file = with_own_ports(file, reservations.reserve_range, inherited, free_ports=request.free_ports)
+    inherited = without_hidden_variables(file, {**context.place.environment, **dot_env})
+    table = choose_ports(file.services.values(), reservations.reserve_range, free_ports=request.free_ports)
+    moved_file = with_own_ports(file, table, reservations.reserve_range, inherited)
     sharing = TemporaryPlan(
         file=moved_file,
         directory=directory,
         dot_env={name: inherited[name] for name in dot_env if name in inherited},
-        replaced_ports=replaced_tcp_ports(file, free_ports=request.free_ports),
+        replaced_ports={change.old: change.service for change in table.tcp_changes},
         unstarted_ports=project.unstarted_ports,
     )
     await _check_sharing(context, request, sharing, warn)
-    for warning in old_port_warnings(moved_file, tcp_port_changes(file, free_ports=request.free_ports), inherited):
-        if warning.port not in request.accept_ports:
-            warn(warning)
+    for text, port in describe_old_ports_left(moved_file, table, inherited).items():
+        if port not in request.accept_ports:
+            warn(StartWarning(text, port))
     for text in describe_used_databases(moved_file, directory, inherited):
         warn(StartWarning(text, is_allowed_use=True))
     loaded = LoadedProject(base, BorrowedFiles(with_own_redis_data(moved_file, directory, base), project.paths))
@@ -159,7 +137,7 @@ async def start_project(
         raise CommandFailed(await _describe_failure(context, loaded, error, recorder)) from None
     return Started(
         directory=str(loaded.directory),
-        fixed_ports=tuple(fixed_ports(file, free_ports=request.free_ports)),
+        fixed_ports=tuple(fixed_ports(file.services.values(), free_ports=request.free_ports)),
         replaced_ports=tuple(sharing.replaced_ports),
         notes=tuple(item.text for item in recorder.items if isinstance(item, Note)),
         cautions=(*deployment.shared_data, *early_exits),
@@ -201,7 +179,7 @@ async def _reserve_fixed_ports(
     """Reserve the fixed ports, waiting for other tests that hold them. Ascending order prevents deadlocks."""
     deadline = time.monotonic() + (request.timeout_s or PORT_WAIT_S)
     advice = 'stop it, or publish "PORT:auto", listen on $PORT and leave free_ports on'
-    needed_ports = fixed_ports(file, free_ports=request.free_ports)
+    needed_ports = fixed_ports(file.services.values(), free_ports=request.free_ports)
     if port := min(needed_ports.keys() & request.held_ports, default=0):
         holder = "a cluster that this test has already started"
         raise CommandFailed(f"{needed_ports[port]} needs port {port}, which is taken by {holder}; {advice}")
@@ -226,12 +204,6 @@ async def _becomes_free(context: Context, port: int, spec: ServiceSpec) -> bool:
     if spec.task_template.is_container:
         await ask_engine(context, partial(wait_for_release, is_free=is_free))
     return is_free()
-
-
-def _inherited_variables(file: ClusterFile, variables: Mapping[str, str]) -> dict[str, str]:
-    """Return the variables that processes inherit from the shell and `.env`, except those that hold secrets."""
-    withheld = {source.variable for source in file.sources}
-    return {key: value for key, value in variables.items() if key not in withheld and not key.startswith("SWARMTUI_")}
 
 
 async def _describe_failure(

@@ -18,7 +18,7 @@ import attrs
 from swarmtui.agent.task.executor import TaskRejected
 from swarmtui.agent.task.other_user import hand_over, task_account
 from swarmtui.commands.temporary.databases import real_path
-from swarmtui.commands.temporary.isolation import with_container
+from swarmtui.objects.image_label import with_container
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.project.cluster_file import ClusterFile
 

@@ -12,11 +12,11 @@ import attrs
 
 from swarmtui.client.start_protocol import StartRequest
 from swarmtui.commands.framework.command import Context
-from swarmtui.commands.temporary.addresses import local_ports_in_settings
 from swarmtui.commands.temporary.databases import reachable_databases
 from swarmtui.commands.temporary.old_ports import unguarded_listener
 from swarmtui.commands.temporary.redis import spared_redis_files
-from swarmtui.objects.file_labels import NO_DOT_ENV_LABEL
+from swarmtui.objects.file_labels import reads_dot_env
+from swarmtui.objects.moved_ports import settings_with_local_ports
 from swarmtui.project.cluster_file import ClusterFile
 
 
@@ -69,10 +69,8 @@ def _reasons_to_use_ports(plan: TemporaryPlan) -> dict[int, str]:
     for port, service in sorted(plan.unstarted_ports.items()):
         reasons.setdefault(port, f"the test does not start {service}, but a service can reach its port {port}")
     for name, spec in plan.file.services.items():
-        task = spec.task_template
-        reads_dot_env = not task.is_container and NO_DOT_ENV_LABEL not in task.container_spec.labels
-        inherited = plan.dot_env if reads_dot_env else {}
-        for port, setting in local_ports_in_settings(spec, inherited).items():
+        inherited = plan.dot_env if reads_dot_env(spec) else {}
+        for port, setting in settings_with_local_ports(spec, inherited):
             reasons.setdefault(port, f"{setting} of {name} has the local port {port}")
     return reasons
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from functools import partial
 
 import trio
@@ -15,18 +15,21 @@ from swarmtui.commands.apply.orphans import may_remove_orphans
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Failure, Note
+from swarmtui.commands.loading.loaded_project import LoadedProject
 from swarmtui.commands.progress.starting import UpProgress
 from swarmtui.commands.query.quorum_advice import quorum_advice
 from swarmtui.commands.query.views import TableSnapshot, fetch
 from swarmtui.commands.up.create import Deployment, prepare_cluster
+from swarmtui.commands.up.demo_port import apply_with_free_port, is_demo
 from swarmtui.commands.up.differences import (
     describe_node_differences,
     describe_setting_differences,
     describe_tuning_differences,
 )
-from swarmtui.commands.up.free_ports import apply_with_free_port, is_demo
 from swarmtui.commands.up.plan import DirectoryState, UpPlan
+from swarmtui.commands.up.port_report import describe_addresses, explain_taken_ports
 from swarmtui.commands.up.result import show_result
+from swarmtui.commands.up.stored_ports import move_stored_ports
 from swarmtui.commands.waiting.cluster import HealthWait
 from swarmtui.commands.waiting.startup import StartupWait, fail_if_cluster_stopped
 from swarmtui.commands.waiting.stop_start import release_held_services
@@ -53,6 +56,7 @@ async def apply_and_wait(
     progress = UpProgress(context.out, deployment.manifest.name)
     is_applied = False
     refused_count = 0
+    rejected_names: Collection[str] = ()
     with trio.move_on_after(limit_s) as timeout:
 
         def extend_deadline(progress_at: float) -> None:
@@ -74,17 +78,24 @@ async def apply_and_wait(
         if file is None:
             await release_held_services(context)
         else:
+            if project.ports is not None:
+                move = partial(move_stored_ports, context, project.ports, was_running=deployment.was_running)
+                await startup.retry_until_reachable(move)
             tables = await startup.retry_until_reachable(partial(read_snapshot, context, file))
             refused_count = _compare_settings(context, deployment, file, tables)
             rejections = await _apply_file(context, deployment, plan, file, tables)
             refused_count += rejections.count
-            progress.mark_rejected(rejections.services)
+            rejected_names = rejections.services
+            progress.mark_rejected(rejected_names)
+            _show_addresses(context, project, rejected_names)
             has_written = not deployment.was_running or (await fetch(context, "cluster")).index != tables.index
         is_applied = True
         on_applied()
         with trio.move_on_after(health_timeout_s):
             outcome = await health.wait(has_written=has_written)
             progress.finish()
+            failed_names = {*rejected_names, *(trouble.service for trouble in outcome.troubles)}
+            await explain_taken_ports(context, project, failed_names, with_advice=not deployment.options.for_run)
             show_result(context.out, outcome, refused_count)
             return refused_count + len(outcome.failures)
     progress.finish()
@@ -132,6 +143,13 @@ async def _apply_file(
     record_project = partial(prepare_cluster, context, options, project, DirectoryState.RUNNING, plan.once_accepted)
     apply = apply_with_free_port if is_demo(project) else apply_project
     return await apply(context, request, tables, record_project)
+
+
+def _show_addresses(context: Context, project: LoadedProject, rejected_names: Collection[str]) -> None:
+    if project.ports is not None:
+        applied = {name: spec for name, spec in project.services.items() if name not in rejected_names}
+        for text in describe_addresses(applied, project.ports.table):
+            context.out.show(Note(text))
 
 
 def _reads_all_kept_files(deployment: Deployment) -> bool:

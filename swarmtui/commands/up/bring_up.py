@@ -20,6 +20,7 @@ from swarmtui.commands.framework.refusal import CommandRefusal
 from swarmtui.commands.framework.up_behind_console import RestOfUp
 from swarmtui.commands.loading.file_choice import load_with_chosen_files
 from swarmtui.commands.loading.loaded_project import LoadedProject
+from swarmtui.commands.loading.ports.option import choosing_ports
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.up.create import Deployment, prepare_cluster, provide_project_images
 from swarmtui.commands.up.facts import DataSurvey, read_up_facts
@@ -48,6 +49,13 @@ async def bring_up(context: Context, options: UpOptions) -> OpenConsole | None:
 async def prepare(context: Context, options: UpOptions, project: LoadedProject) -> tuple[Deployment, UpPlan]:
     """Decide what to do, and carry out the steps before the host starts. Raises CommandFailed for a refusal."""
     project = with_up_options(context, project, options)
+    async with choosing_ports(context, options, project, starts_cluster=True) as project:
+        return await _decide_and_prepare(context, options, project)
+
+
+async def _decide_and_prepare(
+    context: Context, options: UpOptions, project: LoadedProject
+) -> tuple[Deployment, UpPlan]:
     survey, plan = await _decide(context, options, project)
     if project.introduction:
         context.out.show(Line(project.introduction))
@@ -123,7 +131,7 @@ async def _apply_project(context: Context, deployment: Deployment, plan: UpPlan,
     from swarmtui.commands.up.apply import apply_and_wait  # slow to import, so it is preloaded during startup
 
     failures = await apply_and_wait(context, deployment, plan, on_applied=on_applied)
-    if not failures:
+    if not failures and deployment.project.ports is None:  # otherwise the addresses have been shown
         await show_assigned_ports(context)
     return failures
 

@@ -14,6 +14,7 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.loading.file_choice import remember_project_files
 from swarmtui.commands.loading.loaded_project import FormerCluster, LoadedProject
+from swarmtui.commands.loading.ports.option import record_port_table
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.resources.data_rules import record_data_rules
 from swarmtui.commands.resources.piped_env import record_piped_env
@@ -75,6 +76,7 @@ def _record_project(context: Context, options: UpOptions, project: LoadedProject
     """Write the marker files in `.swarmtui/`, and the record by which the volumes are found if that is deleted."""
     directory = project.directory
     is_running = state is DirectoryState.RUNNING
+    record_port_table(context, project)
     remember_project_files(context, options, project, is_new=not state.has_cluster)
     _record_services_for_next_start(options, project, is_running, had_cluster=state.has_cluster)
     update_run_marker(directory, for_run=options.for_run, is_new=not is_running)

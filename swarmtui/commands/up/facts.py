@@ -3,9 +3,6 @@
 from __future__ import annotations
 
 import os
-import shlex
-from collections.abc import Mapping
-from pathlib import Path
 
 import attrs
 import trio
@@ -23,16 +20,14 @@ from swarmtui.commands.selection.project import Selection
 from swarmtui.commands.up.checkouts import Checkout, gets_compose_volumes
 from swarmtui.commands.up.hints import hosts_hint, inactive_venv_note
 from swarmtui.commands.up.plan import DataFacts, DirectoryState, UpFacts
+from swarmtui.commands.up.port_facts import read_port_facts
 from swarmtui.commands.up.shell_changes import changed_shell_note
 from swarmtui.commands.waiting.polling import POLL_S
 from swarmtui.datadir.cluster_records import former_clusters
-from swarmtui.datadir.host_info import is_same_directory
 from swarmtui.datadir.layout import DIRECTORY_NAME
 from swarmtui.datadir.volume_lock import try_lock
 from swarmtui.engine.one_writer import warning_texts
-from swarmtui.objects.dependencies import dependency_graph
 from swarmtui.objects.manifest import Manifest, NodeEntry
-from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.states import NodeRole
 from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.project.stated_name import compose_name
@@ -60,9 +55,7 @@ async def read_up_facts(context: Context, project: LoadedProject) -> tuple[UpFac
     permission_problem = ""
     if state.has_cluster and not os.access(project.directory, os.W_OK):
         permission_problem = f"{project.directory} is not writable: {permission_advice(project.directory)}"
-    port_problem = ""
-    if not is_running:
-        port_problem = await _find_port_problem(context, services, project.directory)
+    ports = await read_port_facts(context, project, is_running=is_running)
     facts = UpFacts(
         data=survey.facts,
         has_file=project.file_to_apply is not None,
@@ -70,7 +63,7 @@ async def read_up_facts(context: Context, project: LoadedProject) -> tuple[UpFac
         needs_images=project.file is not None and _needs_images(project.file),
         host_version=host_version,
         permission_problem=permission_problem,
-        port_problem=port_problem,
+        port_problem=ports.problem,
     )
     earlier_cluster_base = earlier_cluster_beside_target(context, project.first_path) if project.first_path else None
     hints = []
@@ -86,7 +79,7 @@ async def read_up_facts(context: Context, project: LoadedProject) -> tuple[UpFac
         hints.append(changed_shell_note(project, context.place.environment, is_host_older=is_host_older))
     if permission_problem:
         hints.append(f"{permission_problem}; otherwise its managers will eventually fail")
-    return facts, attrs.evolve(survey, notes=(*survey.notes, *filter(None, hints)))
+    return facts, attrs.evolve(survey, notes=(*survey.notes, *ports.warnings, *filter(None, hints)))
 
 
 async def read_state(context: Context, project: LoadedProject) -> DirectoryState:
@@ -217,24 +210,3 @@ def _name_in_main_worktree(context: Context, project: LoadedProject) -> str | No
 
 def _needs_images(file: ClusterFile) -> bool:
     return bool(file.builds) or any(spec.task_template.container_spec.pull_policy for spec in file.services.values())
-
-
-async def _find_port_problem(context: Context, services: Mapping[str, ServiceSpec], directory: Path) -> str:
-    """Describe a dependency's published port that another cluster holds, or return ""."""
-    graph = dependency_graph(services.values())
-    needed_by = {dependency: name for name, dependencies in graph.items() for dependency in dependencies}
-    for name in sorted(needed_by.keys() & services.keys()):
-        for config in services[name].endpoint_spec.ports:
-            if config.published_range or config.protocol != "tcp":
-                continue
-            port = config.published_port
-            if not await context.machine.is_port_open(port):
-                continue
-            holder = context.machine.cluster_at_port(port)
-            if holder is not None and not is_same_directory(holder, directory):
-                return (
-                    f"port {port} of {name} is taken by the cluster in {holder.parent}, and {needed_by[name]} "
-                    "would connect to that cluster; publish another port, "
-                    f"or stop that cluster with: swarmtui down --cluster {shlex.quote(str(holder.parent))}"
-                )
-    return ""

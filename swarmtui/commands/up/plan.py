@@ -57,7 +57,7 @@ class UpFacts(Struct, frozen=True, kw_only=True):
     needs_images: bool = False  # some are built, or have a pull policy
     host_version: str | None = None  # None if no host has answered
     permission_problem: str = ""  # why `.swarmtui/` cannot be written
-    port_problem: str = ""  # another cluster holds the port of a service that others depend on
+    port_problem: str = ""  # why a service would reach another cluster or program instead of its own
 
 
 class Prepare(enum.Enum):
@@ -122,8 +122,9 @@ def _start_refusal(facts: UpFacts) -> CommandRefusal | None:
     if state is DirectoryState.STOPPING:
         return CommandRefusal(RefusalReason.STOPPING, f"the cluster {name} is stopping; try again when it is down")
     if state is DirectoryState.RUNNING:
-        return version_refusal(name, facts.host_version)
-    if facts.permission_problem:
+        if refusal := version_refusal(name, facts.host_version):
+            return refusal
+    elif facts.permission_problem:
         return CommandRefusal(RefusalReason.NOT_WRITABLE, facts.permission_problem)
     # If another cluster holds a dependency's port, this project's services would connect to that cluster. A second
     # checkout would then migrate the first one's database.

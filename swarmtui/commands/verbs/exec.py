@@ -15,6 +15,7 @@ from swarmtui.commands.options.one_off import COMMAND_OPTIONS, check_process_opt
 from swarmtui.commands.query.running_task import TARGET, locate_task, replica_name
 from swarmtui.commands.verbs.lock import LOCK_VARIABLE
 from swarmtui.commands.verbs.run import VARIABLES, env_overrides
+from swarmtui.datadir.markers.moved_ports import read_port_table
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.util.exception_groups import open_unwrapping_nursery
 
@@ -39,15 +40,17 @@ async def run_exec(context: Context, arguments: Arguments) -> None:
         context, replica_name(arguments.value(TARGET), arguments), attach=False
     )
     grace_s = task.spec.container_spec.stop_grace_period_ns / SECOND_NS
+    table = read_port_table(context.cluster.directory, context.cluster.manifest.id)
+    overrides = table.with_new_variables(task.spec, env_overrides(arguments, context))
     if surroundings.container:
-        if code := await _exec_in_container(context, surroundings, arguments, grace_s):
+        if code := await _exec_in_container(context, surroundings, arguments, overrides, grace_s):
             raise FailedWith("", code)
         return
     check_process_options(arguments, task.service_name)
     environment = dict(os.fsdecode(variable).split("=", 1) for variable in surroundings.environment)
     if term := context.place.environment.get("TERM"):
         environment["TERM"] = term
-    environment |= env_overrides(arguments, context)
+    environment |= overrides
     directory = os.path.join(os.fsdecode(surroundings.directory), arguments.get_text("workdir"))
     if user := arguments.get_text("user") or task.spec.container_spec.user:
         command = context.machine.command_as_user(user, command)
@@ -71,7 +74,7 @@ async def run_exec(context: Context, arguments: Arguments) -> None:
 
 
 async def _exec_in_container(
-    context: Context, surroundings: TaskSurroundings, arguments: Arguments, grace_s: float
+    context: Context, surroundings: TaskSurroundings, arguments: Arguments, overrides: Mapping[str, str], grace_s: float
 ) -> int:
     """Run the command with `docker exec` and return its exit code.
 
@@ -79,9 +82,7 @@ async def _exec_in_container(
     """
 
     async def run(guard_variables: Mapping[str, str]) -> int:
-        options, docker_environment = exec_variables(
-            {**env_overrides(arguments, context), **guard_variables}, context.place.environment
-        )
+        options, docker_environment = exec_variables({**overrides, **guard_variables}, context.place.environment)
         docker = docker_argv_for_engine(surroundings.engine, context.place.environment)
         argv = _docker_exec_command(docker, surroundings.container, arguments, options)
         return await context.machine.run_program(argv, docker_environment, grace_s, fails_on_signal=True)

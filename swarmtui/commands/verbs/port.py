@@ -8,7 +8,7 @@ from swarmtui.commands.framework.output import Line
 from swarmtui.commands.query.listings import format_local_ports
 from swarmtui.commands.query.targets import find_service
 from swarmtui.commands.query.views import fetch
-from swarmtui.objects.addresses import published_address
+from swarmtui.datadir.markers.moved_ports import read_port_table
 from swarmtui.objects.notations import parse_count
 
 PORT = positional("port", "The port that the service listens on", reader=parse_count)
@@ -18,7 +18,8 @@ async def run_port(context: Context, arguments: Arguments) -> None:
     service = find_service(arguments.get_text("service"), (await fetch(context, "service")).services)
     number = arguments.value(PORT)
     protocol = arguments.get_text("protocol")
-    if address := published_address(service.spec, number, protocol):
+    table = read_port_table(context.cluster.directory, context.cluster.manifest.id)
+    if address := table.address_of(service.spec, number, protocol):
         context.out.show(Line(address, "Address"))
         return
     ports = format_local_ports(service.spec)

@@ -6,6 +6,7 @@ overrides them, and the program can use the cluster's keys and locks. What happe
 
 from __future__ import annotations
 
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -29,12 +30,13 @@ from swarmtui.commands.framework.output import Note
 from swarmtui.commands.loading.temporary_rules import refuse_project_files
 from swarmtui.commands.options.compose import IMAGE_OPTIONS
 from swarmtui.commands.options.one_off import COMMAND_OPTIONS, ENTRYPOINT, OVERRIDES, wants_terminal, with_overrides
-from swarmtui.commands.options.project import FILE_OPTIONS
+from swarmtui.commands.options.project import FILE_OPTIONS, FREE_PORTS
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.query.views import fetch
 from swarmtui.commands.resources.piped_env import refresh_piped_env
 from swarmtui.commands.resources.secrets import read_task_files
 from swarmtui.objects.addresses import published_addresses
+from swarmtui.objects.image_label import with_container
 from swarmtui.objects.image_pins import built_image
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.parsing.tables import typo_hint
@@ -104,13 +106,17 @@ async def _run_one_off(context: Context, arguments: Arguments, project: LoadedPr
     withheld = frozenset(secret_variables(sources))
     specs = file_specs | {stored.name: stored.spec for stored in deployed.values()}
     one_off_project = Project(project.base, file, manifest, published_addresses(specs.values()), files, withheld)
+    overrides = env_overrides(arguments, context)
+    if project.ports is not None:
+        overrides = project.ports.table.with_new_variables(service.task_template, overrides)
+    await _warn_of_other_checkouts(context, project, service, command, overrides)
     if service.task_template.is_container:
         from swarmtui.commands.interactive.one_off_container import RunOverrides
         from swarmtui.commands.machine.container_commands import run_container
 
         is_own_command = not command and arguments.get(ENTRYPOINT) is None
         publishes = is_own_command or arguments.get_flag("service_ports")
-        request = RunOverrides(command, env_overrides(arguments, context), wants_terminal(arguments), publishes)
+        request = RunOverrides(command, overrides, wants_terminal(arguments), publishes)
         if code := await run_container(context, service, request, one_off_project):
             raise FailedWith("", code)
         return
@@ -123,12 +129,25 @@ async def _run_one_off(context: Context, arguments: Arguments, project: LoadedPr
     ) as program:
         for text in program.notes:
             context.out.show(Note(text))
-        environment = {**program.env, **env_overrides(arguments, context)}
+        environment = {**program.env, **overrides}
         grace_s = service.task_template.container_spec.stop_grace_period_ns / SECOND_NS
         directory = str(Path(program.cwd, arguments.get_text("workdir")))
         code = await context.machine.run_program(program.argv, environment, grace_s, directory=directory)
     if code:
         raise FailedWith("", code)
+
+
+async def _warn_of_other_checkouts(
+    context: Context, project: LoadedProject, service: ServiceSpec, command: Sequence[str], overrides: Mapping[str, str]
+) -> None:
+    from swarmtui.commands.up.other_checkouts import describe_shared_ports, find_shared_ports  # slow to import
+
+    container = service.task_template.container_spec
+    variables = (*container.env, *(f"{name}={value}" for name, value in overrides.items()))
+    as_run = with_container(service, attrs.evolve(container, args=tuple(command) or container.args, env=variables))
+    shared_ports = await find_shared_ports(context, project, [as_run])
+    for text in describe_shared_ports(shared_ports, project, is_running=context.machine.is_running(project.directory)):
+        context.out.show(Note(text))
 
 
 def _entrypoint_of_process(service: ServiceSpec, project: LoadedProject) -> tuple[str, ...]:
@@ -219,6 +238,7 @@ COMMANDS: tuple[Command, ...] = (
         ),
         parameters=(
             *map(_without_short_p, FILE_OPTIONS),
+            FREE_PORTS,
             VARIABLES,
             *COMMAND_OPTIONS,
             *OVERRIDES,

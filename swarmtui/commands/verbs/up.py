@@ -14,7 +14,7 @@ from swarmtui.commands.framework.command import (
     positional,
 )
 from swarmtui.commands.options.compose import IMAGE_OPTIONS, NO_COLOR, REMOVE_ORPHANS, parse_seconds
-from swarmtui.commands.options.project import FILE_OPTIONS
+from swarmtui.commands.options.project import FILE_OPTIONS, FREE_PORTS
 from swarmtui.commands.options.scale import parse_scale
 from swarmtui.commands.options.up import WAIT_TIMEOUT_S, UpOptions
 from swarmtui.objects.notations import parse_count
@@ -52,6 +52,7 @@ COMMANDS: tuple[Command, ...] = (
                 metavar="SERVICE",
             ),
             *FILE_OPTIONS,
+            FREE_PORTS,
             flag("--no-deps", "Do not start dependencies"),
             option(
                 "--reset",
@@ -129,6 +130,7 @@ COMMANDS: tuple[Command, ...] = (
             "up",
             "up -d --wait-timeout 1m",
             "up web",
+            "up -d --free-ports",
             "up -f compose.yaml -f mine.yaml --profile debug",
             "up --exit-code-from tests",
             "up --managers 3 --workers 2",

@@ -33,6 +33,7 @@ from swarmtui.commands.waiting.polling import NewExits, Poller, ReadyTimer
 from swarmtui.commands.waiting.ports import PortWait, starting_webs, wait_until_started
 from swarmtui.commands.waiting.startup import OFF, explain_lost_node, fail_if_cluster_stopped, is_retryable
 from swarmtui.commands.waiting.stop_start import start_lost_services
+from swarmtui.datadir.markers.moved_ports import read_port_table
 from swarmtui.datadir.markers.shell_variables import withheld_names
 from swarmtui.health.notes import HealthNote, find_notes
 from swarmtui.health.obstacles import diagnose_unmet
@@ -387,8 +388,10 @@ class HealthWait:
 
     def _final_notes(self, seen: _Observation) -> Iterator[str]:
         tables = seen.poll.tables
-        withheld = withheld_names(self._context.cluster.directory)
-        yield from outdated_env_notes(self._env_file, tables.services, tables.tasks_by_service(), withheld)
+        cluster = self._context.cluster
+        withheld = withheld_names(cluster.directory)
+        moved_ports = read_port_table(cluster.directory, cluster.manifest.id)
+        yield from outdated_env_notes(self._env_file, tables.services, tables.tasks_by_service(), withheld, moved_ports)
         for task in seen.tasks:
             status = task.status
             if status.state is TaskState.COMPLETE and status.error and status.timestamp >= self._began_at:

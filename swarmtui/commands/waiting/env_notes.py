@@ -12,7 +12,8 @@ from pathlib import Path
 
 import psutil
 
-from swarmtui.objects.file_labels import NO_DOT_ENV_LABEL
+from swarmtui.objects.file_labels import reads_dot_env
+from swarmtui.objects.moved_ports import NO_MOVED_PORTS, PortTable
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.states import TaskState
 from swarmtui.parsing.env_file import read_env_file
@@ -26,7 +27,11 @@ _END_OF_BASE64 = re.compile(r"(?=.*[a-z])([A-Za-z0-9]{4})*[A-Za-z0-9]{2}([A-Za-z
 
 
 def outdated_env_notes(
-    path: Path, services: Iterable[Service], tasks: Mapping[str, Iterable[Task]], withheld: Collection[str] = ()
+    path: Path,
+    services: Iterable[Service],
+    tasks: Mapping[str, Iterable[Task]],
+    withheld: Collection[str] = (),
+    moved_ports: PortTable = NO_MOVED_PORTS,
 ) -> list[str]:
     """Return one warning for the services that run with values that differ from the env file at `path`, if any.
 
@@ -44,13 +49,14 @@ def outdated_env_notes(
     outdated: set[str] = set()
     variables: set[str] = set()
     for service in services:
-        if NO_DOT_ENV_LABEL in service.spec.task_template.container_spec.labels:
+        if not reads_dot_env(service.spec):
             continue
         overridden = {entry.partition("=")[0] for entry in service.spec.task_template.container_spec.env}
         names: set[str] = set()
         for task in tasks[service.id]:
-            if task.status.state is TaskState.RUNNING and task.status.timestamp < changed_at:
-                names |= _changed_variables(text, defined_names, task.status.pid).difference(overridden, withheld)
+            may_be_outdated = task.status.timestamp < changed_at or moved_ports.changes  # the table may have grown
+            if task.status.state is TaskState.RUNNING and may_be_outdated:
+                names |= _changed_variables(text, defined_names, task, moved_ports).difference(overridden, withheld)
         if names:
             outdated.add(service.name)
             variables |= names
@@ -66,16 +72,16 @@ def _describe_outdated(services: list[str], variables: list[str], path: Path) ->
     return f"{problem}; apply the new ones with: swarmtui restart {' '.join(services)}"
 
 
-def _changed_variables(env_text: str, defined_names: Collection[str], pid: int) -> set[str]:
+def _changed_variables(env_text: str, defined_names: Collection[str], task: Task, moved_ports: PortTable) -> set[str]:
     """Return the env file's variables that are missing or different in the process, as far as it can be inspected."""
     try:
-        process_env = psutil.Process(pid).environ()
+        process_env = psutil.Process(task.status.pid).environ()
     except UNREADABLE:
         return set()
     if "SWARMTUI_SERVICE" not in process_env:  # the process has overwritten its environment, or the PID was reused
         return set()
     shell = {name: value for name, value in process_env.items() if name not in defined_names}
-    file_values = read_env_file(env_text, shell).variables
+    file_values = moved_ports.with_new_variables(task.spec, read_env_file(env_text, shell).variables)
     # The last line of a wrapped base64 value ends in "=", so it is parsed as a variable. The warning must not name that
     # variable, because its name is a piece of the value, which may be a secret.
     file_values = {

@@ -22,6 +22,7 @@ from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.services.restart import restart_service
 from swarmtui.commands.waiting.polling import Poller
 from swarmtui.commands.watch.container_sync import container_paths, existing_files, record_synced_files, sync_containers
+from swarmtui.commands.watch.failures import FailureReports
 from swarmtui.commands.watch.file_changes import follow_changes
 from swarmtui.commands.watch.watched_directories import DirectoryFilter
 from swarmtui.commands.watch.watched_files import KnownFiles, WatchedFiles
@@ -30,6 +31,7 @@ from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.project.compose.build import Build
 from swarmtui.project.compose.watch import WatchRule, watch_rules
 from swarmtui.util.errors import ExpectedError
+from swarmtui.util.exception_groups import open_unwrapping_nursery
 from swarmtui.util.threads import run_in_thread
 
 NAMES_SHOWN_MAX = 3
@@ -99,7 +101,7 @@ async def watch_files(
                 for rule in service_rules:
                     await _sync_files(context, name, files_by_rule[rule], rule, base)
             if files := sorted({path for rule in restarting_rules for path in files_by_rule[rule]}):
-                await _rebuild_and_restart(context, name, files, base, build, are_copied)
+                await _rebuild_and_restart(context, name, files, base, build, are_copied, reports)
                 for path in loops.record_restart(name, files, trio.current_time()):
                     context.out.show(Note(_loop_warning(name, _describe_files([path], base))))
 
@@ -112,7 +114,10 @@ async def watch_files(
                 if rule.initial_sync:
                     await _sync_files(context, name, matches, rule, base)
 
-    await gather(partial(_watch_rule_paths, base, rules, file.builds, on_changes), list_and_sync_all)
+    async with open_unwrapping_nursery() as nursery:
+        reports = FailureReports(context, nursery)
+        await gather(partial(_watch_rule_paths, base, rules, file.builds, on_changes), list_and_sync_all)
+        nursery.cancel_scope.cancel()
 
 
 async def _watch_rule_paths(
@@ -165,7 +170,13 @@ class LoopDetector:
 
 
 async def _rebuild_and_restart(
-    context: Context, name: str, files: Sequence[Path], base: Path, build: Build | None, are_copied: bool
+    context: Context,
+    name: str,
+    files: Sequence[Path],
+    base: Path,
+    build: Build | None,
+    are_copied: bool,
+    reports: FailureReports,
 ) -> None:
     """Rebuild the image if needed and restart the service. The leader restarts dependents with `restart: true`.
 
@@ -183,6 +194,7 @@ async def _rebuild_and_restart(
             if is_built:
                 await build_and_record(context, name, build, base)
                 await record_synced_files(context, name, existing, replace=True)
+        old_ids = await reports.before_restart(name)
         service = await restart_service(context, name, has_new_image=is_built)
         if service.stopped:
             outcome = f"{name} stays stopped"
@@ -190,6 +202,7 @@ async def _rebuild_and_restart(
             outcome = f"{name} waits for its next run"
         else:
             outcome = f"restarted {name}"
+            reports.follow(service, old_ids)
         context.out.show(Line(f"{outcome}: {_describe_files(files, base)} changed"))
         if is_built and (kept_volumes := describe_kept_volumes(service.spec, service.spec)):
             context.out.show(Note(kept_volumes))

@@ -36,6 +36,8 @@ from swarmtui.datadir.layout import DIRECTORY_NAME, NEW_DIRECTORY_NAME, OLD_DIRE
 from swarmtui.datadir.manifest_file import encode_manifest
 from swarmtui.datadir.markers.home import record_home, track_moved_home
 from swarmtui.datadir.markers.kept_volumes import kept_volumes, record_volume_name, recorded_volume_name
+from swarmtui.datadir.markers.moved_ports import remembered_ports
+from swarmtui.objects.addresses import slot_ports
 from swarmtui.objects.codec import MalformedObject, decode_json, encode_json
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.manifest import Manifest, NodeBirth, NodeEntry
@@ -339,6 +341,8 @@ def _choose_addresses(definition: ClusterFile) -> dict[str, str]:
     taken_ports |= {
         port.published_port for service in definition.services.values() for port in service.endpoint_spec.ports
     }
+    taken_ports |= {port for service in definition.services.values() for port in slot_ports(service)}
+    taken_ports |= remembered_ports()
     first, last = definition.task_ports
     for node in definition.nodes:
         if node.name not in addresses:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import itertools
+from pathlib import Path
 
 import pytest
 from msgspec.structs import replace
@@ -95,3 +96,14 @@ def test_down_refuses_exactly_if_a_rule_forbids_it_and_deletes_only_with_volumes
 def test_an_anonymous_volume_is_traced_to_its_service(name: str, service: str | None) -> None:
     slot = parse_slot_volume(name, Manifest(id="aaaaaaaabbbb", name="shop", profile="", created_at=0, nodes=()))
     assert (slot and slot.service) == service
+
+
+@pytest.mark.parametrize(
+    ("options", "is_refused"),
+    [(DownOptions(volumes=True), True), (DownOptions(volumes=True, yes=True), False), (DownOptions(), False)],
+)
+def test_a_later_namesake_stops_only_a_deletion_without_yes(options: DownOptions, is_refused: bool) -> None:
+    facts = DownFacts(
+        name="shop", target=DownTarget.CLUSTER, named_project=Path("/shop"), removed_namesakes=(Path("/task/shop"),)
+    )
+    assert isinstance(plan_down(facts, options), CommandRefusal) == is_refused

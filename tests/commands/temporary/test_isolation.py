@@ -8,11 +8,12 @@ import pytest
 
 from swarmtui.client.temporary import without_volume_paths
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.temporary.addresses import local_ports_in_settings
+from swarmtui.commands.loading.ports.apply import describe_old_ports_left
+from swarmtui.commands.loading.ports.choose import choose_ports, fixed_ports
 from swarmtui.commands.temporary.isolation import isolate_project
-from swarmtui.commands.temporary.old_ports import old_port_warnings
-from swarmtui.commands.temporary.ports import fixed_ports, tcp_port_changes, with_own_ports
+from swarmtui.commands.temporary.ports import with_own_ports
 from swarmtui.objects.addresses import published_address
+from swarmtui.objects.moved_ports import settings_with_local_ports
 from swarmtui.project.cluster_file import ClusterFile
 from tests.commands.temporary.projects import container, read
 
@@ -20,7 +21,8 @@ from tests.commands.temporary.projects import container, read
 def moved(file: ClusterFile, inherited: Mapping[str, str] = {}, *, free_ports: bool = True) -> ClusterFile:
     """Replace the file's ports with 100, 200 and so on."""
     ports = itertools.count(100, 100)
-    return with_own_ports(file, lambda count: next(ports), inherited, free_ports=free_ports)
+    table = choose_ports(file.services.values(), lambda count: next(ports), free_ports=free_ports)
+    return with_own_ports(file, table, lambda count: next(ports), inherited)
 
 
 def addresses(file: ClusterFile) -> dict[str, str]:
@@ -45,12 +47,12 @@ def test_published_ports_are_replaced_except_those_that_a_program_listens_on() -
         "any": "127.0.0.1:300",
         "db": "0.0.0.0:400",
     }
-    assert fixed_ports(read(PORTS), free_ports=True) == {81: "forwarded", 8082: "direct"}
+    assert fixed_ports(read(PORTS).services.values(), free_ports=True) == {81: "forwarded", 8082: "direct"}
 
 
 def test_without_free_ports_only_the_ports_that_the_file_leaves_open_are_chosen() -> None:
     assert addresses(moved(read(PORTS), free_ports=False)) == {**addresses(read(PORTS)), "any": "127.0.0.1:100"}
-    assert sorted(fixed_ports(read(PORTS), free_ports=False)) == [81, 5432, 8080, 8081, 8082]
+    assert sorted(fixed_ports(read(PORTS).services.values(), free_ports=False)) == [81, 5432, 8080, 8081, 8082]
 
 
 def test_the_fixed_address_of_a_node_is_replaced() -> None:
@@ -62,8 +64,8 @@ def test_the_lines_of_a_procfile_get_free_ports() -> None:
     file = read("web: serve\napi: serve --web localhost:5000\n", "Procfile")
     assert addresses(moved(file)) == {"web": "127.0.0.1:100", "api": "127.0.0.1:200"}
     assert "localhost:100" in " ".join(container(moved(file), "api").args)
-    assert fixed_ports(file, free_ports=True) == {}
-    assert fixed_ports(file, free_ports=False) == {5000: "web", 5100: "api"}
+    assert fixed_ports(file.services.values(), free_ports=True) == {}
+    assert fixed_ports(file.services.values(), free_ports=False) == {5000: "web", 5100: "api"}
 
 
 def test_a_process_follows_a_replaced_port_in_its_command_and_variables() -> None:
@@ -99,6 +101,12 @@ services:
         ("host=example.com port=5432", "host=example.com port=5432"),
         ("host=localhost port=54321 support=5432", "host=localhost port=54321 support=5432"),
         ("dbname=shop port=5432", "dbname=shop port=5432"),  # a Unix socket
+        ("postgresql+psycopg://ann:1234@LocalHost/shop", "postgresql+psycopg://ann:1234@LocalHost:100/shop"),
+        (
+            "postgres://db,redis://localhost,postgres://localhost.example.com",
+            "postgres://db:100,redis://localhost,postgres://localhost.example.com",
+        ),
+        ("postgresql://localhost:5433/shop", "postgresql://localhost:5433/shop"),
         ("postgresql://db:5432@elsewhere/", "postgresql://db:5432@elsewhere/"),  # a password
         ("postgresql://db:5432-x@db:5432/?user=a@b", "postgresql://db:5432-x@db:100/?user=a@b"),
     ],
@@ -233,9 +241,9 @@ def test_variables_that_lead_to_the_callers_volumes_are_not_inherited() -> None:
 )
 def test_an_old_port_that_is_left_in_a_variable_is_reported(kind: str, variables: str, ports: list[int]) -> None:
     file = read(PORTS + f"  app: {{{kind}: x, environment: {{{variables}}}}}")
-    warnings = old_port_warnings(moved(file), tcp_port_changes(file, free_ports=True), {})
-    assert [warning.port for warning in warnings] == ports
-    assert all("app still has 5432 in DB;" in warning.text and "sesame" not in warning.text for warning in warnings)
+    warnings = describe_old_ports_left(moved(file), choose_ports(file.services.values(), lambda count: 100), {})
+    assert list(warnings.values()) == ports
+    assert all("app still has 5432 in DB;" in text and "sesame" not in text for text in warnings)
 
 
 @pytest.mark.parametrize(
@@ -255,10 +263,10 @@ def test_an_old_port_that_is_left_in_a_variable_is_reported(kind: str, variables
 )
 def test_local_addresses_are_found_in_variables(kind: str, variables: str, ports: list[int]) -> None:
     file = read(f"services: {{app: {{{kind}: x, environment: {{{variables}}}}}}}")
-    assert list(local_ports_in_settings(file.services["app"], {})) == ports
+    assert list(dict(settings_with_local_ports(file.services["app"], {}))) == ports
 
 
 def test_an_inherited_address_counts_unless_the_service_overrides_it() -> None:
     file = read("services: {app: {command: x --cache localhost:3, environment: {DB: ''}}}")
     inherited = {"DB": "localhost:1", "QUEUE": "localhost:2"}
-    assert local_ports_in_settings(file.services["app"], inherited) == {2: "QUEUE", 3: "the command"}
+    assert dict(settings_with_local_ports(file.services["app"], inherited)) == {2: "QUEUE", 3: "the command"}

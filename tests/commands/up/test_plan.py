@@ -64,7 +64,7 @@ def test_up_refuses_exactly_if_a_rule_forbids_it() -> None:
             in (DirectoryState.ENDING, DirectoryState.BEING_DELETED, DirectoryState.STOPPING),
             RefusalReason.NEWER_CLUSTER: is_running and version == "99.0.0",
             RefusalReason.NOT_WRITABLE: permission and not is_running,
-            RefusalReason.PORT_TAKEN: port and not is_running,
+            RefusalReason.PORT_TAKEN: port,
         }
         if not is_refused(plan := plan_up(facts, UpOptions()), reasons | more):
             assert (Prepare.CREATE_CLUSTER in plan.prepare) == (data.state in WITHOUT_CLUSTER)

@@ -12,6 +12,7 @@ from pathlib import Path
 import pytest
 
 from swarmtui.commands.waiting.env_notes import outdated_env_notes
+from swarmtui.objects.moved_ports import PortChange, PortTable
 from swarmtui.objects.records import Service, Task, TaskStatus
 from swarmtui.objects.specs import ContainerSpec, ServiceSpec, TaskSpec
 from swarmtui.objects.states import TaskState
@@ -19,8 +20,8 @@ from swarmtui.objects.states import TaskState
 
 @pytest.fixture
 def pid() -> Iterator[int]:
-    """A process that runs with DATABASE=old and HOST=here."""
-    env = {**os.environ, "DATABASE": "old", "HOST": "here", "SWARMTUI_SERVICE": "web"}
+    """A process that runs with DATABASE=old, HOST=here and DB_PORT=100."""
+    env = {**os.environ, "DATABASE": "old", "HOST": "here", "DB_PORT": "100", "SWARMTUI_SERVICE": "web"}
     process = subprocess.Popen([sys.executable, "-c", "print(flush=True); input()"], env=env, stdin=-1, stdout=-1)
     assert process.stdout is not None
     process.stdout.readline()
@@ -55,6 +56,16 @@ def test_one_command_applies_the_change_to_all_services(tmp_path, pid):
     (note,) = outdated_env_notes(tmp_path / ".env", services, {"web": [task], "worker": [task], "stopped": []})
     assert note.startswith("web, worker are running with outdated values from .env (DATABASE);")
     assert note.endswith("swarmtui restart web worker")
+
+
+@pytest.mark.parametrize(("new_port", "note_count"), [(100, 0), (200, 1)])
+def test_a_value_is_compared_with_its_moved_port(tmp_path, pid, new_port, note_count):
+    (tmp_path / ".env").write_text("DB_PORT=5432\n")
+    status = TaskStatus(TaskState.RUNNING, timestamp=time.time() + 60, pid=pid)
+    tasks = {"web": [Task(id="t", service_id="web", service_name="web", status=status)]}
+    table = PortTable(changes=(PortChange("db", 5432, new_port),))
+    services = [Service(id="web", spec=ServiceSpec("web"))]
+    assert len(outdated_env_notes(tmp_path / ".env", services, tasks, moved_ports=table)) == note_count
 
 
 def test_rewriting_the_same_values_causes_no_warning(tmp_path, pid):

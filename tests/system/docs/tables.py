@@ -59,6 +59,7 @@ FILTER_KEYS = {
 }
 VARIABLES = {
     "SWARMTUI_CLUSTER": "the default of `--cluster`",
+    "SWARMTUI_FREE_PORTS": "`1` means [`--free-ports`](../guides/checkouts.md) for `up` and `run`",
     "SWARMTUI_ASCII": "`1` makes the console use ASCII symbols",
     "SWARMTUI_WARM": "`0` turns [the warm process](runtime.md#the-warm-process) off",
     "SWARMTUI_CGROUPS": "`off` enforces [limits](limits.md#resource-limits-of-processes) by polling",

@@ -119,3 +119,15 @@ async def test_a_wait_does_not_count_the_task_of_a_dead_node_that_the_leader_has
     await world.must("resume n1")
     await world.must("scale web=2")
     assert len(world.running("web")) == 2
+
+
+@pytest.mark.slow
+@simulated
+async def test_run_waits_for_a_dependency_that_died_with_a_node_that_is_back(world: World):
+    on_worker = {"restart": "always", "deploy": {"placement": {"constraints": ["node.role==worker"]}}}
+    compose(world, db=on_worker, tests={"profiles": ["tests"], "depends_on": ["db"]})
+    await world.must("up -d --managers 1 --workers 1")
+    for line in ("partition n2 --for 3s", "pause --yes n1", "kill --yes n2", "start n2", "resume n1"):
+        await world.must(line)
+    await world.must("run tests -- true")
+    assert running(world) == ["db"]

@@ -1,0 +1,143 @@
+"""Finds the settings that lead to another checkout of the same repository, and so perhaps to its database."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from contextlib import suppress
+from pathlib import Path
+
+import trio
+from msgspec import Struct
+
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.loading.inherited import inherited_variables
+from swarmtui.commands.loading.loaded_project import LoadedProject
+from swarmtui.commands.loading.ports.choose import declared_ports
+from swarmtui.commands.resources.taken_ports import free_ports_advice
+from swarmtui.datadir.host_info import is_same_directory
+from swarmtui.objects.fixed_ports import auto_port_hint
+from swarmtui.objects.moved_ports import NO_MOVED_PORTS, PortTable, settings_with_local_ports
+from swarmtui.objects.records import Task
+from swarmtui.objects.specs import PortConfig, ServiceSpec
+from swarmtui.objects.states import PublishMode, TaskState
+from swarmtui.parsing.tables import join_names
+from swarmtui.util.errors import ExpectedError
+from swarmtui.util.git import place_in_repository
+
+ANSWER_TIMEOUT_S = 2.0  # for the other cluster, which may be suspended
+
+
+class PortHolder(Struct, frozen=True):
+    """Another checkout that holds a port."""
+
+    checkout: Path
+    bound_by: str = ""  # its service whose program listens there itself, if it is not forwarded
+
+
+class SharedPort(Struct, frozen=True):
+    """A setting of `service` that has a port of another checkout."""
+
+    service: str
+    setting: str
+    port: int
+    holder: PortHolder
+
+
+async def find_shared_ports(
+    context: Context, project: LoadedProject, services: Iterable[ServiceSpec]
+) -> list[SharedPort]:
+    """Look at the settings with which these services of the project would start."""
+    if project.file is None or project.selection is None:
+        return []
+    running = (cluster.directory for cluster in context.machine.clusters() if cluster.running)
+    others = [directory for directory in running if not is_same_directory(directory, project.directory)]
+    if not others:
+        return []
+    inherited = inherited_variables(project.file, project.env_file.parent, context.place.environment)
+    table = project.ports.table if project.ports is not None else NO_MOVED_PORTS
+    uses = []
+    for spec in services:
+        variables = table.with_new_variables(spec.task_template, inherited)
+        uses += [(spec.name, setting, port) for port, setting in settings_with_local_ports(spec, variables)]
+    holders = await _find_holders(context, project.base, others, {port for _, _, port in uses})
+    return [SharedPort(name, setting, port, holders[port]) for name, setting, port in uses if port in holders]
+
+
+def describe_shared_ports(shared_ports: Sequence[SharedPort], project: LoadedProject, *, is_running: bool) -> list[str]:
+    """Return a warning for each setting and checkout. It shows nothing of the value, which may hold a password."""
+    groups: dict[tuple[str, Path], list[SharedPort]] = {}
+    for shared in shared_ports:
+        groups.setdefault((shared.setting, shared.holder.checkout), []).append(shared)
+    own_ports = declared_ports(project.services.values())
+    warnings = []
+    for (setting, checkout), group in groups.items():
+        names = join_names(sorted({shared.service for shared in group}))
+        advice = "change it, unless that is what you want"
+        if project.ports is None and all(shared.port in own_ports for shared in group):
+            advice = free_ports_advice(is_running=is_running)
+        problem = f"{setting} has a port of the other checkout in {checkout}, so {names} may use that checkout's data"
+        warnings.append(f"{problem}; {advice}")
+    return warnings
+
+
+def describe_unmovable_service(shared_ports: Iterable[SharedPort], services: Collection[str], table: PortTable) -> str:
+    """Return why --free-ports cannot keep the checkouts apart, or "".
+
+    That is so if a service of both binds a port that no file declares. The second then fails, and its callers reach the
+    first.
+    """
+    for shared in shared_ports:
+        name = shared.holder.bound_by
+        if name not in services:
+            continue
+        problem = (
+            f"{shared.setting} has the port on which {name} of the other checkout in {shared.holder.checkout} "
+            "listens, and a port that a program chooses itself cannot move"
+        )
+        declared = next((change.old for change in table.tcp_changes if change.service == name), 0)
+        if declared:
+            return f"{problem}; have {name} listen on $PORT, and put its port {declared} in {shared.setting}"
+        return f"{problem}; in the ports of {name}, {auto_port_hint(PortConfig(shared.port))}"
+    return ""
+
+
+async def _find_holders(
+    context: Context, base: Path, others: Sequence[Path], ports: Collection[int]
+) -> Mapping[int, PortHolder]:
+    """Return the ports that a checkout of the project in `base` holds. `others` are the running `.swarmtui/`."""
+    machine = context.machine
+    clusters_at = {port: machine.cluster_at_port(port) for port in ports if await machine.is_port_open(port)}
+    place = place_in_repository(base) if clusters_at else ""
+    if not place:
+        return {}
+    holders = {}
+    for directory in others:
+        held_ports = [port for port, holder in clusters_at.items() if holder and is_same_directory(holder, directory)]
+        unknown_ports = [port for port, holder in clusters_at.items() if holder is None]
+        if not (held_ports or unknown_ports) or place_in_repository(directory.parent) != place:
+            continue
+        tasks = await _running_tasks(context, directory)
+        for port in held_ports:
+            holders[port] = PortHolder(directory.parent, _service_that_binds(port, tasks))
+        for port in _published_by_engine(tasks).intersection(unknown_ports):
+            holders[port] = PortHolder(directory.parent)
+    return holders
+
+
+async def _running_tasks(context: Context, directory: Path) -> list[Task]:
+    with trio.move_on_after(ANSWER_TIMEOUT_S), suppress(ExpectedError):
+        async with context.machine.connect(directory) as cluster:
+            return [task for task in await cluster.tasks.list() if task.status.state is TaskState.RUNNING]
+    return []
+
+
+def _service_that_binds(port: int, tasks: Sequence[Task]) -> str:
+    from swarmtui.commands.machine.port_holders import task_process_at_port  # slow to import
+
+    processes = {task.status.pid: task.service_name for task in tasks if not task.spec.is_container}
+    return processes.get(task_process_at_port(port, processes), "")
+
+
+def _published_by_engine(tasks: Sequence[Task]) -> set[int]:
+    configs = (config for task in tasks for config in task.ports)
+    return {config.published_port for config in configs if config.publish_mode is PublishMode.HOST}

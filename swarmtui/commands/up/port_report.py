@@ -1,0 +1,68 @@
+"""Tells the user where the services are after `up --free-ports`, and what to do if a port was taken."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Mapping
+
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.output import Note
+from swarmtui.commands.loading.loaded_project import LoadedProject
+from swarmtui.commands.loading.ports.choose import declared_ports
+from swarmtui.commands.query.listings import format_number_range
+from swarmtui.commands.resources.taken_ports import dependents_of, find_taken_ports, free_ports_advice, other_cluster_at
+from swarmtui.objects.addresses import LOOPBACK, join_address, slot_ports
+from swarmtui.objects.moved_ports import PortTable
+from swarmtui.objects.specs import ServiceSpec
+from swarmtui.parsing.tables import join_names
+from swarmtui.wire.host_calls import HostReport
+
+
+def describe_addresses(services: Mapping[str, ServiceSpec], table: PortTable) -> Iterator[str]:
+    """Yield a line for each service that has a port, such as `db is at 127.0.0.1:14231 instead of 5432`."""
+    for name, spec in services.items():
+        old_by_new = {change.new: change.old for change in table.changes if change.service == name}
+        addresses = {}
+        if numbers := slot_ports(spec):
+            addresses[f"{LOOPBACK}:{format_number_range(numbers)}"] = old_by_new.get(numbers[0])
+        for port in spec.endpoint_spec.ports:
+            address = join_address(port.address or LOOPBACK, port.published_port)
+            addresses[address] = old_by_new.get(port.published_port)
+        if texts := [f"{address} instead of {old}" if old else address for address, old in addresses.items()]:
+            yield f"{name} is at {', '.join(texts)}"
+
+
+async def explain_taken_ports(
+    context: Context, project: LoadedProject, failed_names: Collection[str], *, with_advice: bool
+) -> None:
+    """Name the processes that may have used the holder of a failed service's port, and recommend --free-ports."""
+    failed = [spec for name, spec in project.services.items() if name in failed_names]
+    if not failed or project.selection is None:
+        return
+    for text in _describe_misled_processes(project.services, failed, await context.cluster.host.report()):
+        context.out.show(Note(text))
+    if with_advice and (advice := await taken_port_advice(context, project, failed)):
+        context.out.show(Note(advice))
+
+
+async def taken_port_advice(context: Context, project: LoadedProject, services: Collection[ServiceSpec]) -> str:
+    """Return the advice for a port of these services that another cluster holds, or "" if there is none."""
+    is_running = context.machine.is_running(project.directory)
+    for taken in await find_taken_ports(context, services, project.directory):
+        return f"to run beside the cluster in {taken.holder}, {taken.advice(is_running=is_running)}"
+    for port in declared_ports(spec for spec in services if slot_ports(spec)):
+        if holder := await other_cluster_at(context, port, project.directory):
+            return f"to run beside the cluster in {holder}, {free_ports_advice(is_running=is_running)}"
+    return ""
+
+
+def _describe_misled_processes(
+    services: Mapping[str, ServiceSpec], failed: Collection[ServiceSpec], report: HostReport
+) -> Iterator[str]:
+    """A server of the system on the declared port cannot be refused, because the user may want to use it."""
+    processes = [spec for spec in services.values() if not spec.task_template.is_container]
+    failed_names = {spec.name for spec in failed}
+    for port in report.published:
+        dependents = dependents_of(port.service, processes)
+        if port.is_taken and port.service in failed_names and dependents:
+            names = join_names([spec.name for spec in dependents])
+            yield f"{names} may have used the program on port {port.port} instead of {port.service}"

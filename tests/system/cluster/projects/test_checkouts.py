@@ -1,0 +1,216 @@
+"""Several Git worktrees of one project, with real processes. Each row must reach the database of its own checkout."""
+
+from __future__ import annotations
+
+import shutil
+import socket
+import subprocess
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import pytest
+
+from tests.support.ports import free_port
+from tests.support.shell import PYTHON
+from tests.support.waiting import wait_for
+from tests.system.cluster.real_cluster import RealCluster, ended
+
+pytestmark = [
+    pytest.mark.cluster,
+    pytest.mark.slow,
+    pytest.mark.skipif(not shutil.which("git"), reason="needs git"),
+]
+
+# Without SO_REUSEADDR, as in many small servers: choosing the port must leave nothing on it.
+DATABASE = """
+import os, socket, sys
+server = socket.socket()
+server.bind(("127.0.0.1", int(sys.argv[1] if sys.argv[1:] else os.environ["PORT"])))
+server.listen()
+while True:
+    with server.accept()[0] as caller, open("rows", "ab") as rows:
+        rows.write(b"".join(iter(lambda: caller.recv(99), b"")))
+"""
+WRITER = """
+import os, socket, time
+while True:
+    try:
+        with socket.create_connection(("127.0.0.1", int(os.environ["DATABASE_URL"].rpartition(":")[2]))) as db:
+            db.sendall(os.path.basename(os.getcwd()).encode() + b"\\n")
+            db.shutdown(socket.SHUT_WR)
+            db.recv(1)
+        break
+    except OSError:
+        time.sleep(0.1)
+"""
+WRITE = ("python", "-S", "write.py")
+Worktree = Callable[[str], RealCluster]
+
+
+def git(directory: Path, *words: str) -> None:
+    identity = ("-c", "user.name=a", "-c", "user.email=a@example.com")
+    subprocess.run(["git", *identity, *words], cwd=directory, check=True, capture_output=True)
+
+
+@pytest.fixture
+def port() -> int:
+    return free_port()
+
+
+@pytest.fixture
+def checkout(tmp_path: Path, port: int) -> Iterator[Worktree]:
+    """`checkout("shop")` is the main checkout. Any other path becomes a linked worktree, with the main one's files."""
+    main = tmp_path / "shop"
+    main.mkdir()
+    (main / "db.py").write_text(DATABASE)
+    (main / "write.py").write_text(WRITER)
+    (main / ".env").write_text(f"PORT={port}\nDATABASE_URL=db://:sesame@localhost:{port}\n")
+    git(main, "init")
+    clusters = []
+
+    def add(path: str) -> RealCluster:
+        if path != "shop":
+            git(main, "add", "*.py", ".env", *(file.name for file in main.glob("[cP]*")))
+            git(main, "commit", "--allow-empty", "-m", "files")
+            git(main, "worktree", "add", "--detach", str(tmp_path / path))
+        clusters.append(RealCluster(tmp_path / path))
+        clusters[-1].environment["XDG_STATE_HOME"] = str(tmp_path / "state")
+        return clusters[-1]
+
+    yield add
+    for cluster in reversed(clusters):
+        ended(cluster)
+
+
+def rows(cluster: RealCluster) -> list[str]:
+    path = cluster.directory / "rows"
+    return path.read_text().split() if path.exists() else []
+
+
+def write_compose_file(cluster: RealCluster, db_ports: str) -> None:
+    (cluster.directory / "compose.yaml").write_text(f"""
+services:
+  db: {{command: python -S db.py, ports: ["{db_ports}"]}}
+  migrate: {{command: python -S write.py, depends_on: [db]}}
+  docs: {{command: sleep 300}}
+""")
+
+
+def test_worktrees_of_a_procfile_start_at_once_and_keep_their_own_data(checkout: Worktree, port: int) -> None:
+    main = checkout("shop")
+    (main.directory / "Procfile").write_text(f"db: exec {PYTHON} -S db.py\nworker: {PYTHON} -S write.py; sleep 300\n")
+    second = checkout("second")
+    third = checkout("third")
+    third.environment["SWARMTUI_FREE_PORTS"] = "1"
+    starts = [(main, ()), (second, ("--free-ports",)), (second, ("--free-ports",)), (third, ())]
+    with ThreadPoolExecutor(len(starts)) as pool:
+        list(pool.map(lambda start: start[0].run("up", "-d", *start[1]), starts))
+    wait_for(lambda: rows(main) and rows(second) and rows(third), "a row from each worker")
+
+    said = second.run("up", "-d").stderr
+    assert f"holds the old port {port} of db" in said
+    assert "DATABASE_URL" not in said  # it is neither shared nor outdated
+    second.environment["DATABASE_URL"] = f"db://localhost:{port}"
+    for verb in (("run",), ("exec",), ("run", "-e", "DATABASE_URL"), ("exec", "-e", "DATABASE_URL")):
+        count = len(rows(second))
+        second.run(*verb, "worker", "--", *WRITE)
+        wait_for(lambda count=count: len(rows(second)) == count + 1, f"the row of {verb}")
+
+    address = second.run("port", "db", str(port)).stdout.strip()
+    assert second.ask(lambda cluster: cluster.services.address("db", port)) == address
+    second.run("down")
+    taken = int(address.rpartition(":")[2])
+    with socket.create_server(("127.0.0.1", taken)):
+        count = len(rows(second))
+        assert f"port {taken} of db is taken now, so it moves to" in second.run("up", "-d").stderr
+        wait_for(lambda: len(rows(second)) > count, "a row at the new port")
+    assert [set(rows(cluster)) for cluster in (main, second, third)] == [{"shop"}, {"second"}, {"third"}]
+
+
+def test_without_the_flag_the_other_checkout_is_named_and_not_migrated(checkout: Worktree, port: int) -> None:
+    main = checkout("shop")
+    write_compose_file(main, f"{port}:auto")
+    nested = checkout("shop/trees/task")
+    main.run("up", "-d")
+    wait_for(lambda: rows(main), "the first migration")
+    assert f"so the one in {main.directory} answers" in nested.run("port", "db", str(port)).stderr
+    (main.directory / "e2e").mkdir()
+    assert not RealCluster(main.directory / "e2e").run("port", "db", str(port)).stderr
+
+    assert "swarmtui up --free-ports" in nested.run("up", "-d", expect=1).stderr
+    assert not nested.data.exists()
+    failed_run = nested.run("run", "migrate", expect=1).stderr
+    assert ("--free-ports" in failed_run, "--no-deps" in failed_run) == (True, False)
+    warning = f"DATABASE_URL has a port of the other checkout in {main.directory}"
+    for words in (("run", "--no-deps", "docs", "true"), ("up", "-d", "docs")):
+        result = nested.run(*words)
+        assert warning in result.stderr
+        assert "sesame" not in result.stderr
+        assert "DATABASE_URL" not in result.stdout
+    said = nested.run("up", "-d", expect=1).stderr
+    assert "migrate: not applied, because it would connect to another cluster" in said
+    assert "swarmtui down && swarmtui up --free-ports" in said
+    assert (list(nested.running("docs")), nested.running("db")) == (["docs.1"], {})
+    assert rows(main) == ["shop"]
+
+    nested.run("up", "-d", "--no-deps", "migrate")  # the user asks for the other database
+    wait_for(lambda: rows(main) == ["shop", "task"], "the row of --no-deps")
+    nested.run("down")
+    nested.run("run", "--free-ports", "migrate")
+    assert (rows(main), rows(nested)) == (["shop", "task"], ["task"])
+
+    unrelated = main.directory.parent / "unrelated"
+    shutil.copytree(nested.directory, unrelated, ignore=shutil.ignore_patterns(".git", ".swarmtui"))
+    assert not nested.run("--project-directory", str(unrelated), "run", "--no-deps", "docs", "true").stderr
+
+
+def test_the_flag_refuses_a_port_that_cannot_move_only_while_it_is_taken(checkout: Worktree, port: int) -> None:
+    bound = free_port()
+    main = checkout("shop")
+    (main.directory / "Procfile").write_text(f"docs: sleep 300\ndb: exec {PYTHON} -S db.py {bound}\n")
+    (main.directory / ".env").write_text(f"PORT={port}\nDATABASE_URL=db://localhost:{bound}\n")
+    second = checkout("second")
+    main.run("up", "-d", "--free-ports")
+    wait_for(lambda: main.run("run", "docs", "--", *WRITE) and rows(main), "the database")
+    refusal = second.run("up", "-d", "--free-ports", expect=1).stderr
+    assert f"have db listen on $PORT, and put its port {port + 100} in DATABASE_URL" in refusal
+    assert "DATABASE_URL has a port" in second.run("up", "-d", "--free-ports", "docs").stderr
+    second.run("down", "--volumes")
+
+    write_compose_file(second, f"{bound}:{bound}")
+    refusal = second.run("up", "-d", "--free-ports", "db", expect=1).stderr
+    assert f"port {bound} of db cannot move" in refusal
+    assert f'taken by the cluster in {main.directory}; use "{bound}:auto"' in refusal
+    write_compose_file(second, f"{port}:{port}")
+    (second.directory / ".env").unlink()
+    assert f"port {port} of db cannot move" in second.run("up", "-d", "--free-ports", "db").stderr
+
+
+def test_cleaning_up_after_a_removed_worktree_spares_the_main_checkout(checkout: Worktree, tmp_path: Path) -> None:
+    main = checkout("shop")
+    (main.directory / "compose.yaml").write_text("""
+services: {db: {command: [sh, -c, 'echo row > {{.Volume "data"}}/rows']}}
+""")
+    outside = RealCluster(tmp_path)
+    outside.environment = main.environment
+
+    def run_in_removed_worktree(path: str) -> RealCluster:
+        worktree = checkout(path)
+        worktree.run("run", "db")
+        git(main.directory, "worktree", "remove", "--force", str(worktree.directory))
+        return worktree
+
+    older = run_in_removed_worktree("older/shop")
+    main.run("up", "-d")
+    later = run_in_removed_worktree("later/shop")
+    said = outside.run("-p", "shop", "down", "-v", expect=4).stderr
+    assert f"swarmtui --project-directory {later.directory} down --volumes" in said
+    assert f"swarmtui --project-directory {main.directory} down --volumes" in said
+    assert str(older.directory) not in said
+    outside.run("-p", "shop", "down")
+    outside.run("--project-directory", str(later.directory), "down", "--volumes")
+    assert (main.data / "volumes" / "data" / "rows").exists()
+    outside.run("--project-directory", "never/shop", "down", "--volumes", expect=1)
+    outside.run("-p", "shop", "down", "-v")  # only the older one is left
+    assert not main.data.exists()
