@@ -45,7 +45,8 @@ def _status_with_leader(swarm: DockerSwarm, snapshot: Snapshot) -> Document:
     status, problems = judge_swarm(swarm, snapshot, verdicts)
     notes = list_notes(swarm, snapshot, verdicts)
     updates = list(_describe_updates(verdicts, notes))
-    text = format_status(status, problems, waiting=updates, notes=notes, is_local=False)
+    advice = "" if snapshot.quorum.is_held else _quorum_advice(swarm)
+    text = format_status(status, problems, advice, waiting=updates, notes=notes, is_local=False)
     values = status_json(status, problems, notes)
     values["term"] = None
     return Document(values, text)
@@ -74,6 +75,10 @@ def _describe_missing_leader(swarm: DockerSwarm, error: NoSwarmLeader, problem: 
         yield f"the managers that {swarm.context} knows: {', '.join(hosts)}"
     yield problem.next_step
     yield _recovery_advice(swarm)
+
+
+def _quorum_advice(swarm: DockerSwarm) -> str:
+    return f"start the managers that are down; {_recovery_advice(swarm)}"
 
 
 def _recovery_advice(swarm: DockerSwarm) -> str:
@@ -121,7 +126,7 @@ def _next_step(swarm: DockerSwarm, snapshot: Snapshot, problem: Problem) -> str:
     if snapshot.quorum.is_held:
         return add_docker_flags(problem.next_step, swarm.name)
     if problem.kind is ProblemKind.QUORUM:
-        return f"start the managers that are down; {_recovery_advice(swarm)}"
+        return _quorum_advice(swarm)
     return "restore the quorum first"
 
 

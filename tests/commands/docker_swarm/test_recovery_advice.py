@@ -100,6 +100,8 @@ def test_no_change_is_advised_while_a_leader_without_a_quorum_still_answers(shel
     quorum_step, *other_steps = (problem["next_step"] for problem in result["problems"])
     assert recovery_on("prod") in quorum_step
     assert set(other_steps) == {"restore the quorum first"}
-    assert "--write" not in shell("status").out
+    text = shell("status").out
+    assert quorum_step in text
+    assert "--write" not in text
     del fake_swarm.find("services", "shop_web")["UpdateStatus"]
     assert "--write" not in shell("status").out
