@@ -58,8 +58,8 @@ def test_every_kind_of_update_verdict_occurs_and_is_correct(seeds):
     [
         ("manager.orchestrator.monitoring.Monitoring._monitor_s", 0.5, "completed means"),
         (
-            "manager.orchestrator.update_and_rollback._task_that_fails_update",
-            lambda *_: None,
+            "manager.orchestrator.update_and_rollback._has_too_many_failures",
+            lambda facts: False,
             "completed means|a verdict|no old task",
         ),
         ("objects.slots.outcomes.ended_by_itself", lambda task: task.status.state.is_terminal, "fails no good update"),

@@ -12,7 +12,7 @@ that it has run for `HEALTHY_AFTER_S`. A task's `spec_version` is the index of t
     base, budget                what those three share; how much of their work fits into one transaction
     slots, restart_delay        replace a slot's task when it exits or loses its node; ended_task says why
     monitoring                  decides how an update judges the start of each new task
-    update_and_rollback         replaces outdated tasks, using update_slots, update_outcomes and update_status
+    update_and_rollback         replaces outdated tasks; the other update_* modules are its parts
     dependents                  restarts the services that depend on an updated one, as Compose does
     moves                       replaces healthy tasks for a drain or a rebalance
     released_tasks              starts the tasks that wait for a delay, a predecessor or a dependency

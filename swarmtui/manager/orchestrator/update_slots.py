@@ -20,10 +20,10 @@ from swarmtui.manager.reconciler import Narration
 from swarmtui.manager.tasks import set_all_desired, task_name, was_assigned
 from swarmtui.objects.events import EventKind
 from swarmtui.objects.events.data import TaskUpdate
-from swarmtui.objects.health import fails_health_check, is_unhealthy
+from swarmtui.objects.health import awaits_trial, fails_health_check, is_unhealthy
 from swarmtui.objects.operations import Create, Operation
 from swarmtui.objects.records import Task
-from swarmtui.objects.slots.lifecycle import ended_by_itself, has_ended, is_runnable
+from swarmtui.objects.slots.lifecycle import ended_by_itself, has_ended, is_runnable, is_running
 from swarmtui.objects.slots.outcomes import AttemptOutcome, has_completed, task_outcome
 from swarmtui.objects.slots.restart_rule import (
     ReplacementCause,
@@ -96,6 +96,16 @@ def has_or_had_node(slots: Slots, slot: Slot) -> bool:
 
 def is_serving(task: Task) -> bool:
     return is_runnable(task) and task.status.state is TaskState.RUNNING and not is_unhealthy(task)
+
+
+def is_on_trial(task: Task) -> bool:
+    return is_running(task) and awaits_trial(task)
+
+
+def has_recovered(slots: Slots, slot: Slot) -> bool:
+    """Whether the slot runs a healthy, up-to-date task that has passed any monitor period."""
+    serving = [task for task in slot.runnable if is_serving(task) and slots.matches_spec(task)]
+    return any(task.status.passed_monitor or not task.monitor_s for task in serving)
 
 
 def is_outdated(slots: Slots, slot: Slot) -> bool:

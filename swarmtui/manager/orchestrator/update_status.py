@@ -39,15 +39,13 @@ PAUSED = {
 }
 
 
-def begin_update(slots: Slots, status: UpdateStatus | None, outdated: int, placed: int) -> Service | None:
-    """Return the service with the update's start and slot counts recorded, or None if they already are.
+def begin_update(slots: Slots, status: UpdateStatus | None, outdated: int, placed: int) -> Service:
+    """Return the service with the update's start and slot counts recorded.
 
     `outdated` is the number of slots to update, and `placed` the number of slots that have a node. `status` is the open
     update, if any. A user's command may have opened it before those numbers were known.
     """
     service = slots.service
-    if status is not None and status.slots:
-        return None
     if status is None:
         status = UpdateStatus(UpdateState.UPDATING, message=IN_PROGRESS)
     if not status.state.is_rollback:

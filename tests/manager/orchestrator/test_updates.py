@@ -14,14 +14,13 @@ import pytest
 from hypothesis import HealthCheck, example, given, settings
 from hypothesis import strategies as st
 
-from swarmtui.manager.orchestrator.update_and_rollback import is_under_way
 from swarmtui.objects.matching import matches_spec
 from swarmtui.objects.operations import Create, Result, Transaction, Update
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.specs import ReplicatedMode, UpdateConfig
 from swarmtui.objects.states import FailureAction, TaskState, UpdateOrder, UpdateState
-from swarmtui.objects.updates import with_spec
+from swarmtui.objects.updates import is_under_way, with_spec
 from tests.manager.minicluster import MiniCluster, Program
 
 NODES = ("n1", "n2", "n3", "n4")
