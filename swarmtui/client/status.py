@@ -32,7 +32,7 @@ from swarmtui.objects.fault_kinds import FaultKind
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.util.exception_groups import open_unwrapping_nursery
-from swarmtui.wire.host_calls import LOOK_WAIT_S, HostReport, NodePower, Power
+from swarmtui.wire.host_calls import TASK_POLL_WAIT_S, HostReport, NodePower, Power
 from swarmtui.wire.node_calls import Consistency, GetStatus, ListRecords, NodeReport, Records
 
 if TYPE_CHECKING:  # the import is slow (TLS), and commands on a Docker swarm do not need it
@@ -126,7 +126,7 @@ async def _ask_all_nodes(connections: NodeConnections) -> _Responses:
             else:
                 timeout_s = NO_ANSWER_TIMEOUT_S
             if responses.host is None:
-                timeout_s += LOOK_WAIT_S
+                timeout_s += TASK_POLL_WAIT_S
             nursery.cancel_scope.deadline = max(begun + timeout_s, trio.current_time() + NEXT_ANSWER_S)
 
         async def ask_node(node: NodeEntry) -> None:

@@ -11,7 +11,7 @@ Callers bring the facts, which they get by polling, from event streams or from a
     troubles       what is wrong with a service
     ports          what is wrong with its ports
     port_verdict   whether a task answers, by what the kernel has said about its sockets (`port_history`)
-    port_notebook  which of its ports have closed, whether or not that is a problem
+    port_outages   which of its ports have closed, whether or not that is a problem
     port_memory    what both remember of a service's earlier tasks
     real_ports     where the tasks really listen, for display
     obstacles      which failing dependency keeps a service from starting

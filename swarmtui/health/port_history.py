@@ -1,4 +1,4 @@
-"""What the kernel has said about a task's TCP ports over time. `port_verdict` judges it.
+"""What the kernel has said about a task's TCP ports over time. `port_verdict` evaluates it.
 
 A task's *declared* ports are the targets of its `ports`, and a Procfile's `PORT`. Its *main* port is the first of them
 that it has ever opened. If a Procfile's line has opened none of them, its main ports are those that it chose itself.
@@ -64,7 +64,7 @@ class InheritedAlarm(Struct, frozen=True):
 
 
 class PortHistory(Struct):
-    """One port of a task, up to the last look."""
+    """One port of a task, up to the last poll."""
 
     number: int
     facts: PortFacts = PortFacts()
@@ -147,15 +147,15 @@ class PortHistory(Struct):
 
 
 class TaskHistory:
-    """The ports of one task, up to the look at `looked_at`."""
+    """The ports of one task, up to the poll at `polled_at`."""
 
     def __init__(self, task: Task, now: float) -> None:
         self.task = task
         self.declared = [PortHistory(number) for number in declared_ports(task)]
         self.ports = {port.number: port for port in self.declared}
         self.running_at = math.inf  # when it was first known to run; with a health check, once that had passed
-        self.looked_at = -math.inf
-        self.is_unknown = False  # whether the last look could not read its sockets
+        self.polled_at = -math.inf
+        self.is_unknown = False  # whether the last poll could not read its sockets
         self.may_listen_unseen = False
         self.has_other_listener = False
         # What `port_memory` knows of the earlier tasks with the same settings:
@@ -170,8 +170,8 @@ class TaskHistory:
 
     @property
     def is_new(self) -> bool:
-        """Whether it still had time to open a port at the last look."""
-        return self.has_time_at(self.looked_at)
+        """Whether it still had time to open a port at the last poll."""
+        return self.has_time_at(self.polled_at)
 
     def has_time_at(self, now: float) -> bool:
         return now < self.running_at + LISTEN_TIMEOUT_S
@@ -196,7 +196,7 @@ class TaskHistory:
 
     @property
     def main_ports(self) -> list[PortHistory]:
-        """The ports that it is judged by. It is enough that one of them is open."""
+        """The ports that decide its verdict. It is enough that one of them is open."""
         skips_loopback = self.task.spec.is_container and any(port.was_reachable for port in self.declared)
         for port in self.declared:
             has_opened = port.was_reachable if skips_loopback else port.has_opened
@@ -227,8 +227,8 @@ class TaskHistory:
         return must_listen(self.task) and port in self.main_ports
 
     def observe(self, facts: TaskFacts | None, now: float) -> None:
-        """Record a look. `facts` is None if the task's sockets could not be read."""
-        self.looked_at = now
+        """Record a poll. `facts` is None if the task's sockets could not be read."""
+        self.polled_at = now
         self.is_unknown = facts is None
         if facts is None:
             return

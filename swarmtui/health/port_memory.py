@@ -3,7 +3,7 @@
    what is remembered                                  until
    for the verdict: an alarm, and that a port opened   the task's settings change, other than its restarts or placement
    for waiting commands: that the program listened     the service is removed; kept for each command and its ports
-   for the notes: which ports have had a listener      see `port_notebook`
+   for the notes: which ports have had a listener      see `port_outages`
 
 Each `now` is in monotonic seconds, and each `wall` is the same moment in seconds since the epoch.
 """
@@ -14,8 +14,8 @@ import attrs
 from msgspec import Struct
 
 from swarmtui.health.port_history import InheritedAlarm, TaskFacts, TaskHistory
-from swarmtui.health.port_notebook import PortNotebook
-from swarmtui.health.port_verdict import NO_ALARM, judge_ports, summarize_ports
+from swarmtui.health.port_outages import PortOutages
+from swarmtui.health.port_verdict import NO_ALARM, evaluate_ports, summarize_ports
 from swarmtui.health.ports import LISTEN_TIMEOUT_S, can_use_nat, must_listen_somewhere
 from swarmtui.objects.image_label import without_image_label
 from swarmtui.objects.records import Task
@@ -45,30 +45,30 @@ def _listener_settings(task: Task) -> tuple[object, ...]:
     return spec, task.ports
 
 
-class TaskJudge:
-    """Turns each look at one task into its `verdict`, `summary` and `notes`."""
+class PortEvaluator:
+    """Turns each poll of one task into its `verdict`, `summary` and `notes`."""
 
     def __init__(self, task: Task, now: float, version: _Version, program: _Program) -> None:
         self.history = TaskHistory(task, now)
         self.history.inherited_alarm = version.alarm
-        self.notebook = PortNotebook(self.history)
+        self.outages = PortOutages(self.history)
         self.verdict = NO_ALARM
-        self.summary: TaskPorts | None = None  # None until the first look
+        self.summary: TaskPorts | None = None  # None until the first poll
         self.notes: tuple[PortNote, ...] = ()
         self._began_at = now
         self._version = version
         self._program = program
 
     def observe(self, facts: TaskFacts | None, now: float, wall: float, *, is_active: bool = True) -> bool:
-        """Record a look, and return whether a result has changed. A paused or dead task is not active."""
+        """Record a poll, and return whether a result has changed. A paused or dead task is not active."""
         history = self.history
         before = (self.verdict, self.summary, self.notes)
         history.observe(facts, now)
         if facts is not None:
-            self.notebook.update(wall)
+            self.outages.update(wall)
         self._remember_listeners()
-        self.verdict = judge_ports(history) if is_active else NO_ALARM
-        self.notes = tuple(self.notebook.notes()) if is_active else ()
+        self.verdict = evaluate_ports(history) if is_active else NO_ALARM
+        self.notes = tuple(self.outages.notes()) if is_active else ()
         self.summary = summarize_ports(history, has_listened=self._program.has_listened)
         if self.verdict.silent and not self.verdict.silent.holder:
             self._version.alarm = history.alarm_for_successor
@@ -89,7 +89,7 @@ class TaskJudge:
     def may_forward_by_nat(self) -> bool:
         """Whether the container has had time to start, and may lead its published ports to another of its own."""
         history = self.history
-        has_started = history.looked_at >= self._began_at + LISTEN_TIMEOUT_S
+        has_started = history.polled_at >= self._began_at + LISTEN_TIMEOUT_S
         return has_started and history.has_other_listener and can_use_nat(history.task)
 
 
@@ -99,22 +99,22 @@ class PortMemory:
     def __init__(self) -> None:
         self._version = _Version()
         self._programs: dict[tuple[object, ...], _Program] = {}
-        self._notebooks: dict[str, PortNotebook] = {}  # of each slot's newest task, by its name
+        self._outages: dict[str, PortOutages] = {}  # of each slot's newest task, by its name
 
-    def begin_task(self, task: Task, now: float, wall: float) -> TaskJudge:
+    def begin_task(self, task: Task, now: float, wall: float) -> PortEvaluator:
         settings = _listener_settings(task)
         if settings != self._version.settings:
             self._version = _Version(settings)
         program = self._programs.setdefault((task.spec.container_spec.args, task.ports), _Program())
-        judge = TaskJudge(task, now, self._version, program)
-        of_first_slot = next(iter(self._notebooks.values()), None)
-        if earlier := self._notebooks.get(task.name, of_first_slot):
-            judge.notebook.inherit(earlier, now, wall)
-        self._notebooks[task.name] = judge.notebook
-        return judge
+        evaluator = PortEvaluator(task, now, self._version, program)
+        of_first_slot = next(iter(self._outages.values()), None)
+        if earlier := self._outages.get(task.name, of_first_slot):
+            evaluator.outages.inherit(earlier, now, wall)
+        self._outages[task.name] = evaluator.outages
+        return evaluator
 
     def has_listened_on(self, port: int) -> bool:
-        return any(notebook.has_listened_on(port) for notebook in self._notebooks.values())
+        return any(outages.has_listened_on(port) for outages in self._outages.values())
 
     def note_stopped(self) -> None:
         """End the alarm about a port that a line chose itself, as no setting says that the line still needs one."""

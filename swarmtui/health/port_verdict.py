@@ -1,4 +1,4 @@
-"""Judges whether a task answers on its ports, as of the last look at them (`port_history`).
+"""Decides whether a task answers on its ports, as of the last poll of them (`port_history`).
 
    a server has opened no port after LISTEN_TIMEOUT_S                 not answering
    the main port has been closed for RELOAD_S                         not answering
@@ -10,8 +10,8 @@
 Only the last three rules apply to a container that is no server. Unknown facts raise no alarm, and a passing health
 check overrules nothing.
 
-Add no rule for a doubtful case: a dead server and a finished breakpoint leave the same facts. Such a case gets a note
-(`port_notebook`), and a row in tests/health/port_cases.txt.
+Add no rule for an ambiguous case: a dead server and a finished breakpoint leave the same facts. Such a case gets a note
+(`port_outages`), and a row in tests/health/port_cases.txt.
 """
 
 from __future__ import annotations
@@ -49,12 +49,12 @@ NO_ALARM = PortVerdict()
 _UNDECIDED = PortVerdict(is_undecided=True)
 
 
-def judge_ports(history: TaskHistory) -> PortVerdict:
+def evaluate_ports(history: TaskHistory) -> PortVerdict:
     if history.is_unknown or not is_running(history.task):
         return NO_ALARM
-    verdicts = list(_judge_turned_away(history))
+    verdicts = list(_check_turned_away(history))
     if not history.task.job_iteration:
-        verdicts += [_judge_holders(history), _judge_listeners(history), *_judge_waiting_callers(history)]
+        verdicts += [_check_holders(history), _check_listeners(history), *_check_waiting_callers(history)]
     return PortVerdict(
         silent=next((verdict.silent for verdict in verdicts if verdict.silent), None),
         is_undecided=any(verdict.is_undecided for verdict in verdicts),
@@ -85,7 +85,7 @@ def summarize_ports(history: TaskHistory, *, has_listened: bool) -> TaskPorts:
     )
 
 
-def _judge_holders(history: TaskHistory) -> PortVerdict:
+def _check_holders(history: TaskHistory) -> PortVerdict:
     task = history.task
     for port in history.declared:
         if not port.facts.holder or not needs_taken_port(task, port.number, listens_elsewhere=history.has_open_port):
@@ -95,7 +95,7 @@ def _judge_holders(history: TaskHistory) -> PortVerdict:
     return NO_ALARM
 
 
-def _judge_listeners(history: TaskHistory) -> PortVerdict:
+def _check_listeners(history: TaskHistory) -> PortVerdict:
     task = history.task
     main_ports = history.main_ports
     if any(port.is_open for port in main_ports) or (task.spec.is_container and not must_listen(task)):
@@ -119,16 +119,16 @@ def _is_server(history: TaskHistory) -> bool:
     return history.has_opened_before or (must_listen_somewhere(task) and not history.may_listen_unseen)
 
 
-def _judge_waiting_callers(history: TaskHistory) -> Iterator[PortVerdict]:
+def _check_waiting_callers(history: TaskHistory) -> Iterator[PortVerdict]:
     for port in history.main_ports:
-        longest_wait_s = history.looked_at - min(port.waiting_since.values(), default=math.inf)
+        longest_wait_s = history.polled_at - min(port.waiting_since.values(), default=math.inf)
         if longest_wait_s >= ACCEPT_TIMEOUT_S:
             yield PortVerdict(attrs.evolve(_describe(history, port), has_waiting_callers=True))
-        elif history.looked_at >= port.stalled_at + STALLED_S:
+        elif history.polled_at >= port.stalled_at + STALLED_S:
             yield _UNDECIDED
 
 
-def _judge_turned_away(history: TaskHistory) -> Iterator[PortVerdict]:
+def _check_turned_away(history: TaskHistory) -> Iterator[PortVerdict]:
     for port in history.declared:
         if port.is_listening or port.facts.holder or not _has_turned_away(history, port):
             continue
@@ -145,11 +145,11 @@ def _has_turned_away(history: TaskHistory, port: PortHistory) -> bool:
     """Whether the port has turned away a caller that still counts."""
     if port.was_reachable and not port.is_open and port in history.early_main_ports:
         return port.turned_away_at > -math.inf
-    return history.looked_at < port.turned_away_at + TURNED_AWAY_S
+    return history.polled_at < port.turned_away_at + TURNED_AWAY_S
 
 
 def _may_be_reloading(history: TaskHistory, closed_at: float) -> bool:
-    return closed_at <= history.looked_at < closed_at + RELOAD_S
+    return closed_at <= history.polled_at < closed_at + RELOAD_S
 
 
 def _describe_unopened(history: TaskHistory) -> SilentPort:

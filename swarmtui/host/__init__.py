@@ -21,7 +21,7 @@ The host takes no part in consensus or failure detection. It restarts a node on 
    task_timers             the time limits of killed and paused tasks
    supervisor, node_run    one node's process (`processes`: signals to its whole process tree)
    node_registry, roles    adding and removing nodes, and changing their roles
-   frozen_watch            which tasks another program has paused (`looks`: when to look at the tasks)
+   frozen_watch            which tasks another program has paused (`poller`: when to poll the tasks)
    pinned_images           the tags that keep the services' images on the engine
    events, journal, log    the host's events, in memory and on disk
    retries, leftovers      recovery from failed background work, and from a crash of the previous host

@@ -1,4 +1,4 @@
-"""Finds the tasks that another program has paused, for the host's report. It looks only when a report is asked for."""
+"""Finds the tasks that another program has paused, for the host's report. It polls only when a report is asked for."""
 
 from __future__ import annotations
 
@@ -11,12 +11,12 @@ import trio
 
 from swarmtui.agent.frozen_tasks import find_frozen_tasks, is_stopped
 from swarmtui.host.feed import ManagerView
-from swarmtui.host.looks import Looks
+from swarmtui.host.poller import Poller
 from swarmtui.objects.health import is_paused
 from swarmtui.objects.records import Task
 from swarmtui.objects.slots.lifecycle import is_running
 
-LOOK_GAP_S = 0.1  # a waiting command asks for reports more often than this
+POLL_GAP_S = 0.1  # a waiting command asks for reports more often than this
 
 
 class FrozenWatch:
@@ -28,16 +28,16 @@ class FrozenWatch:
         self._find_frozen = partial(find_frozen_tasks, directory, cluster_id, strict=False)
         self._view = view
         self._is_node_running = is_node_running
-        self._looks = Looks()
+        self._poller = Poller()
         self._frozen_ids: set[str] = set()
-        self.undecided_services: set[str] = set()  # those about which the current look may have news
+        self.undecided_services: set[str] = set()  # those about which the current poll may have news
 
     async def run(self) -> None:
-        await self._looks.run(self._look)
+        await self._poller.run(self._poll)
 
     async def refresh(self) -> None:
-        if self._frozen_ids or trio.current_time() >= self._looks.ended_at + LOOK_GAP_S:
-            await self._looks.request().wait()
+        if self._frozen_ids or trio.current_time() >= self._poller.ended_at + POLL_GAP_S:
+            await self._poller.request().wait()
 
     def frozen_task_ids(self) -> tuple[str, ...]:
         tasks = self._view().tasks
@@ -46,7 +46,7 @@ class FrozenWatch:
     def _should_run(self, task: Task) -> bool:
         return is_running(task) and not is_paused(task) and self._is_node_running(task.node_id)
 
-    async def _look(self, is_requested: bool) -> float:
+    async def _poll(self, is_requested: bool) -> float:
         tasks = list(filter(self._should_run, self._view().tasks.values()))
         containers = [task for task in tasks if task.spec.is_container]
         # Without a cgroup, a low CPU limit stops its process for seconds, which cannot be told from a pause.
@@ -55,7 +55,7 @@ class FrozenWatch:
         # A profiler stops a process briefly, so it takes some time to confirm a new stop.
         newly_stopped = [task for task in stopped if task.id not in self._frozen_ids]
         still_stopped = [task for task in stopped if task.id in self._frozen_ids]
-        undecided = newly_stopped if self._looks.is_recent else newly_stopped + containers
+        undecided = newly_stopped if self._poller.is_recent else newly_stopped + containers
         self.undecided_services = {task.service_name for task in undecided}
         try:
             frozen = await self._find_frozen(containers + newly_stopped)

@@ -70,7 +70,7 @@ from swarmtui.util.threads import run_in_thread
 from swarmtui.version import __version__
 from swarmtui.wire.admission import RefusedInput
 from swarmtui.wire.connection import Connection
-from swarmtui.wire.host_calls import LOOK_WAIT_S, HostReport
+from swarmtui.wire.host_calls import TASK_POLL_WAIT_S, HostReport
 from swarmtui.wire.listener import serve
 from swarmtui.wire.node_calls import SetLinkFaults
 from swarmtui.wire.responder import answer_calls
@@ -243,9 +243,9 @@ class Host:
         """Wait until every node has stopped."""
         await self._shutdown.done.wait()
 
-    async def look_at_tasks(self) -> None:
-        """Bring the facts for `report` up to date. A look that takes longer goes on, for the next report."""
-        with trio.move_on_after(LOOK_WAIT_S):
+    async def poll_tasks(self) -> None:
+        """Bring the facts for `report` up to date. A poll that takes longer goes on, for the next report."""
+        with trio.move_on_after(TASK_POLL_WAIT_S):
             await run_concurrently([self._listeners.refresh, self._frozen.refresh])
 
     def report(self) -> HostReport:

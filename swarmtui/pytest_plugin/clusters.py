@@ -95,7 +95,7 @@ class Clusters:
         cluster = self._stack.enter_context(connection)
         # A service may use an old port only while it starts. No test would then see that use, and all would pass
         # without the service's connection. So fail the start instead.
-        if problem := old_ports.judge(connection.port_uses.take(), cluster.directory):
+        if problem := old_ports.why_test_fails(connection.port_uses.take(), cluster.directory):
             self.remove()
             raise StartFailed(problem)
         # A fixed port can serve only one cluster at a time, so under pytest-xdist it must be released after each test.

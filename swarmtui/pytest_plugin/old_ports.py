@@ -27,7 +27,7 @@ class OldPorts:
         self._unguarded_ports.update(warning.served_ports)
         warn_without_failing(warning.as_warning())
 
-    def judge(self, port_uses: Sequence[OldPortUse], directory: Path) -> str:
+    def why_test_fails(self, port_uses: Sequence[OldPortUse], directory: Path) -> str:
         """Return why a test of the cluster in `directory` must fail, or ""."""
         problems = {}
         for use in port_uses:

@@ -15,7 +15,7 @@ from swarmtui.objects.manifest import NodeEntry
 from swarmtui.objects.traffic import OUTSIDE, End, TrafficRule
 from swarmtui.wire.node_calls import LinkFault, RecordsChanged
 
-LOOK_WAIT_S = 0.1  # how long the host's report waits for a new look at the tasks
+TASK_POLL_WAIT_S = 0.1  # how long the host's report waits for a new poll of the tasks
 CONNECTION_DRAIN_S = 2.0  # how long a node waits for the answer to DrainTask
 LEAVE_LIMIT_S = 8.0  # how long a container may then take to give up its service's DNS names
 
@@ -229,7 +229,7 @@ class HostReport:
     reloading_services: tuple[str, ...] = ()  # those of which it will soon be known whether they answer
     task_ports: tuple[TaskPorts, ...] | None = None  # None from a host that predates this field
     frozen_task_ids: tuple[str, ...] = ()  # those that another program has paused
-    has_outdated_ports: bool = False  # whether the look at the tasks' ports took too long for this report
+    has_outdated_ports: bool = False  # whether the poll of the tasks' ports took too long for this report
     port_notes: tuple[PortNote, ...] = ()  # of each task; `health.notes` selects those to show
 
 

@@ -66,14 +66,14 @@ class Timeline:
         if not task.spec.is_container:  # as when a file is read, the label follows the settings
             program = attrs.evolve(task.spec.container_spec, image=image_label(task.spec))
             task = attrs.evolve(task, spec=attrs.evolve(task.spec, container_spec=program))
-        self.judge = self._memory.begin_task(task, now, now)
+        self.evaluator = self._memory.begin_task(task, now, now)
         self.facts = TaskFacts()
 
     def apply(self, words, now):
-        task = self.judge.history.task
+        task = self.evaluator.history.task
         match words:
             case ["refuses", port]:
-                self.judge.history.ports[int(port)].turned_away_at = now
+                self.evaluator.history.ports[int(port)].turned_away_at = now
             case ["restart"]:
                 self._begin(attrs.evolve(task, spec=attrs.evolve(task.spec, force_update=now)), now)
             case ["change"]:
@@ -94,9 +94,9 @@ class Timeline:
 
     def check(self, words, now):
         expected, *ports = words
-        verdict = self.judge.verdict
+        verdict = self.evaluator.verdict
         assert bool(verdict.silent or verdict.turning_away) == (expected == "alarm"), f"at {now} s"
-        noted_ports = [str(note.port) for note in self.judge.notes]
+        noted_ports = [str(note.port) for note in self.evaluator.notes]
         if ports or expected == "quiet":
             assert noted_ports == ports, f"at {now} s"
         elif expected == "note":
@@ -116,15 +116,15 @@ def test_a_situation_has_its_verdict(task, steps):
     for now in range(max(checks) + 1):
         for words in changes[now]:
             timeline.apply(words, now)
-        timeline.judge.observe(timeline.facts, now, now)
+        timeline.evaluator.observe(timeline.facts, now, now)
         if now in checks:
             timeline.check(checks[now], now)
 
 
 def run_task(memory, task, began_at, listening=""):
-    judge = memory.begin_task(task, began_at, began_at)
-    judge.observe(parse_facts(listening.split()), began_at + 10, began_at + 10)
-    return judge
+    evaluator = memory.begin_task(task, began_at, began_at)
+    evaluator.observe(parse_facts(listening.split()), began_at + 10, began_at + 10)
+    return evaluator
 
 
 def test_a_port_that_has_left_the_services_ports_is_forgotten():
@@ -145,10 +145,10 @@ def test_commands_wait_for_a_program_that_listened_with_other_settings():
 def test_unknown_facts_and_paused_tasks_give_no_note(facts, is_active):
     memory = PortMemory()
     run_task(memory, make_task("api 80"), 0, "80")
-    judge = run_task(memory, make_task("api 80"), 20)
-    assert judge.notes
-    judge.observe(facts, 40, 40, is_active=is_active)
-    assert not judge.notes
+    evaluator = run_task(memory, make_task("api 80"), 20)
+    assert evaluator.notes
+    evaluator.observe(facts, 40, 40, is_active=is_active)
+    assert not evaluator.notes
 
 
 @pytest.mark.parametrize(
@@ -163,6 +163,6 @@ def test_unknown_facts_and_paused_tasks_give_no_note(facts, is_active):
     ],
 )
 def test_nat_needs_the_privilege_and_another_listener(options, age_s, has_other_listener, may_forward):
-    judge = PortMemory().begin_task(make_task("gateway 80", engine_options=options), 0, 0)
-    judge.observe(TaskFacts(has_other_listener=has_other_listener), age_s, age_s)
-    assert judge.may_forward_by_nat == may_forward
+    evaluator = PortMemory().begin_task(make_task("gateway 80", engine_options=options), 0, 0)
+    evaluator.observe(TaskFacts(has_other_listener=has_other_listener), age_s, age_s)
+    assert evaluator.may_forward_by_nat == may_forward

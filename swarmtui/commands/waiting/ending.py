@@ -128,9 +128,9 @@ class _Ending:
     def _report(self, problems: Sequence[Problem], notes: Sequence[HealthNote]) -> None:
         out = self._context.out
         optional_ports = self._port_wait.optional_ports(problems)
-        doubted_names = {problem.subject for problem in problems} | {port.service for port in optional_ports}
+        reported_names = {problem.subject for problem in problems} | {port.service for port in optional_ports}
         for name, progress in self._last_progress.items():
-            if name not in doubted_names:
+            if name not in reported_names:
                 out.show(progress)
         for text in (*self._port_wait.harmless_conflicts, *describe_ports(optional_ports, notes), *map(str, problems)):
             out.show(Note(text))

@@ -1,6 +1,6 @@
 """The last part of a wait: each new task gets some time to listen on its port.
 
-The host finds the facts, judges them and times each task. This module only reads its report. None of this fails a
+The host finds the facts, evaluates them and times each task. This module only reads its report. None of this fails a
 command, because a program need not use its port. But a task whose port is taken may crash.
 """
 
@@ -72,7 +72,7 @@ class PortWait:
     def _should_listen(self, task: Task, ports: TaskPorts | None, host: HostReport) -> bool:
         if host.task_ports is None:  # an older host
             return is_sent_connections(task) and (must_listen(task) or not self._only_servers)
-        if ports is None:  # the host's first look will tell
+        if ports is None:  # the host's first poll will tell
             return True
         return is_sent_connections(task) and not (self._only_servers and ports.is_optional)
 

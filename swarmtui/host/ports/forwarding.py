@@ -146,7 +146,7 @@ class PortForwarder:
         # An engine drops a caller in the same way as a program that has nothing to say, so ask the kernel which it was.
         self._listeners.note_unanswered([target])
         if connection.relay.was_hung_up_on:
-            await self._listeners.look_again([target])
+            await self._listeners.recheck([target])
 
     async def _forward_to_any(
         self, connection: ProxiedConnection, published: PortState, visit: Visit
@@ -186,7 +186,7 @@ class PortForwarder:
                 return None
             elif is_overdue:
                 self._listeners.note_unanswered(targets)
-                await self._listeners.look_again(targets)
+                await self._listeners.recheck(targets)
                 return None
             self._proxy.arrivals.mark_routed(connection.relay.client)
             retry_at = min(deadline, trio.current_time() + TARGET_RETRY_S) if targets else deadline

@@ -24,7 +24,7 @@ def make_task(port, **fields):
     return Task(id="t", service_id="s", service_name="web", slot=1, status=status, ports=(PortConfig(8080),), **fields)
 
 
-async def test_a_new_task_is_awaited_until_the_host_has_looked_at_it() -> None:
+async def test_a_new_task_is_awaited_until_the_host_has_polled_it() -> None:
     task = make_task(20001)
     closed_ports = await find_closed_ports(HOST, [task], now=1)
     text = "nothing is listening on $PORT (20001) of web.1: the program must listen there; see: swarmtui logs web"

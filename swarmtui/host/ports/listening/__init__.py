@@ -4,7 +4,7 @@ watch               the facts of all tasks, for forwarding and for the host's re
 process_sockets     reads the sockets of processes
 container_sockets   reads the sockets of a container
 port_facts          sums up the sockets of one port
-last_resort         test connections, for a task whose sockets cannot be read
+tcp_probe           test connections, for a task whose sockets cannot be read
 
 `health.port_memory` turns the facts into a verdict and notes.
 """

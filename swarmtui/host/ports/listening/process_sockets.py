@@ -45,7 +45,7 @@ class _Found(Struct):
 class ProcessSockets:
     def __init__(self) -> None:
         self._found: dict[str, _Found] = {}  # by task ID
-        self._now = 0.0  # the time of the current look
+        self._now = 0.0  # the time of the current poll
 
     def read(self, histories: Sequence[TaskHistory], now: float) -> list[TaskFacts | None]:
         """Return the facts of each task, or None where they cannot be read. Blocks."""

@@ -1,6 +1,6 @@
 """Follows the ports of all running tasks, for forwarding and for the host's report.
 
-All processes share one look, and each container has its own, so that a slow engine delays nothing else. A look through
+All processes share one poll, and each container has its own, so that a slow engine delays nothing else. A poll through
 the engine's exec is slow, so it is made only when something waits for the answer.
 """
 
@@ -16,12 +16,12 @@ import trio
 from msgspec import Struct, field
 
 from swarmtui.health.port_history import TaskFacts, TaskHistory
-from swarmtui.health.port_memory import PortMemory, TaskJudge
+from swarmtui.health.port_memory import PortEvaluator, PortMemory
 from swarmtui.health.port_verdict import NO_ALARM
 from swarmtui.health.ports import declared_ports, must_listen
 from swarmtui.host.feed import ManagerView
-from swarmtui.host.looks import RECENT_S, Looks
-from swarmtui.host.ports.listening import last_resort
+from swarmtui.host.poller import RECENT_S, Poller
+from swarmtui.host.ports.listening import tcp_probe
 from swarmtui.host.ports.listening.container_sockets import ContainerSockets
 from swarmtui.host.ports.listening.process_sockets import ProcessSockets
 from swarmtui.host.ports.targets import PortTarget, is_running_but_not_healthy, is_usable
@@ -34,8 +34,8 @@ from swarmtui.util.notifier import Notifier
 from swarmtui.util.threads import run_in_thread
 from swarmtui.wire.host_calls import PortNote, Power, SilentPort, TaskPorts
 
-LOOK_INTERVAL_S = 2.0
-PORTABLE_LOOK_INTERVAL_S = 10.0  # without `sock_diag`, each look scans all processes
+POLL_INTERVAL_S = 2.0
+PORTABLE_POLL_INTERVAL_S = 10.0  # without `sock_diag`, each poll scans all processes
 NEW_CONTAINER_INTERVAL_S = 0.1  # until it listens
 TASK_BATCH_S = 0.02  # changes of tasks within this time are handled together
 REPORTED_AGE_MAX_S = 5.0  # of a container's tables in a report, while its counters show no change
@@ -43,41 +43,42 @@ EXEC_NOTE_S = 30.0  # a note starts no exec, so nothing would show that its port
 
 
 class _Watched(Struct):
-    judge: TaskJudge
+    evaluator: PortEvaluator
     reported_at: float  # when its node last reported its state, on trio's clock
-    looks: Looks
+    poller: Poller
     container: ContainerSockets | None = None
-    scope: trio.CancelScope = field(default_factory=trio.CancelScope)  # of a container's looks
-    look_after_doubt: trio.Event | None = None  # the end of the first look to begin after a caller was dropped or held
-    test: trio.CancelScope | None = None  # of the last resort, once it has begun; cancelled when it is over
+    scope: trio.CancelScope = field(default_factory=trio.CancelScope)  # of a container's polls
+    recheck: trio.Event | None = None  # the end of the first poll to begin after a caller was dropped or held
+    probe: trio.CancelScope | None = None  # of its TCP probe, once it has begun; cancelled when it is over
 
     @property
     def history(self) -> TaskHistory:
-        return self.judge.history
+        return self.evaluator.history
 
     @property
-    def is_doubted(self) -> bool:
-        return self.look_after_doubt is not None and not self.look_after_doubt.is_set()
+    def is_suspected(self) -> bool:
+        return self.recheck is not None and not self.recheck.is_set()
 
     @property
     def notes(self) -> tuple[PortNote, ...]:
-        has_expired = self.needs_exec and trio.current_time() >= self.history.looked_at + EXEC_NOTE_S
-        return () if has_expired else self.judge.notes
+        has_expired = self.needs_exec and trio.current_time() >= self.history.polled_at + EXEC_NOTE_S
+        return () if has_expired else self.evaluator.notes
 
     @property
     def is_settled(self) -> bool:
         """Whether nothing is wrong, and it is not expected to open a port."""
-        is_awaited = is_running(self.history.task) and (self.judge.summary is None or self.judge.summary.is_awaited)
-        may_have_turned_away = any(port.turned_away_at > self.history.looked_at for port in self.history.declared)
-        return self.judge.verdict == NO_ALARM and not is_awaited and not may_have_turned_away
+        summary = self.evaluator.summary
+        is_awaited = is_running(self.history.task) and (summary is None or summary.is_awaited)
+        may_have_turned_away = any(port.turned_away_at > self.history.polled_at for port in self.history.declared)
+        return self.evaluator.verdict == NO_ALARM and not is_awaited and not may_have_turned_away
 
     @property
     def needs_exec(self) -> bool:
         return self.container is not None and self.container.needs_exec
 
-    def end_test(self) -> None:
-        if self.test:
-            self.test.cancel()
+    def end_probe(self) -> None:
+        if self.probe:
+            self.probe.cancel()
 
 
 class ListenerWatch:
@@ -103,7 +104,7 @@ class ListenerWatch:
         self._tasks_changed = Notifier()
         self._has_new_records = True
         self._processes = ProcessSockets()
-        self._process_looks = Looks()
+        self._process_poller = Poller()
         self._memories: dict[str, PortMemory] = {}  # by service ID
 
     # ------------------------------------------------------------------------------------------------------------ tasks
@@ -114,7 +115,7 @@ class ListenerWatch:
         self._has_new_records = True
         try:
             async with trio.open_nursery() as self._nursery:
-                self._nursery.start_soon(self._process_looks.run, self._look_at_processes)
+                self._nursery.start_soon(self._process_poller.run, self._poll_processes)
                 while True:
                     self._update_tasks()
                     await self._tasks_changed.wait()
@@ -136,8 +137,8 @@ class ListenerWatch:
         for task_id in self._watched.keys() - tasks.keys():
             ended = self._watched.pop(task_id)
             ended.scope.cancel()
-            ended.end_test()
-            ended.judge.notebook.close_all(trio.current_time(), time.time())
+            ended.end_probe()
+            ended.evaluator.outages.close_all(trio.current_time(), time.time())
         self._update_memories()
         for task in tasks.values():
             if watched := self._watched.get(task.id):
@@ -157,14 +158,14 @@ class ListenerWatch:
 
     def _begin_watching(self, task: Task, nursery: trio.Nursery) -> _Watched:
         memory = self._memories.setdefault(task.service_id, PortMemory())
-        judge = memory.begin_task(task, trio.current_time(), time.time())
+        evaluator = memory.begin_task(task, trio.current_time(), time.time())
         if task.spec.is_container:
             container = ContainerSockets(self._directory, task.status.container_id, declared_ports(task))
-            watched = _Watched(judge, _reported_at(task), Looks(), container)
+            watched = _Watched(evaluator, _reported_at(task), Poller(), container)
             nursery.start_soon(self._follow_container, watched, container)
         else:
-            watched = _Watched(judge, _reported_at(task), self._process_looks)
-            self._process_looks.request()
+            watched = _Watched(evaluator, _reported_at(task), self._process_poller)
+            self._process_poller.request()
         return watched
 
     def _is_active(self, watched: _Watched) -> bool:
@@ -174,79 +175,80 @@ class ListenerWatch:
             return False  # it died with its node, but its record says so only once there is a quorum
         return is_usable(self._power(task.node_id)) and not is_paused(task)
 
-    # ------------------------------------------------------------------------------------------------------------ looks
+    # ------------------------------------------------------------------------------------------------------------ polls
 
-    async def _look_at_processes(self, is_requested: bool) -> float:
+    async def _poll_processes(self, is_requested: bool) -> float:
         processes = [watched for watched in self._watched.values() if watched.container is None]
         if not processes:
             return math.inf
         histories = [watched.history for watched in processes]
         all_facts = await run_in_thread(self._processes.read, histories, trio.current_time())
         for watched, facts in zip(processes, all_facts, strict=True):
-            self._observe(watched, facts or self._use_last_resort(watched))
-        return LOOK_INTERVAL_S if sock_diag.is_available() else PORTABLE_LOOK_INTERVAL_S
+            self._observe(watched, facts or self._facts_from_probe(watched))
+        return POLL_INTERVAL_S if sock_diag.is_available() else PORTABLE_POLL_INTERVAL_S
 
     async def _follow_container(self, watched: _Watched, container: ContainerSockets) -> None:
         with watched.scope:
-            await watched.looks.run(partial(self._look_at_container, watched, container))
+            await watched.poller.run(partial(self._poll_container, watched, container))
 
-    async def _look_at_container(self, watched: _Watched, container: ContainerSockets, is_requested: bool) -> float:
+    async def _poll_container(self, watched: _Watched, container: ContainerSockets, is_requested: bool) -> float:
         age_max_s = REPORTED_AGE_MAX_S if is_requested else math.inf
-        if watched.is_doubted or not watched.is_settled or watched.judge.notebook.has_outage:
+        if watched.is_suspected or not watched.is_settled or watched.evaluator.outages.has_outage:
             age_max_s = RECENT_S
         facts = await container.read(may_exec=is_requested, age_max_s=age_max_s)
         if container.is_unreadable:
-            facts = self._use_last_resort(watched)
+            facts = self._facts_from_probe(watched)
         if is_requested or not container.needs_exec:
             self._observe(watched, facts)
         if container.needs_exec:
             return math.inf
-        is_awaited = is_running(watched.history.task) and watched.judge.summary and watched.judge.summary.is_awaited
-        return NEW_CONTAINER_INTERVAL_S if is_awaited else LOOK_INTERVAL_S
+        summary = watched.evaluator.summary
+        is_awaited = is_running(watched.history.task) and summary and summary.is_awaited
+        return NEW_CONTAINER_INTERVAL_S if is_awaited else POLL_INTERVAL_S
 
-    def _use_last_resort(self, watched: _Watched) -> TaskFacts | None:
+    def _facts_from_probe(self, watched: _Watched) -> TaskFacts | None:
         """Return that the task's ports are closed until it has accepted a test connection, and from then on None."""
         history = watched.history
         is_expected = history.has_time_at(trio.current_time()) or must_listen(history.task)
         has_opened = any(port.has_opened for port in history.main_ports)
         if not is_expected or has_opened or _has_passed_check(history.task):
-            watched.end_test()
+            watched.end_probe()
             return None
-        if watched.test is None and self._nursery is not None and history.task.id in self._watched:
-            watched.test = trio.CancelScope()
-            self._nursery.start_soon(_test, history.task, watched.test, watched.looks)
-        return TaskFacts() if watched.test and not watched.test.cancel_called else None
+        if watched.probe is None and self._nursery is not None and history.task.id in self._watched:
+            watched.probe = trio.CancelScope()
+            self._nursery.start_soon(_probe, history.task, watched.probe, watched.poller)
+        return TaskFacts() if watched.probe and not watched.probe.cancel_called else None
 
     def _observe(self, watched: _Watched, facts: TaskFacts | None) -> None:
-        if watched.history.task.id not in self._watched:  # it has ended during the look
+        if watched.history.task.id not in self._watched:  # it has ended during the poll
             return
-        if watched.judge.observe(facts, trio.current_time(), time.time(), is_active=self._is_active(watched)):
+        if watched.evaluator.observe(facts, trio.current_time(), time.time(), is_active=self._is_active(watched)):
             self._on_verdict()
 
     # ------------------------------------------------------------------------------------------------------- the report
 
     async def refresh(self) -> None:
-        """Look at all tasks again."""
+        """Poll all tasks again."""
         self._update_tasks()
-        worth_a_look = [watched for watched in self._active() if not (watched.needs_exec and watched.is_settled)]
-        await _wait_for_all([watched.looks.request_for_report() for watched in worth_a_look])
+        worth_polling = [watched for watched in self._active() if not (watched.needs_exec and watched.is_settled)]
+        await _wait_for_all([watched.poller.request_for_report() for watched in worth_polling])
 
     @property
     def is_outdated(self) -> bool:
-        """Whether `refresh` has asked for a look that the report still lacks."""
-        return any(watched.looks.is_outdated for watched in self._active())
+        """Whether `refresh` has asked for a poll that the report still lacks."""
+        return any(watched.poller.is_outdated for watched in self._active())
 
     def _active(self) -> Iterable[_Watched]:
         return filter(self._is_active, self._watched.values())
 
     def task_ports(self) -> tuple[TaskPorts, ...]:
-        return tuple(watched.judge.summary for watched in self._watched.values() if watched.judge.summary)
+        return tuple(watched.evaluator.summary for watched in self._watched.values() if watched.evaluator.summary)
 
     def silent_ports(self, frozen_ids: Container[str] = ()) -> tuple[SilentPort, ...]:
         """Return the first port of each service that does not answer, unless the task is known to be frozen."""
         by_service: dict[str, SilentPort] = {}
         for watched in self._active():
-            silent = watched.judge.verdict.silent
+            silent = watched.evaluator.verdict.silent
             if silent and watched.history.task.id not in frozen_ids:
                 by_service.setdefault(silent.service, silent)
         return tuple(by_service.values())
@@ -258,13 +260,13 @@ class ListenerWatch:
     def undecided_services(self) -> set[str]:
         """Name the services of which it will soon be known whether they answer."""
         undecided = (
-            watched for watched in self._active() if watched.judge.verdict.is_undecided or _is_outdated(watched)
+            watched for watched in self._active() if watched.evaluator.verdict.is_undecided or _is_outdated(watched)
         )
         return {watched.history.task.service_name for watched in undecided}
 
     def why_turning_away(self, target: PortTarget) -> SilentPort | None:
         watched = self._watched.get(target.task.id)
-        ports = watched.judge.verdict.turning_away if watched and self._is_active(watched) else ()
+        ports = watched.evaluator.verdict.turning_away if watched and self._is_active(watched) else ()
         return next((silent for silent in ports if silent.port == target.program_port), None)
 
     # ------------------------------------------------------------------------------------------------------- forwarding
@@ -275,17 +277,17 @@ class ListenerWatch:
         return watched if watched and target.program_port in watched.history.ports else None
 
     async def select_ready(self, targets: list[PortTarget]) -> list[PortTarget]:
-        """Return the targets that may be dialled now. If there is none, look again first."""
+        """Return the targets that may be dialled now. If there is none, poll again first."""
         unready = [target for target in targets if not self._is_ready(target)]
         if not unready:
             return targets
-        has_looked = len(unready) == len(targets)
-        if has_looked:
-            await self.look_again(unready)
+        has_polled = len(unready) == len(targets)
+        if has_polled:
+            await self.recheck(unready)
         for watched in map(self._find, unready):
-            if watched and not watched.looks.is_recent:
-                watched.looks.request()
-        ready = [target for target in targets if self._is_ready(target, has_looked=has_looked)]
+            if watched and not watched.poller.is_recent:
+                watched.poller.request()
+        ready = [target for target in targets if self._is_ready(target, has_polled=has_polled)]
         return ready or list(filter(self._may_forward_by_nat, targets))
 
     def _may_forward_by_nat(self, target: PortTarget) -> bool:
@@ -293,9 +295,9 @@ class ListenerWatch:
         memory = self._memories.get(target.task.service_id)
         if watched is None or memory is None or memory.has_listened_on(target.program_port):
             return False
-        return watched.judge.may_forward_by_nat
+        return watched.evaluator.may_forward_by_nat
 
-    def _is_ready(self, target: PortTarget, *, has_looked: bool = False) -> bool:
+    def _is_ready(self, target: PortTarget, *, has_polled: bool = False) -> bool:
         """A closed port of a process refuses a connection, which does no harm. An engine accepts and then drops it."""
         task = target.task
         if not task.spec.is_container:
@@ -307,13 +309,13 @@ class ListenerWatch:
             return True
         port = watched.history.ports[target.program_port]
         if port.was_reachable:
-            return port.may_accept and (has_looked or not watched.is_doubted)
+            return port.may_accept and (has_polled or not watched.is_suspected)
         return port.may_accept or _has_passed_check(task)
 
     def is_known_closed(self, target: PortTarget) -> bool:
-        """Whether the target is a container that had no listener on its port at the last look."""
+        """Whether the target is a container that had no listener on its port at the last poll."""
         watched = self._find(target) if target.task.spec.is_container else None
-        if watched is None or watched.judge.summary is None or watched.history.is_unknown:
+        if watched is None or watched.evaluator.summary is None or watched.history.is_unknown:
             return False
         return not watched.history.ports[target.program_port].is_listening
 
@@ -327,7 +329,7 @@ class ListenerWatch:
             port = watched.history.ports[target.program_port]
             port.replies_without_listener = not port.was_reachable
             port.note_served()
-            watched.looks.request()
+            watched.poller.request()
 
     def note_served(self, target: PortTarget) -> None:
         """Record that a connection has ended on which the port had replied."""
@@ -335,41 +337,41 @@ class ListenerWatch:
             watched.history.ports[target.program_port].note_served()
 
     def note_unanswered(self, targets: Iterable[PortTarget]) -> None:
-        """Record that a caller got nothing from these targets. The next look tells whether it was turned away."""
+        """Record that a caller got nothing from these targets. The next poll tells whether it was turned away."""
         for target in targets:
             if watched := self._find(target):
                 watched.history.ports[target.program_port].turned_away_at = trio.current_time()
 
-    async def look_again(self, targets: Iterable[PortTarget]) -> None:
-        """Look at these targets, and send no caller to a container among them meanwhile."""
-        looks = []
+    async def recheck(self, targets: Iterable[PortTarget]) -> None:
+        """Poll these targets again, and send no caller to a container among them meanwhile."""
+        polls = []
         for watched in filter(None, map(self._find, targets)):
-            watched.look_after_doubt = watched.looks.request()
-            looks.append(watched.look_after_doubt)
-        await _wait_for_all(looks)
+            watched.recheck = watched.poller.request()
+            polls.append(watched.recheck)
+        await _wait_for_all(polls)
 
 
-async def _wait_for_all(looks: list[trio.Event]) -> None:
-    for look in dict.fromkeys(looks):
-        await look.wait()
+async def _wait_for_all(polls: list[trio.Event]) -> None:
+    for poll in dict.fromkeys(polls):
+        await poll.wait()
 
 
-async def _test(task: Task, scope: trio.CancelScope, looks: Looks) -> None:
+async def _probe(task: Task, scope: trio.CancelScope, poller: Poller) -> None:
     with scope:
-        await last_resort.wait_until_accepted(task)
+        await tcp_probe.wait_until_accepted(task)
     scope.cancel()
-    looks.request()
+    poller.request()
 
 
 def _is_outdated(watched: _Watched) -> bool:
-    """Whether the verdict depends on a look that has not ended yet."""
-    if watched.looks.is_outdated:
+    """Whether the verdict depends on a poll that has not ended yet."""
+    if watched.poller.is_outdated:
         return True
     if watched.is_settled:
         return False
-    if watched.judge.summary is None and watched.history.inherited_alarm:
+    if watched.evaluator.summary is None and watched.history.inherited_alarm:
         return True
-    return watched.needs_exec and not watched.looks.is_recent
+    return watched.needs_exec and not watched.poller.is_recent
 
 
 def _reported_at(task: Task) -> float:

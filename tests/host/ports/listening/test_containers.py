@@ -7,9 +7,9 @@ import pytest
 import trio
 
 from swarmtui.engine.leftovers import ENGINE_NAME
-from swarmtui.health import port_history, port_memory, port_notebook, port_verdict
+from swarmtui.health import port_history, port_memory, port_outages, port_verdict
 from swarmtui.host.ports import forwarding
-from swarmtui.host.ports.listening import container_sockets, last_resort, watch
+from swarmtui.host.ports.listening import container_sockets, tcp_probe, watch
 from swarmtui.objects.records import Task, TaskStatus
 from swarmtui.objects.specs import PortConfig
 from swarmtui.objects.states import TaskState
@@ -90,14 +90,14 @@ async def report_until(web, condition):
 async def test_a_caller_waits_for_the_listener_and_is_its_only_connection(
     engine, tmp_path, each_source, monkeypatch, state
 ):
-    async def listen_after_a_look():
+    async def listen_after_a_poll():
         await report_until(web, web.listeners.task_ports)
         container.listen()
 
     monkeypatch.setattr(forwarding, "TARGET_TIMEOUT_S", 3600)
     async with service_on(engine, tmp_path) as web:
         container = Container(engine, web, 1, state=state)
-        web.nursery.start_soon(listen_after_a_look)
+        web.nursery.start_soon(listen_after_a_poll)
         assert await web.get(b"") == b"1\n"
         assert container.count_calls() == 1
 
@@ -188,7 +188,7 @@ async def test_a_listener_that_accepts_only_ipv6_is_reported(engine, tmp_path, m
 
 async def test_a_note_expires_if_only_an_exec_could_confirm_it(engine, tmp_path, monkeypatch, no_time_to_listen):
     hide_processes(monkeypatch)
-    monkeypatch.setattr(port_notebook, "RELOAD_S", 0)
+    monkeypatch.setattr(port_outages, "RELOAD_S", 0)
     async with service_on(engine, tmp_path) as web:
         Container(engine, web, 1).run("httpd -p 127.0.0.1:80")
         await report_until(web, web.listeners.notes)
@@ -216,7 +216,7 @@ async def test_an_unreadable_container_gets_one_test_connection(engine, tmp_path
 @pytest.fixture
 def no_time_to_listen(monkeypatch):
     monkeypatch.setattr(port_history, "LISTEN_TIMEOUT_S", 0)
-    monkeypatch.setattr(last_resort, "LISTEN_TIMEOUT_S", 0)
+    monkeypatch.setattr(tcp_probe, "LISTEN_TIMEOUT_S", 0)
 
 
 async def test_an_unreadable_server_is_reported_until_it_listens(engine, tmp_path, unreadable, no_time_to_listen):

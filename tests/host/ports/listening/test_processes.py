@@ -49,54 +49,54 @@ def task_with(*sockets, published=0, procfile_port=0):
         reader = ProcessSockets()
         times = itertools.count(step=SEARCH_INTERVAL_S)
 
-        def look():
+        def poll():
             now = next(times)
             (facts,) = reader.read([history], now)
             history.observe(facts, now)
             return {number: port.facts for number, port in history.ports.items() if port.facts != PortFacts()}
 
-        yield look
+        yield poll
 
 
 def test_a_procfile_line_has_its_own_port_and_no_other_programs(each_source, listener):
     _, port = listener.getsockname()
-    with socket.create_server(("127.0.0.1", 0)), task_with(listener, procfile_port=free_port()) as look:
-        assert look() == {port: PortFacts("127.0.0.1", is_reachable=True)}
+    with socket.create_server(("127.0.0.1", 0)), task_with(listener, procfile_port=free_port()) as poll:
+        assert poll() == {port: PortFacts("127.0.0.1", is_reachable=True)}
 
 
 def test_a_debuggers_session_is_seen_without_its_listener(each_source, listener):
     _, port = listener.getsockname()
     with socket.create_connection(("127.0.0.1", port)), listener.accept()[0] as session:
         listener.close()
-        with task_with(session, published=port) as look:
-            assert look() == {port: PortFacts(connections=1)}
+        with task_with(session, published=port) as poll:
+            assert poll() == {port: PortFacts(connections=1)}
 
 
 @needs_sock_diag
 def test_a_caller_waits_until_it_is_accepted_even_if_it_has_given_up(listener):
     _, port = listener.getsockname()
-    with task_with(listener, published=port) as look:
+    with task_with(listener, published=port) as poll:
         with socket.create_connection(("127.0.0.1", port)) as caller:
             address = caller.getsockname()
-            wait_for(lambda: look()[port].waiting_callers == {address}, "the caller")
-        assert look()[port].waiting_callers == {address}
+            wait_for(lambda: poll()[port].waiting_callers == {address}, "the caller")
+        assert poll()[port].waiting_callers == {address}
         listener.accept()[0].close()
-        assert not look()[port].waiting_callers
+        assert not poll()[port].waiting_callers
 
 
 def test_another_programs_listener_is_not_the_tasks(each_source, listener):
     _, port = listener.getsockname()
-    with task_with(published=port) as look:
-        assert look()[port].holder
-        assert not look()[port].is_reachable
+    with task_with(published=port) as poll:
+        assert poll()[port].holder
+        assert not poll()[port].is_reachable
         listener.close()
-        assert look() == {}
+        assert poll() == {}
 
 
 def test_a_line_that_serves_its_assigned_port_is_seen_to_open_another(each_source, listener):
     _, port = listener.getsockname()
-    with socket.socket() as second, task_with(listener, second, procfile_port=port) as look:
-        assert look().keys() == {port}
+    with socket.socket() as second, task_with(listener, second, procfile_port=port) as poll:
+        assert poll().keys() == {port}
         second.bind(("127.0.0.1", 0))
         second.listen()
-        assert look().keys() == {port, second.getsockname()[1]}
+        assert poll().keys() == {port, second.getsockname()[1]}

@@ -1,4 +1,4 @@
-"""A container that has dropped a caller gets no other until it has been looked at again."""
+"""A container that has dropped a caller gets no other until it has been polled again."""
 
 import trio
 from trio.testing import wait_all_tasks_blocked
@@ -27,11 +27,11 @@ def make_task(slot):
     )
 
 
-async def test_a_look_that_began_before_a_doubt_does_not_end_it(tmp_path, monkeypatch, nursery, autojump_clock):
-    answers, slow_looks = trio.open_memory_channel(0)
+async def test_a_poll_that_began_before_a_suspicion_does_not_end_it(tmp_path, monkeypatch, nursery, autojump_clock):
+    answers, slow_polls = trio.open_memory_channel(0)
 
     class Sockets:
-        """The looks at c1 end when the test answers them."""
+        """The polls of c1 end when the test answers them."""
 
         needs_exec = False
         is_unreadable = False
@@ -40,18 +40,18 @@ async def test_a_look_that_began_before_a_doubt_does_not_end_it(tmp_path, monkey
             self._is_slow = container_id == "c1"
 
         async def read(self, *, may_exec, age_max_s):
-            return await slow_looks.receive() if self._is_slow else LISTENING
+            return await slow_polls.receive() if self._is_slow else LISTENING
 
     monkeypatch.setattr(watch, "ContainerSockets", Sockets)
     tasks = [make_task(1), make_task(2)]
     view = ManagerView(tasks={task.id: task for task in tasks})
     listeners = watch.ListenerWatch(tmp_path, lambda: view, lambda node_id: Power.RUNNING)
     nursery.start_soon(listeners.run, lambda: None)
-    doubted, other = targets = [PortTarget(task, 80) for task in tasks]
+    suspected, other = targets = [PortTarget(task, 80) for task in tasks]
     await answers.send(LISTENING)
-    await trio.sleep(watch.LOOK_INTERVAL_S + 1)  # the next look is under way
+    await trio.sleep(watch.POLL_INTERVAL_S + 1)  # the next poll is under way
 
-    nursery.start_soon(listeners.look_again, [doubted])
+    nursery.start_soon(listeners.recheck, [suspected])
     await wait_all_tasks_blocked()
     await answers.send(LISTENING)
     await wait_all_tasks_blocked()

@@ -1,4 +1,4 @@
-"""Repeats a look at the tasks, and lets any number of askers share the next one."""
+"""Polls the tasks repeatedly, and lets any number of callers share the next poll."""
 
 from __future__ import annotations
 
@@ -10,13 +10,13 @@ import trio
 RECENT_S = 1.0  # facts of this age need not be read again at any cost
 
 
-class Looks:
+class Poller:
     def __init__(self) -> None:
         self._requested = trio.Event()
         self._next_done = trio.Event()
-        self.ended_at = -math.inf  # of the last look
+        self.ended_at = -math.inf  # of the last poll
         self._reported_at = -math.inf
-        self._needed: trio.Event | None = None  # the end of the look that the current series of reports began with
+        self._needed: trio.Event | None = None  # the end of the poll that the current series of reports began with
 
     @property
     def is_recent(self) -> bool:
@@ -28,7 +28,7 @@ class Looks:
         return self._needed is not None and not self._needed.is_set()
 
     def request_for_report(self) -> trio.Event:
-        """Like `request`. A series of reports is outdated only until its first look ends, so that polling ends too."""
+        """Like `request`. A series of reports is outdated only until its first poll ends, so that a wait ends too."""
         done = self.request()
         if trio.current_time() >= self._reported_at + RECENT_S:
             self._needed = done
@@ -36,12 +36,12 @@ class Looks:
         return done
 
     def request(self) -> trio.Event:
-        """Ask for a look that begins after this call. Return an event that is set when it has ended."""
+        """Ask for a poll that begins after this call. Return an event that is set when it has ended."""
         self._requested.set()
         return self._next_done
 
-    async def run(self, look: Callable[[bool], Awaitable[float]]) -> None:
-        """Look until cancelled. `look` is told whether it was requested, and returns the seconds until the next one."""
+    async def run(self, poll: Callable[[bool], Awaitable[float]]) -> None:
+        """Poll until cancelled. `poll` is told whether it was requested, and returns the seconds until the next one."""
         try:
             while True:
                 is_requested = self._requested.is_set()
@@ -49,7 +49,7 @@ class Looks:
                 self._requested = trio.Event()
                 self._next_done = trio.Event()
                 try:
-                    pause_s = await look(is_requested)
+                    pause_s = await poll(is_requested)
                     self.ended_at = trio.current_time()
                 finally:
                     done.set()

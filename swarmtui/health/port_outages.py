@@ -24,7 +24,7 @@ class _Outage(Struct, frozen=True):
     unreachable_address: str = ""  # "" if there is no listener
 
 
-class PortNotebook:
+class PortOutages:
     """The ports that have had a listener, in the task of `history` or an earlier one.
 
     Each `now` is in monotonic seconds, and each `wall` is the same moment in seconds since the epoch.
@@ -34,43 +34,43 @@ class PortNotebook:
         self._history = history
         self._declared = {port.number for port in history.declared}
         self._numbers_in_line = set(re.findall("[0-9]+", " ".join(history.task.spec.container_spec.args)))
-        self._outages: dict[int, _Outage | None] = {}  # by port; None while it listens
+        self._by_port: dict[int, _Outage | None] = {}  # None while it listens
 
-    def inherit(self, earlier: PortNotebook, now: float, wall: float) -> None:
+    def inherit(self, earlier: PortOutages, now: float, wall: float) -> None:
         """Take over the ports that are still declared, and those that the line chose in the same slot."""
         is_same_slot = earlier._history.task.name == self._history.task.name
-        for number, outage in earlier._outages.items():
+        for number, outage in earlier._by_port.items():
             if number in self._declared or (is_same_slot and number not in earlier._declared):
-                self._outages[number] = outage
+                self._by_port[number] = outage
         self.close_all(now, wall)
 
     def close_all(self, now: float, wall: float) -> None:
-        for number in self._outages:
+        for number in self._by_port:
             self._record_outage(number, _Outage(now, wall))
 
     def has_listened_on(self, number: int) -> bool:
-        return number in self._outages
+        return number in self._by_port
 
     @property
     def has_outage(self) -> bool:
-        return any(self._outages.values())
+        return any(self._by_port.values())
 
     def update(self, wall: float) -> None:
-        """Record the history's last look."""
+        """Record the history's last poll."""
         history = self._history
         for port in history.declared:
             if port.facts.address or port.facts.connections:
-                self._outages.setdefault(port.number, None)
+                self._by_port.setdefault(port.number, None)
         for port in self._new_own_ports():
-            if history.looked_at >= port.listening_since + OWN_PORT_STAYS_S:
+            if history.polled_at >= port.listening_since + OWN_PORT_STAYS_S:
                 for number in self._replaced_by(port):
-                    del self._outages[number]
-                self._outages[port.number] = None
-        for port in map(self._port, self._outages):
+                    del self._by_port[number]
+                self._by_port[port.number] = None
+        for port in map(self._port, self._by_port):
             if port.is_listening:
-                self._outages[port.number] = None
+                self._by_port[port.number] = None
             else:
-                self._record_outage(port.number, _Outage(history.looked_at, wall, port.facts.address))
+                self._record_outage(port.number, _Outage(history.polled_at, wall, port.facts.address))
 
     def notes(self) -> Iterator[PortNote]:
         history = self._history
@@ -78,8 +78,8 @@ class PortNotebook:
         if history.is_new or history.is_unknown or task.job_iteration or not is_running(task):
             return
         replaced = {number for port in self._new_own_ports() for number in self._replaced_by(port)}
-        for number, outage in self._outages.items():
-            if outage and number not in replaced and history.looked_at >= outage.since + RELOAD_S:
+        for number, outage in self._by_port.items():
+            if outage and number not in replaced and history.polled_at >= outage.since + RELOAD_S:
                 connections = self._port(number).facts.connections
                 yield PortNote(task.service_name, number, outage.since_epoch, outage.unreachable_address, connections)
 
@@ -87,13 +87,13 @@ class PortNotebook:
         return self._history.ports.get(number) or PortHistory(number)
 
     def _record_outage(self, number: int, outage: _Outage) -> None:
-        current = self._outages[number]
+        current = self._by_port[number]
         if current is None or current.unreachable_address != outage.unreachable_address:
-            self._outages[number] = outage
+            self._by_port[number] = outage
 
     def _new_own_ports(self) -> list[PortHistory]:
         listening = (port for port in self._history.own_ports if port.is_listening)
-        return [port for port in listening if self._is_chosen(port.number) and port.number not in self._outages]
+        return [port for port in listening if self._is_chosen(port.number) and port.number not in self._by_port]
 
     def _is_chosen(self, number: int) -> bool:
         return number < EPHEMERAL_PORT_MIN or str(number) in self._numbers_in_line
@@ -101,6 +101,6 @@ class PortNotebook:
     def _replaced_by(self, new_port: PortHistory) -> list[int]:
         """Return the line's own ports that were closed when it opened the new one, to which it has probably moved."""
         closed = (
-            number for number, outage in self._outages.items() if outage and outage.since <= new_port.listening_since
+            number for number, outage in self._by_port.items() if outage and outage.since <= new_port.listening_since
         )
         return [number for number in closed if number not in self._declared]

@@ -4,7 +4,7 @@ import pytest
 import trio
 
 from swarmtui.health.ports import LISTEN_TIMEOUT_S
-from swarmtui.host.ports.listening import last_resort
+from swarmtui.host.ports.listening import tcp_probe
 from swarmtui.objects.records import Task, TaskStatus
 from swarmtui.objects.specs import PortConfig
 from swarmtui.objects.states import TaskState
@@ -27,7 +27,7 @@ async def times_of_connections(monkeypatch, service, accepts_at):
         return times[-1] >= accepts_at
 
     monkeypatch.setattr(loopback, "is_any_accepting", is_any_accepting)
-    await last_resort.wait_until_accepted(container_of(service))
+    await tcp_probe.wait_until_accepted(container_of(service))
     return times
 
 
