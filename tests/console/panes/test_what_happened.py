@@ -161,7 +161,8 @@ async def test_a_replay_shows_the_timer_run_out_and_agrees_with_the_cards(world:
     assert waiting.node(wait.exchanges[0].nodes[0]).timer[0] < 0.05
     winner = won.node(election.win.node)
     assert winner.condition is NodeCondition.LEADER
-    assert winner.votes == set(re.findall(r"n\d", win.text))
+    counted, late = (set(re.findall(r"n\d", part)) for part in win.text.split(";"))
+    assert (winner.votes, winner.late_votes) == (counted, late)
     assert won.quorum.health is QuorumHealth.MAY_FAIL
     linked = {node.name for node in won.nodes if build_card(node, won).link_label}
     assert linked == winner.votes - {winner.name}
