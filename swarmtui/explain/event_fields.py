@@ -24,6 +24,7 @@ from swarmtui.objects.events.data import (
     recorded_brief,
 )
 from swarmtui.objects.slots.restart_rule import ReplacementCause
+from swarmtui.objects.states import UpdateState
 
 
 def event_subtype(event: Event) -> str:
@@ -42,6 +43,23 @@ def new_availability(event: Event) -> str:
         return ""
     change = RecordChange.from_event(event)
     return change.availability if change and change.availability else older_wording.new_availability(event.text)
+
+
+def new_update_state(event: Event) -> UpdateState | None:
+    """Return the state that the leader gave a service's update, or None for any other event."""
+    change = RecordChange.from_event(event) if event.kind == EventKind.SERVICE else None
+    if change is None:
+        return None
+    word = change.update or older_wording.new_update_state(event.text)
+    return next((state for state in UpdateState if state == word), None)
+
+
+def is_spec_change(event: Event) -> bool:
+    """Whether the event reports that a service or a node's availability has changed. An update's progress is none."""
+    change = RecordChange.from_event(event) if event.kind == EventKind.SERVICE else None
+    if change is None:
+        return bool(new_availability(event))
+    return change.is_all_of(event) and new_update_state(event) is None
 
 
 def is_replacement(event: Event, *causes: ReplacementCause) -> bool:

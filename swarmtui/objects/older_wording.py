@@ -23,6 +23,7 @@ _UPDATE_FAILED = re.compile(r" due to failure or early termination of task (\w{2
 _ENDS_WITH_TASK_ID = re.compile(r"of task \w{25}$")
 _CONSTRAINTS = re.compile("the placement constraints|scheduling constraints")  # our words, and Docker's
 _UPDATE_OUTCOME = re.compile("^(update paused|update rolled back|rollback paused):? *")
+_SERVICE_EVENT = re.compile(r"service \S+ (\w+)")
 _EVENT_SUBTYPES = {
     (EventKind.HOST, "shutting down"): EventName.SHUTDOWN,
     (EventKind.RAFT, "members"): EventName.MEMBERS,
@@ -68,6 +69,12 @@ def why_unhealthy(error: str) -> str:
 
 def with_constraints(why_no_node: str, constraints: str) -> str:
     return _CONSTRAINTS.sub(lambda _: constraints, why_no_node)
+
+
+def new_update_state(text: str) -> str:
+    """Return the word after the service's name in its event, which is a state if the event is about its update."""
+    match = _SERVICE_EVENT.match(text)
+    return match[1] if match else ""
 
 
 def update_failure(message: str) -> str:

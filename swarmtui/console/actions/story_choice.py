@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+from contextlib import contextmanager
+
 from swarmtui.console.actions.context import KeyContext
 from swarmtui.console.stories.catalogue import NoStory, banner_story, election_story, entry_story, own_story
 from swarmtui.console.stories.election_steps import undecided_term
@@ -9,6 +12,18 @@ from swarmtui.console.stories.reports import Reports
 from swarmtui.console.stories.story import Story
 
 
+@contextmanager
+def _reporting_bugs() -> Iterator[None]:
+    """Turn a bug into a message, because reports can be incomplete in any way and the console must go on."""
+    try:
+        yield
+    except NoStory:
+        raise
+    except Exception as error:
+        raise NoStory(f"internal error: {type(error).__name__}: {error}; this cannot be replayed") from error
+
+
+@_reporting_bugs()
 def last_election(context: KeyContext) -> Story:
     """Return the last election up to the moment shown. Raises NoStory."""
     reports = _reports(context)
@@ -17,6 +32,7 @@ def last_election(context: KeyContext) -> Story:
     return election_story(reports)
 
 
+@_reporting_bugs()
 def selection_or_last_change(context: KeyContext, page_entry: int = 0) -> Story:
     """Return the story of the selection, of this console's last change, or of the newest banner. Raises NoStory.
 
@@ -24,7 +40,7 @@ def selection_or_last_change(context: KeyContext, page_entry: int = 0) -> Story:
     """
     screen = context.screen
     reports = _reports(context)
-    own = context.view().own_change
+    own = context.state.own_changes.latest(reports.snapshot.now)
     if screen.current_pane is screen.log_grid and screen.log_grid.chosen_row is not None:
         index, term = screen.log_grid.row_key(screen.log_grid.chosen_row)
         return entry_story(index, reports, term)

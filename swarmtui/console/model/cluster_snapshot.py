@@ -11,6 +11,7 @@ import attrs
 from swarmtui.console.model.capabilities import Capabilities
 from swarmtui.console.model.connection_history import ByService
 from swarmtui.console.model.node_condition import NodeCondition
+from swarmtui.console.model.node_knowledge import VoterReports
 from swarmtui.console.model.observations import SwarmSeen, TaskUsage
 from swarmtui.console.model.role_history import ConditionChanges
 from swarmtui.console.model.services import ServiceRow, TaskRow
@@ -64,6 +65,7 @@ class NodeRow:
     record: Node | None
     stopped_timer_s: float | None = None  # what remains of a stopped timer, in seconds at full speed
     late_votes: frozenset[str] = frozenset()  # for a leader, the votes without which it won; they are not in `votes`
+    voters_as_leader: VoterReports = ()
 
 
 @attrs.frozen

@@ -1,6 +1,8 @@
-"""Draws the top of a story: the nodes' cards, and below each its copy of the log entry."""
+"""Draws the top of a story: the nodes' cards, and below each what its log has at the entry's index."""
 
 from __future__ import annotations
+
+from collections.abc import Sequence
 
 import attrs
 
@@ -13,11 +15,23 @@ from swarmtui.console.drawing.task_boxes import Rank, TaskBox, boxes_on_card, li
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot, NodeRow
 from swarmtui.console.panes.node_cards import availability_spans, build_card
 from swarmtui.console.panes.node_tasks import ENDED, LOST, RUNNING, STARTING, NodeTasks
-from swarmtui.console.stories.story import EntryCopies, Phase, StoryFrame, TaskStage
+from swarmtui.console.stories.story import Copy, EntryCopies, FollowedTask, Phase, StoryFrame, TaskStage
 
 FRAMED_ENTRY_ROWS = 3
+UPDATE_TASK_ROWS = 2  # the old and the new task may be on one node
+TITLE_STROKES = 3  # before, between and after the two titles of a frame
 BRACKETS = {EntryState.COMMITTED: "[{}]", EntryState.UNCOMMITTED: "({})", EntryState.CONFLICTING: "!{}!"}
-ABSENT_TEXTS = {EntryState.MISSING: "· no copy", EntryState.UNKNOWN: "? unknown"}
+STATE_WORDS = {
+    EntryState.COMMITTED: "committed",
+    EntryState.UNCOMMITTED: "in its log",
+    EntryState.CONFLICTING: "conflicts",
+}
+ABSENT_TEXTS = {  # the longest form that fits is used
+    EntryState.MISSING: ("· no entry", "no entry"),
+    EntryState.UNKNOWN: ("? unknown",),
+    EntryState.UNANSWERED: ("… no answer yet", "no answer yet", "no reply yet", "awaited"),
+}
+OPTIONAL_PREFIXES = ("put ", "no-op: ")  # of an entry's text
 TASK_LOOKS = {TaskStage.ASSIGNED: STARTING, TaskStage.RUNNING: RUNNING, TaskStage.ENDED: ENDED}
 
 
@@ -25,13 +39,15 @@ def story_card(node: NodeRow, snapshot: ClusterSnapshot, frame: StoryFrame, widt
     """Return the node's card from the history, with the step's note and the task that the story follows."""
     if node.name in frame.scene.conditions:
         node = attrs.evolve(node, condition=frame.scene.conditions[node.name])
-    boxes = _task_boxes(node, snapshot, frame, shows_others=task_rows > 1) if task_rows else ()
+    shows_other_tasks = task_rows > UPDATE_TASK_ROWS
+    boxes = _task_boxes(node, snapshot, frame, shows_others=shows_other_tasks) if task_rows else ()
     body = tuple(map(line_of, boxes_on_card(boxes, text_width(width), task_rows)))
     note = frame.scene.notes.get(node.name)
     if not frame.has_history:
         if node.name == frame.story.leader:
             return Card(one_line(node.name), CardStyle.LEADER, "◆ LEADER", note=note, body=body)
-        role = "manager" if node.is_manager else "worker"
+        is_manager = node.name in frame.story.members if frame.story.members else node.is_manager
+        role = "manager" if is_manager else "worker"
         return Card(one_line(node.name), CardStyle.FOLLOWER, role, note=note, body=body)
     card = build_card(node, snapshot, body)
     if note is None and card.standing is CardStyle.LEADER:
@@ -53,17 +69,17 @@ def _task_boxes(
     if task is None:
         return ()
     boxes = []
-    if frame.scene.task is not None and frame.scene.task[0] == node.name:
-        stage = frame.scene.task[1]
-        ink = service_ink(next((row.ink for row in snapshot.tasks if row.service == task.service), 0))
-        ink = f"{ink}-fill" if stage is TaskStage.RUNNING else ink
-        glyph = TASK_LOOKS[stage].glyph
-        name = one_line(task.name)
-        boxes.append(TaskBox(task.new_id, name, task.service, glyph, glyph, ink, Rank.SELECTED, state="new"))
+    ink = service_ink(next((row.ink for row in snapshot.tasks if row.service == task.service), 0))
+    for age, task_id, place in (("old", task.old_id, frame.scene.old_task), ("new", task.new_id, frame.scene.task)):
+        if place is not None and place[0] == node.name:
+            stage = TaskStage.ENDED if frame.has_history and node.condition.is_dead else place[1]
+            boxes.append(_followed_box(task, task_id, age, stage, ink))
     if not frame.has_history:
         return tuple(boxes)
     others = []
     for box in NodeTasks(attrs.evolve(snapshot, moves=())).boxes(node):
+        if box.id == task.old_id and frame.scene.old_task is not None:
+            continue
         if box.id == task.old_id and (frame.step.phase is Phase.STOP or node.condition.is_dead):
             look = LOST if node.condition.is_dead else ENDED
             boxes.append(box._replace(glyph=look.glyph, state=look.word, ink=look.ink, rank=Rank.MOVED))
@@ -76,8 +92,20 @@ def _task_boxes(
     return tuple(boxes or (box for box in others if box.service == task.service))
 
 
+def _followed_box(task: FollowedTask, task_id: str, age: str, stage: TaskStage, ink: str) -> TaskBox:
+    """Return the box of the `old` or the `new` task. In an update both have the same name, so it says which it is."""
+    look = TASK_LOOKS[stage]
+    if stage is TaskStage.RUNNING:
+        ink = f"{ink}-fill"
+    elif stage is TaskStage.ENDED:
+        ink = look.ink
+    name = one_line(f"{age} {task.name}" if task.is_update else task.name)
+    state = look.word if task.is_update else age
+    return TaskBox(task_id, name, task.service, look.glyph, look.glyph, ink, Rank.SELECTED, state=state)
+
+
 def entry_rows(entry: EntryCopies | None, lifelines: Lifelines, card_width: int, height: int) -> list[Line]:
-    """Draw each manager's copy of the entry on its lifeline: in one row, or as a box in FRAMED_ENTRY_ROWS."""
+    """Draw each manager's entry on its lifeline: in one row, or as a box in FRAMED_ENTRY_ROWS."""
     pens = [Pen(lifelines.width) for _ in range(height)]
     cells = lifelines.cells()
     for name, x in lifelines.columns.items():
@@ -86,36 +114,50 @@ def entry_rows(entry: EntryCopies | None, lifelines: Lifelines, card_width: int,
                 pen.move_to(x).write(*cells[x])
             continue
         draw = _framed_entry if height == FRAMED_ENTRY_ROWS else _brief_entry
-        for pen, line in zip(pens, draw(entry, entry.states[name], card_width), strict=False):
+        for pen, line in zip(pens, draw(entry.index, entry.copy_on(name), card_width), strict=False):
             pen.move_to(x - card_width // 2).write_spans(line)
     return [pen.line() for pen in pens]
 
 
-def _entry_ink(entry: EntryCopies, state: EntryState) -> str:
-    return "bad" if state is EntryState.CONFLICTING else term_ink(entry.term, fill=state is EntryState.COMMITTED)
+def _entry_ink(copy: Copy) -> str:
+    if copy.state is EntryState.CONFLICTING:
+        return "bad"
+    return term_ink(copy.term, fill=copy.state is EntryState.COMMITTED)
 
 
-def _entry_name(entry: EntryCopies, room: int) -> str:
-    name = f"entry {entry.index}"
-    return name if len(name) <= room else last_digits(entry.index, room)
+def _entry_name(index: int, room: int) -> str:
+    name = f"entry {index}"
+    return name if len(name) <= room else last_digits(index, room)
 
 
-def _brief_entry(entry: EntryCopies, state: EntryState, width: int) -> list[Line]:
-    if state in ABSENT_TEXTS:
-        return [((ABSENT_TEXTS[state].center(width), "quiet"),)]
-    text = BRACKETS[state].format(_entry_name(entry, width - len("[]")))
-    return [Pen(width).skip((width - len(text) + 1) // 2).write(text, _entry_ink(entry, state)).line()]
+def _first_that_fits(texts: Sequence[str], room: int) -> str:
+    return next((text for text in texts if len(text) <= room), texts[-1])
 
 
-def _framed_entry(entry: EntryCopies, state: EntryState, width: int) -> list[Line]:
+def _entry_text(copy: Copy, room: int) -> str:
+    text = one_line(copy.text)
+    brief = next((text.removeprefix(prefix) for prefix in OPTIONAL_PREFIXES if text.startswith(prefix)), text)
+    return fit_to_width(_first_that_fits((text, brief), room).center(room), room)
+
+
+def _brief_entry(index: int, copy: Copy, width: int) -> list[Line]:
+    if copy.state in ABSENT_TEXTS:
+        return [((_first_that_fits(ABSENT_TEXTS[copy.state], width - 1).center(width), "quiet"),)]
+    text = BRACKETS[copy.state].format(_entry_name(index, width - len("[]")))
+    return [Pen(width).skip((width - len(text) + 1) // 2).write(text, _entry_ink(copy)).line()]
+
+
+def _framed_entry(index: int, copy: Copy, width: int) -> list[Line]:
     room = width - FRAME_CELLS
-    if state in ABSENT_TEXTS:
-        row = ((ABSENT_TEXTS[state].center(room), "quiet"),)
+    if copy.state in ABSENT_TEXTS:
+        row = ((_first_that_fits(ABSENT_TEXTS[copy.state], room).center(room), "quiet"),)
         return framed([row], width, FRAMED_ENTRY_ROWS, strokes=DASHED, ink="faint")
-    row = ((fit_to_width(one_line(entry.text).center(room), room), _entry_ink(entry, state)),)
-    ink = "bad" if state is EntryState.CONFLICTING else term_ink(entry.term)
-    title = [(f" {_entry_name(entry, room - len('─  '))} ", ink)]
-    word = " in its log " if state is EntryState.UNCOMMITTED else f" {state.name.lower()} "
+    row = ((_entry_text(copy, room), _entry_ink(copy)),)
+    ink = "bad" if copy.state is EntryState.CONFLICTING else term_ink(copy.term)
+    name = f" {_entry_name(index, room - len('─  '))} "
+    term = _first_that_fits((f" term {copy.term} ", f" t{copy.term} ", ""), room - len(name) - TITLE_STROKES)
+    detail = [(term, term_ink(copy.term))] if term else []
+    word = f" {STATE_WORDS[copy.state]} "
     footer = [(word, ink)] if len(word) <= room else []
-    strokes = HEAVY if state is EntryState.COMMITTED else ROUND
-    return framed([row], width, FRAMED_ENTRY_ROWS, title, footer=footer, strokes=strokes, ink=ink)
+    strokes = HEAVY if copy.state is EntryState.COMMITTED else ROUND
+    return framed([row], width, FRAMED_ENTRY_ROWS, [(name, ink)], detail, footer=footer, strokes=strokes, ink=ink)

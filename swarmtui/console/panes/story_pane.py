@@ -19,14 +19,16 @@ from swarmtui.console.model.cluster_snapshot import ClusterSnapshot, NodeRow
 from swarmtui.console.model.exchange import Exchange
 from swarmtui.console.panes.card_layout import CARDS_MAX
 from swarmtui.console.panes.line_widget import LineWidget
-from swarmtui.console.panes.story_cards import FRAMED_ENTRY_ROWS, entry_rows, story_card
+from swarmtui.console.panes.story_cards import FRAMED_ENTRY_ROWS, UPDATE_TASK_ROWS, entry_rows, story_card
 from swarmtui.console.stories.story import Step, Story, StoryFrame
 from swarmtui.console.view import View
+from swarmtui.util.natural_order import natural_sort_key
 
 LANE_ROWS_MIN = 4
 CAPTION_ROWS_MAX = 3  # without its frame
 ROOMY_HEIGHT = 26  # above the caption; from here on, the cards have all tasks and the entry has a frame
 ROOMY_TASK_ROWS = 4
+FRAMED_ENTRY_HEIGHT = 13  # from here on, the entry has a frame if the cards have no tasks
 TRANSCRIPT_WIDTH = 50  # of the column with the earlier steps' sentences
 ROOMY_LANE_WIDTH = 15  # what each lane keeps beside that column
 NUMBER_WIDTH = len(" 12  ")
@@ -49,26 +51,37 @@ class StoryPane(LineWidget):
 
 
 def story_rows(frame: StoryFrame, snapshot: ClusterSnapshot, width: int, height: int) -> list[Line]:
-    caption = _caption(frame, width, explains_brackets=height < ROOMY_HEIGHT)
-    height -= len(caption)
-    participants = frame.story.participants
-    nodes = [node for node in snapshot.nodes if node.is_manager or node.name in participants]
+    height -= _caption_height(frame.story, width)
+    _, entry_height = _task_and_entry_rows(frame.story, height)
+    caption = _caption(frame, width, explains_brackets=entry_height < FRAMED_ENTRY_ROWS)
+    nodes = _nodes(frame, snapshot)
     sides = [[node for node in nodes if node.name in side] for side in snapshot.sides] if frame.has_history else [nodes]
     sides = [side for side in sides if side]
     card_width, _ = place_cards([len(side) for side in sides], width)
-    has_cards = 0 < len(snapshot.managers) <= CARDS_MAX and card_width >= CARD_WIDTH_MIN
+    has_cards = 0 < len(frame.story.members or snapshot.managers) <= CARDS_MAX and card_width >= CARD_WIDTH_MIN
     if has_cards and height >= CARD_ROWS + sum(_task_and_entry_rows(frame.story, height)) + LANE_ROWS_MIN:
         return [*_cards_and_lanes(frame, snapshot, sides, width, height), *caption]
     return [*_narrow_diagram(frame, [node.name for node in nodes], width, height), *caption]
 
 
+def _nodes(frame: StoryFrame, snapshot: ClusterSnapshot) -> list[NodeRow]:
+    """Return the managers of the story's time and the workers that take part. A change of role moves no card."""
+    story = frame.story
+    managers = story.members or {node.name for node in snapshot.managers}
+    shown = story.participants | managers
+    nodes = (node for node in snapshot.nodes if node.name in shown)
+    return sorted(nodes, key=lambda node: (node.name not in managers, natural_sort_key(node.name)))
+
+
 def _task_and_entry_rows(story: Story, height: int) -> tuple[int, int]:
     is_roomy = height >= ROOMY_HEIGHT
     task_rows = 0
-    if story.task:
-        task_rows = ROOMY_TASK_ROWS if is_roomy else 1
-    entry_height = FRAMED_ENTRY_ROWS if is_roomy and story.leader else 1
-    return task_rows, entry_height
+    if story.task and is_roomy:
+        task_rows = ROOMY_TASK_ROWS
+    elif story.task:
+        task_rows = UPDATE_TASK_ROWS if story.task.is_update else 1
+    has_room_for_frame = is_roomy or (not story.task and height >= FRAMED_ENTRY_HEIGHT)
+    return task_rows, FRAMED_ENTRY_ROWS if has_room_for_frame and story.leader else 1
 
 
 def _cards_and_lanes(
@@ -169,9 +182,13 @@ def _transcript_lines(frame: StoryFrame, position: int) -> list[Line]:
     return lines
 
 
+def _caption_height(story: Story, width: int) -> int:
+    return max(len(_caption_text(step, width)) for step in story.steps) + FRAME_CELLS
+
+
 def _caption(frame: StoryFrame, width: int, *, explains_brackets: bool) -> list[Line]:
     steps = frame.story.steps
-    height = max(len(_caption_text(step, width)) for step in steps) + FRAME_CELLS
+    height = _caption_height(frame.story, width)
     title = [(f" step {frame.position + 1} of {len(steps)} ", "title-focus")]
     first = next((step for step in steps if step.is_timed), frame.step)
     detail = []

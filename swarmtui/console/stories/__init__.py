@@ -7,10 +7,14 @@ story              the steps, and what the cards show after each
 reports            what a story is made from
 catalogue          the story of an entry, a fault or an election
 entry_facts        who wrote, stored and committed a log entry
-write_steps        those facts as steps
+write_steps        those facts as steps, up to the entry's commit or its replacement
+members            the managers at an index of the log
+member_steps       a promotion or a demotion
+fault_steps        the faults of one command as a step
 election_messages  every reported message of an election
 election_steps     an election's summary
 task_steps         one task, from its creation until it runs
+update_steps       a rolling update
 lesson_messages    the exchanges for a lesson's page
 own_changes        what the commands of this console did
 

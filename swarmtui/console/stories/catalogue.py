@@ -10,17 +10,21 @@ import attrs
 from swarmtui.console.drawing.log_boxes import EntryState
 from swarmtui.console.model.cluster_snapshot import Banner
 from swarmtui.console.model.exchange import Arrow, event_at, messages
-from swarmtui.console.stories.election_steps import ElectionSummary, fault_step, same_command, summarise_election
+from swarmtui.console.stories.election_steps import ElectionSummary, summarise_election
 from swarmtui.console.stories.entry_facts import EntryFacts, entry_facts
-from swarmtui.console.stories.own_changes import OwnChange
+from swarmtui.console.stories.fault_steps import ends_fault, fault_step, same_command
+from swarmtui.console.stories.member_steps import describe_change, member_steps, voters_before
+from swarmtui.console.stories.members import member_changes
+from swarmtui.console.stories.own_changes import EntryKey, OwnChange
 from swarmtui.console.stories.reports import Reports
 from swarmtui.console.stories.story import EntryCopies, FollowedTask, Phase, Scene, Step, Story
 from swarmtui.console.stories.task_steps import SHUTDOWN, NewTask, follow_one, new_tasks, stop_step
+from swarmtui.console.stories.update_steps import follow_update
 from swarmtui.console.stories.write_steps import APPEND_ENTRIES, STORED, write_steps
 from swarmtui.explain.entries import truncations_in
-from swarmtui.explain.event_fields import is_replacement, new_availability
+from swarmtui.explain.event_fields import is_replacement, is_spec_change, new_availability
 from swarmtui.explain.explanation import join_names
-from swarmtui.explain.faults import is_fault_or_repair
+from swarmtui.explain.faults import REPORT_DELAY_S, is_fault_or_repair
 from swarmtui.explain.tasks import why_not_replaced
 from swarmtui.objects.events import Event, EventKind
 from swarmtui.objects.events.data import (
@@ -47,20 +51,33 @@ class NoStory(Exception):
     """The reports are not enough for a story. The message says what is missing."""
 
 
-def _story(title: str, steps: Iterable[Step], task: FollowedTask | None = None, leader: str = "") -> Story:
+def _story(
+    title: str, steps: Iterable[Step], task: FollowedTask | None = None, leader: str = "", members: Iterable[str] = ()
+) -> Story:
     """Make a story in which time never runs backwards, although a node can report an effect before its cause."""
     ordered: list[Step] = []
     for step in steps:
         is_early = bool(ordered) and step.moment < ordered[-1].moment
         ordered.append(attrs.evolve(step, moment=ordered[-1].moment, is_timed=False) if is_early else step)
-    return Story(title, tuple(ordered), task, leader)
+    return Story(title, tuple(ordered), task, leader, frozenset(members))
 
 
 def own_story(own: OwnChange, reports: Reports) -> Story:
-    """Return the story of a change or a fault that was made in this console. Raises NoStory."""
+    """Return the story of what a command of this console did. Raises NoStory."""
+    event = own.fault or own.win
+    if event is not None and event not in reports.events:
+        raise NoStory(f"“{own.text}” is older than the events that the console keeps")
     if own.fault is not None:
-        return fault_story(own.fault, reports)
-    return entry_story(own.index, reports, own.term, own.text)
+        return fault_story(own.fault, reports, own.earlier_write)
+    if own.win is not None:
+        return election_story(reports, own.win.term)
+    if own.last_member_change:
+        return _members_story(own.index, own.last_member_change, reports)
+    if own.index:
+        return entry_story(own.index, reports, own.term, own.text)
+    if own.is_running:
+        raise NoStory(f"“{own.text}” is still running, and no node has reported a change for it yet")
+    raise NoStory(f"“{own.text}” made no change that a replay can follow; select a log entry to replay that")
 
 
 def banner_story(banner: Banner, reports: Reports) -> Story:
@@ -79,27 +96,41 @@ def banner_story(banner: Banner, reports: Reports) -> Story:
 # ---- a write, a scale or a drain ----
 
 
-def is_spec_change(event: Event) -> bool:
-    """Whether the event reports that a service or a node's availability has changed."""
-    change = RecordChange.from_event(event) if event.kind == EventKind.SERVICE else None
-    return bool(new_availability(event)) or (change is not None and change.is_all_of(event))
-
-
 def entry_story(index: int, reports: Reports, term: int = 0, own_write: str = "") -> Story:
     """Return the story of an entry and of the tasks that it led to. Raises NoStory.
 
     `own_write` names the user's write, in case the entry holds several.
     """
     entry = entry_facts(index, reports, term)
+    is_overwritten = entry is not None and (entry.is_superseded or bool(entry.discards))
+    if not is_overwritten and any(members.index == index for members in member_changes(reports)):
+        return _members_story(index, index, reports)
     change = next((event for event in reports.events if event.index == index and is_spec_change(event)), None)
     if entry is not None and (change is None or not entry.is_committed):
         if own_write and entry.write_count > 1:
             entry = attrs.evolve(entry, text=f"{own_write} (and {entry.write_count - 1} more)")
-        return _story(f"A write: {entry.text}", write_steps(entry, reports), leader=entry.leader)
+        return _story(f"A write: {entry.text}", write_steps(entry, reports), None, entry.leader, entry.member_names)
     if change is None:
         where = "is part of a snapshot now" if index < reports.log.first_index else "has not been reported"
         raise NoStory(f"entry {index} {where}, so its messages are not known")
     return _change_story(change, entry, reports)
+
+
+def _members_story(first_index: int, last_index: int, reports: Reports) -> Story:
+    """Return the story of the changes of the members between two indexes. Raises NoStory."""
+    known = [change for change in member_changes(reports) if change.index >= first_index]
+    changes = [change for change in known if change.index <= last_index]
+    if not changes:
+        raise NoStory(f"entry {last_index}, which changed the members, is no longer known")
+    for change in known[len(changes) :]:  # a learner's promotion takes another entry
+        if set(changes[-1].learners).isdisjoint(change.voters):
+            break
+        changes.append(change)
+    last = changes[-1]
+    before = voters_before(changes[0], reports)
+    title = f"A change of the members: {describe_change(before, last)}"
+    members = (*before, *last.voters, *last.learners)
+    return _story(title, member_steps(changes, reports), None, reports.leader_of(last.term), members)
 
 
 def _change_story(change: Event, entry: EntryFacts | None, reports: Reports) -> Story:
@@ -121,7 +152,7 @@ def _change_story(change: Event, entry: EntryFacts | None, reports: Reports) -> 
         steps = _with_drained_note(steps, reports.snapshot.facts.node_name(change.object))
     else:
         task, sequel = _after_service_change(change, reports)
-    return _story(f"A change: {name}", [*steps, *sequel], task, change.node)
+    return _story(f"A change: {name}", [*steps, *sequel], task, change.node, entry.member_names if entry else ())
 
 
 def _change_name(change: Event, reports: Reports) -> str:
@@ -160,6 +191,8 @@ def _after_drain(change: Event, reports: Reports) -> Sequel:
 
 
 def _after_service_change(change: Event, reports: Reports) -> Sequel:
+    if (update := follow_update(change, reports)) is not None:
+        return update
     facts = reports.snapshot.facts
     service = facts.services.get(change.object)
     if service is None:
@@ -217,16 +250,24 @@ def _waiting_for_replacement(node_ids: Collection[str], reports: Reports) -> lis
 # ---- a fault or a takeover ----
 
 
-def election_story(reports: Reports) -> Story:
-    """Return the story of the last election that had a winner. Raises NoStory."""
-    election = summarise_election(reports.events)
+def election_story(reports: Reports, term: int = 0) -> Story:
+    """Return the story of the election for `term`, by default of the last one that had a winner. Raises NoStory."""
+    term = term or max((led_term for _, led_term, _ in reports.snapshot.leaders), default=0)
+    election = summarise_election(reports.events, term)
+    if election is None and term:
+        raise NoStory(f"the events that the console keeps do not include the election for term {term}")
     if election is None:
         raise NoStory("the events up to this time include no election with a winner")
     return _takeover(election, reports)
 
 
-def fault_story(fault: Event, reports: Reports) -> Story:
-    """Return the takeover that a fault or a repair led to, or else what it did to the tasks or the logs."""
+def fault_story(fault: Event, reports: Reports, own_write: EntryKey | None = None) -> Story:
+    """Return the repair of a log or the takeover that a fault or its end led to, or else what it did to the tasks.
+
+    `own_write` is the user's last write, which is followed if it is among several overwritten entries.
+    """
+    if repair := _repair_story(fault, reports, own_write):
+        return repair
     wins = (event for event in reports.events if new_role(event) == RaftRole.LEADER)
     for win in wins:
         election = summarise_election(reports.events, win.term) if win.time > fault.time - CAUSE_DISTANCE_S else None
@@ -237,7 +278,7 @@ def fault_story(fault: Event, reports: Reports) -> Story:
     faults = same_command(fault, reports.events)
     first = fault_step(faults, faults[-1].time)
     task, sequel = _after_faults(faults, reports)
-    sequel = sequel or _repairs_after(faults[-1], reports) or [_without_consequence(reports)]
+    sequel = sequel or [_without_consequence(reports)]
     return _story(f"A fault: {first.text}", [first, *sequel], task)
 
 
@@ -317,19 +358,25 @@ def _detection(task: NewTask, since: float, reports: Reports) -> list[Step]:
     return [Step(Phase.DETECT, text, change.time, (lost,), why)]
 
 
-def _repairs_after(fault: Event, reports: Reports) -> list[Step]:
-    """Return a step for each log that was repaired before the next fault."""
-    later = [event for event in reports.events if event.time > fault.time]
-    end = next((event.time for event in later if is_fault_or_repair(event)), math.inf)
-    steps = []
-    for event, truncation in truncations_in(event for event in later if event.time < end):
-        if leader := reports.leader_of(event.term):
-            sent = messages(APPEND_ENTRIES, [Arrow(leader, event.node)], "key")
-            discarded = event_at(event.node, "discarded", "bad", glyph="✗")
-            text = f"{event.node} heard from the leader {leader}, and discarded its entries after {truncation.after}"
-            why = "They were never committed, and conflicted with the leader's log."
-            steps.append(Step(Phase.REPAIR, text, event.time, (sent, discarded), why))
-    return steps
+def _repair_story(fault: Event, reports: Reports, own_write: EntryKey | None) -> Story | None:
+    """Return how an entry was overwritten between the end of a fault and the next command, if one was."""
+    if not ends_fault(fault):
+        return None
+    ends = same_command(fault, reports.events)
+    later = [event for event in reports.events if event.time > ends[0].time - REPORT_DELAY_S and event not in ends]
+    until = next((event.time for event in later if event.time > fault.time and is_fault_or_repair(event)), math.inf)
+    truncations = truncations_in(event for event in later if event.time < until)
+    discarded = [(index, term) for _, truncation in truncations for index, term, _ in truncation.entries]
+    if not discarded:
+        return None
+    index, term = own_write if own_write is not None and own_write in discarded else discarded[0]
+    entry = entry_facts(index, reports, term)
+    if entry is None:
+        return None
+    steps = write_steps(entry, reports)
+    repairs = (position for position, step in enumerate(steps) if step.phase in (Phase.HEAL, Phase.REPAIR))
+    first = max(0, next(repairs, 0) - 1)  # begin with the logs as the fault left them
+    return _story(f"A repair: {entry.text} is overwritten", steps[first:], None, entry.leader, entry.member_names)
 
 
 def _without_consequence(reports: Reports) -> Step:

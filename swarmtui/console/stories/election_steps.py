@@ -12,7 +12,6 @@ from itertools import groupby
 import attrs
 
 from swarmtui.console.model.exchange import Delivery, Exchange, event_at, merged, messages
-from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.stories.election_messages import (
     PRE_VOTE,
     REQUEST_VOTE,
@@ -21,6 +20,7 @@ from swarmtui.console.stories.election_messages import (
     elections_in,
     notices_closed_port,
 )
+from swarmtui.console.stories.fault_steps import fault_step, same_command
 from swarmtui.console.stories.story import Phase, Scene, Step
 from swarmtui.console.stories.write_steps import share
 from swarmtui.explain.campaigns import pre_vote_asker, without_earlier_attempts
@@ -41,15 +41,12 @@ from swarmtui.explain.faults import REPORT_DELAY_S, fault_between, is_fault_or_r
 from swarmtui.objects.events import Event, EventKind
 from swarmtui.objects.events.data import (
     EventName,
-    FaultAction,
-    HostFault,
     RaftRole,
     ReasonCode,
     event_name,
     new_role,
     reason_code,
 )
-from swarmtui.objects.fault_kinds import traits_of
 
 STEPS_MAX = 8  # split votes can repeat any number of times
 LATER_FAULTS_MAX = 3
@@ -122,45 +119,6 @@ def summarise_election(events: Iterable[Event], term: int = 0) -> ElectionSummar
     if previous_win is not None and _still_leads(previous_win.node, before, since_previous_win):
         steps.insert(0, _old_leader_step(previous_win, before))
     return ElectionSummary(steps, win, [*causes, *later_faults])
-
-
-def same_command(fault: Event, events: Iterable[Event]) -> list[Event]:
-    """Return the events of all faults that one command began or ended together with this one."""
-    order = _order(fault)
-    return [event for event in events if _order(event) == order] if order else [fault]
-
-
-def fault_step(faults: Sequence[Event], moment: float) -> Step:
-    text = ", ".join(fault.text for fault in faults)
-    marks = tuple(map(_fault_mark, faults))
-    conditions: dict[str, NodeCondition] = {}
-    for event in faults:
-        conditions |= _halted_nodes(event)
-    why = "Nobody tells the other nodes. They have to find out." if conditions else ""
-    return Step(Phase.FAULT, text, moment, marks, why, Scene(conditions=conditions))
-
-
-def _fault_mark(event: Event) -> Exchange:
-    """Return the row for a fault or a repair. It is on a lifeline only if it concerns a single node."""
-    fault = HostFault.from_event(event)
-    nodes = tuple(fault.nodes) if fault is not None else (event.node,)
-    if len(nodes) > 1:
-        nodes = ()
-    if fault is not None and fault.action == FaultAction.END:
-        return Exchange(event.text, ink="good", nodes=nodes, glyph="✓")
-    return Exchange(event.text, ink="bad", nodes=nodes, glyph="✗")
-
-
-def _halted_nodes(event: Event) -> dict[str, NodeCondition]:
-    """Return the nodes that the event's fault halts without warning, each with its new condition."""
-    fault = HostFault.from_event(event)
-    if fault is None or fault.action != FaultAction.BEGIN:
-        return {}
-    traits = traits_of(fault.kind)
-    if not traits.halts_at_once:
-        return {}
-    condition = NodeCondition.KILLED if traits.ends_process else NodeCondition.PAUSED
-    return dict.fromkeys(fault.nodes, condition)
 
 
 def _old_leader_step(win: Event, before: float) -> Step:
@@ -239,12 +197,6 @@ def _cause(faults: Sequence[Event], first: Event) -> Event | None:
     latest = first.time + (KILL_REPORT_DELAY_S if reason_code(first) == ReasonCode.DIAL_REFUSED else 0.0)
     possible = [fault for fault in reversed(faults) if fault.time <= latest]
     return min(possible, key=lambda fault: abs(fault.time - first.time), default=None)
-
-
-def _order(event: Event) -> tuple[str, str] | None:
-    """Return a value that the faults of one command share, or None."""
-    fault = HostFault.from_event(event)
-    return (fault.order, fault.action) if fault and fault.order else None
 
 
 def _still_leads(leader: str, moment: float, events_since_win: Sequence[Event]) -> bool:

@@ -6,17 +6,18 @@ the leader's list of the copies that it counted.
 
 from __future__ import annotations
 
+import math
 from collections.abc import Mapping, Sequence
 
 import attrs
 
 from swarmtui.console.model.log_cache import NO_COMMIT
 from swarmtui.console.model.observations import MarkSeen
+from swarmtui.console.stories.members import Members, members_at
 from swarmtui.console.stories.reports import Reports
 from swarmtui.explain.entries import truncations_in
 from swarmtui.explain.explanation import natural_order
 from swarmtui.objects.events import Event
-from swarmtui.objects.events.data import EventName, RaftNote, event_name
 from swarmtui.objects.older_wording import without_condition
 
 NOT_REMEMBERED = 0.0  # the time of something that is older than the history
@@ -31,20 +32,37 @@ class EntryFacts:
     text: str
     write_count: int
     leader: str  # "" if it is not known
-    voter_count: int  # 0 if the members have changed since
+    members: Members | None  # at this index, if they are known
     appended_at: float
     committed_at: float
     is_committed: bool
     is_superseded: bool  # whether another entry is committed at its index
     is_without_effect: bool
     copies: Sequence[str]  # the managers that have or had it
+    stored_by: Mapping[str, float]  # for each of them, a time at which it had the entry
     receivers: Sequence[str]  # the followers that can have got it only from `leader`
     committer: str  # the first leader that is known to have committed it, or ""
     counted: Sequence[str]  # the copies that it counted
     counted_term: int
+    answered: Sequence[str]  # the followers whose answers `leader` counted, for this entry or a later one
     informed_at: Mapping[str, float]  # the followers that learned of the commit from `leader`
     applied_by: Sequence[str]
     discards: Sequence[Event]
+
+    @property
+    def voter_count(self) -> int:
+        """The number of voters, or 0 if it is not known."""
+        return len(self.members.voters) if self.members else 0
+
+    @property
+    def member_names(self) -> frozenset[str]:
+        return frozenset((*self.members.voters, *self.members.learners) if self.members else ())
+
+    def is_known_committed(self, name: str, moment: float) -> bool:
+        """Whether this manager had reported the entry as committed by then."""
+        if name == self.leader:
+            return self.is_committed and self.committed_at <= moment
+        return self.informed_at.get(name, math.inf) <= moment
 
 
 def entries_at(index: int, reports: Reports) -> dict[int, str]:
@@ -69,6 +87,7 @@ def entry_facts(index: int, reports: Reports, term: int = 0) -> EntryFacts | Non
     if term not in texts:
         return None
     leader = reports.leader_of(term)
+    members = members_at(index, term, reports)
     holders = {name: log for name, log in logs.items() if index in log.lines and log.lines[index][0] == term}
     discards = _discards(index, term, reports)
     marks = [seen for seen in reports.marks_since(term, index) if seen.mark.time <= reports.snapshot.now]
@@ -86,28 +105,37 @@ def entry_facts(index: int, reports: Reports, term: int = 0) -> EntryFacts | Non
     commits = {name: log.commits[index] for name, log in holders.items() if index in log.commits}
     committer = min(commits, key=lambda name: commits[name][2], default="")
     counted, _, counted_term = commits.get(committer, NO_COMMIT)
-    voters = () if _members_changed_since(index, reports) else reports.snapshot.voters
-    counted = tuple(name for name in counted if name in voters or not voters)  # the list also has learners
+    copies = [*holders, *(event.node for event in discards)]
+    if members is not None:  # a node that joined later has the entry too, but had no part in it
+        names = {*members.voters, *members.learners}
+        counted = tuple(name for name in counted if name in members.voters)  # the list also has learners
+        copies = [name for name in copies if name in names]
+        receivers = [name for name in receivers if name in names]
+        informed_at = {name: moment for name, moment in informed_at.items() if name in names}
     applied_by = [node.name for node in reports.snapshot.managers if node.applied >= index]
+    applied_by += [seen.node for seen in marks if seen.mark.applied >= index]  # it may be a worker by now
+    stored_by = {name: _stored_by(name, index, term, marks, reports) for name in copies}
     return EntryFacts(
         index=index,
         term=term,
         text=without_condition(texts[term]),
         write_count=max((log.write_counts.get(index, 1) for log in holders.values()), default=1),
         leader=leader,
-        voter_count=len(voters),
+        members=members,
         appended_at=appended_at,
         committed_at=committed_at,
         is_committed=term == committed_term or bool(counted or commit_times),
         is_superseded=committed_term not in (0, term),
         is_without_effect=any(index in log.without_effect for log in holders.values()),
-        copies=natural_order([*holders, *(event.node for event in discards)]),
+        copies=natural_order(copies),
+        stored_by=stored_by,
         receivers=natural_order({*receivers, *informed_at} - {leader}),
         committer=committer,
         counted=natural_order(counted),
         counted_term=counted_term,
+        answered=_answered(leader, index, term, reports),
         informed_at=informed_at,
-        applied_by=applied_by,
+        applied_by=natural_order(applied_by),
         discards=discards,
     )
 
@@ -129,6 +157,21 @@ def _commit_times(index: int, marks: Sequence[MarkSeen]) -> dict[str, float]:
     return times
 
 
-def _members_changed_since(index: int, reports: Reports) -> bool:
-    notes = (RaftNote.from_event(event) for event in reports.events if event_name(event) == EventName.MEMBERS)
-    return any(note and (note.since or 0) >= index for note in notes)
+def _stored_by(name: str, index: int, term: int, marks: Sequence[MarkSeen], reports: Reports) -> float:
+    """Return the first time at which a manager's log is known to have reached the index, without an older entry."""
+    cleared_at = NOT_REMEMBERED
+    for event, truncation in truncations_in(reports.events):
+        if event.node == name and truncation.after < index <= truncation.last and event.term <= term:
+            cleared_at = event.time
+    times = (seen.mark.time for seen in marks if seen.node == name and seen.mark.last >= index)
+    fallback = max(cleared_at, marks[-1].mark.time) if marks else cleared_at
+    return next((time for time in times if time >= cleared_at), fallback)
+
+
+def _answered(leader: str, index: int, term: int, reports: Reports) -> list[str]:
+    log = reports.log.nodes.get(leader)
+    names: set[str] = set()
+    for holders, counted_index, counted_term in log.commits.values() if log else ():
+        if counted_index >= index and counted_term == term:
+            names.update(holders)
+    return natural_order(names - {leader})

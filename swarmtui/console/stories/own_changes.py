@@ -1,7 +1,7 @@
 """Finds the log entry or the fault that came from the latest command of this console.
 
 A command that waits for a majority has no answer that could name its entry. So the entry is looked for among those that
-appear while the command runs. A command that changed nothing leaves the previous change in place.
+appear while the command runs. Only a command that failed without changing anything leaves the previous change in place.
 """
 
 from __future__ import annotations
@@ -14,18 +14,36 @@ from itertools import takewhile
 import attrs
 
 from swarmtui.console.model.fold import Model
+from swarmtui.explain.event_fields import is_spec_change
 from swarmtui.explain.faults import is_fault_or_repair
 from swarmtui.objects.events import Event, EventKind
-from swarmtui.objects.events.data import RecordChange
+from swarmtui.objects.events.data import EventName, RaftNote, RaftRole, RecordChange, event_name, new_role
+from swarmtui.objects.records import Node
 
 REPORT_WAIT_S = 2.0  # how long after a command's end the reports of its effect may arrive
+COMMANDS_MAX = 20
 VALUE_LETTERS_COMPARED = 20  # a log line has only the beginning of a value
 _END_OF_CHANGE = r"($|[,;]| if version )"  # in a log line
+
+# What a command can lead to, by the last word of its name. Any other command changes records.
+FAULT_VERBS = frozenset({"kill", "pause", "unpause", "resume", "partition", "cut", "link", "heal", "undo"})
+FAULT_OR_RECORD_VERBS = frozenset({"stop", "start", "restart"})
+ELECTION_VERBS = frozenset({"transfer", "timeout"})
+REMOVAL_VERBS = frozenset({"rm", "leave"})
+VERBS_WITHOUT_STORY = frozenset(
+    {"attach", "build", "cp", "exec", "fill", "lock", "pace", "pull", "push", "save", "snapshot"}
+)
+
+EntryKey = tuple[int, int]
+"""The index and the term of an entry."""
 
 
 @attrs.frozen
 class OwnChange:
-    """A `fault`, or else the entry at `index`. A `term` of 0 stands for the committed entry."""
+    """What a command led to: a `fault`, an election's `win`, the entry at `index`, or nothing that was reported.
+
+    A `term` of 0 stands for the committed entry.
+    """
 
     verb: str
     text: str
@@ -33,6 +51,14 @@ class OwnChange:
     fault: Event | None = None
     index: int = 0
     term: int = 0
+    win: Event | None = None
+    last_member_change: int = 0  # the index of the last entry with which it changed the members
+    earlier_write: EntryKey | None = None  # the user's last write before it, which the end of a fault may overwrite
+    is_running: bool = False
+
+    @property
+    def is_found(self) -> bool:
+        return bool(self.fault or self.win or self.index)
 
 
 @attrs.define
@@ -46,36 +72,65 @@ class OwnCommand:
     key: str = ""
     value: str | None = None
     ended_at: float = math.inf
+    has_failed: bool = False
+
+    def change(self) -> OwnChange:
+        return OwnChange(self.verb, self.text, self.began_at)
 
 
 class OwnChanges:
     def __init__(self) -> None:
-        self._latest: OwnChange | None = None
-        self._command: OwnCommand | None = None  # the last one, until its effect is found
+        self._found: OwnChange | None = None  # the latest change that was found
+        self._commands: list[OwnCommand] = []  # the later commands, which have not failed, or have only just
+        self._watched: OwnCommand | None = None  # the last command, while its effect is looked for
+        self._last_write: EntryKey | None = None
+
+    def latest(self, moment: float) -> OwnChange | None:
+        """Return what the latest command led to, unless it began after this moment."""
+        latest = self._found
+        for command in self._commands:
+            if not command.has_failed:
+                latest = attrs.evolve(command.change(), is_running=command.ended_at == math.inf)
+        return latest if latest is not None and latest.made_at <= moment else None
 
     def made_by(self, moment: float) -> OwnChange | None:
-        """Return the latest change, unless it was made after this moment."""
-        return self._latest if self._latest is not None and self._latest.made_at <= moment else None
+        """Return the result of `latest` if it can be replayed."""
+        latest = self.latest(moment)
+        return latest if latest is not None and latest.is_found else None
 
     def begin(self, command: OwnCommand) -> None:
-        self._command = command
+        self._commands = [*(earlier for earlier in self._commands if not earlier.has_failed), command]
+        del self._commands[:-COMMANDS_MAX]
+        self._watched = command
 
-    def end(self, command: OwnCommand, now: float, output: Sequence[str]) -> None:
+    def end(self, command: OwnCommand, now: float, output: Sequence[str], *, has_failed: bool = False) -> None:
         """Note the end of a command. A write prints the key's new version, which is the index of its entry."""
         command.ended_at = now
+        command.has_failed = has_failed
         if command.value is not None and len(output) == 1 and output[0].isdecimal():
-            self._latest = OwnChange(command.verb, command.text, command.began_at, index=int(output[0]))
-            if self._command is command:
-                self._command = None
+            self._record(command, attrs.evolve(command.change(), index=int(output[0])))
+            if self._watched is command:
+                self._watched = None
 
     def update(self, model: Model, now: float) -> None:
-        command = self._command
+        command = self._watched
         if command is None:
             return
-        found = _find_write(command, model) if command.key else _find_event(command, reversed(model.events.events))
-        self._latest = found or self._latest
-        if found or now > command.ended_at + REPORT_WAIT_S:
-            self._command = None
+        found = _find_write(command, model) if command.key else _find_event(command, model)
+        # A change of a node's record may be followed by changes of the members.
+        is_final = found is not None and not found.last_member_change
+        if found is None and command in self._commands:
+            found = _find_node_change(command, model)
+        if found is not None:
+            self._record(command, found)
+        if is_final or now > command.ended_at + REPORT_WAIT_S:
+            self._watched = None
+
+    def _record(self, command: OwnCommand, change: OwnChange) -> None:
+        self._found = attrs.evolve(change, earlier_write=self._last_write)
+        self._commands = [later for later in self._commands if later.began_at > command.began_at]
+        if change.term:
+            self._last_write = change.index, change.term
 
 
 def _find_write(command: OwnCommand, model: Model) -> OwnChange | None:
@@ -86,7 +141,7 @@ def _find_write(command: OwnCommand, model: Model) -> OwnChange | None:
             continue
         for index, (term, _, text) in log.lines.items():
             if index > command.log_ends.get(name, 0) and pattern.search(text):
-                return OwnChange(command.verb, command.text, command.began_at, index=index, term=term)
+                return attrs.evolve(command.change(), index=index, term=term)
     return None
 
 
@@ -101,14 +156,55 @@ def _log_pattern(command: OwnCommand) -> re.Pattern[str]:
     return re.compile(pattern)
 
 
-def _find_event(command: OwnCommand, newest_first: Iterable[Event]) -> OwnChange | None:
-    recent = list(takewhile(lambda event: event.time >= command.began_at, newest_first))
-    for event in reversed(recent):
-        if is_fault_or_repair(event):
-            return OwnChange(command.verb, command.text, command.began_at, fault=event)
-        change = RecordChange.from_event(event)
-        if change is None or not change.is_all_of(event) or event.kind == EventKind.TASK:
-            continue
-        if change.availability or event.kind != EventKind.NODE:
-            return OwnChange(command.verb, command.text, command.began_at, index=event.index)
+def _find_event(command: OwnCommand, model: Model) -> OwnChange | None:
+    """Find the first event since the command began that it can have caused."""
+    if command.verb in VERBS_WITHOUT_STORY:
+        return None
+    recent = list(takewhile(lambda event: event.time >= command.began_at, reversed(model.events.events)))[::-1]
+    change = command.change()
+    if command.verb in ELECTION_VERBS:
+        win = next((event for event in recent if new_role(event) == RaftRole.LEADER), None)
+        return attrs.evolve(change, win=win) if win else None
+    for event in recent:
+        if is_fault_or_repair(event) and command.verb in FAULT_VERBS | FAULT_OR_RECORD_VERBS:
+            return attrs.evolve(change, fault=event)
+        if command.verb not in FAULT_VERBS and _is_change_of_record(event):
+            return attrs.evolve(change, index=event.index)
+    if _changes_nodes(command) and (indexes := _member_changes(recent, model)):
+        return attrs.evolve(change, index=min(indexes), last_member_change=max(indexes))
+    if command.verb in REMOVAL_VERBS:
+        node_ids = {node.id for node in model.records.records_of(Node)}
+        for event in recent:
+            if event.kind == EventKind.NODE and RecordChange.from_event(event) and event.object not in node_ids:
+                return attrs.evolve(change, index=event.index)
+    return None
+
+
+def _is_change_of_record(event: Event) -> bool:
+    is_of_value = event.kind in (EventKind.SECRET, EventKind.CONFIG)
+    return is_spec_change(event) or (is_of_value and RecordChange.from_event(event) is not None)
+
+
+def _changes_nodes(command: OwnCommand) -> bool:
+    return not command.key and command.verb not in FAULT_VERBS | ELECTION_VERBS | VERBS_WITHOUT_STORY
+
+
+def _member_changes(events: Iterable[Event], model: Model) -> list[int]:
+    """Return the indexes at which a leader changed the members. A follower that catches up reports old ones too."""
+    leaders = {(span.name, span.term) for span in model.leaderships.started_since(0.0)}
+    indexes = []
+    for event in events:
+        note = RaftNote.from_event(event) if event_name(event) == EventName.MEMBERS else None
+        if note is not None and note.since and (event.node, event.term) in leaders:
+            indexes.append(note.since)
+    return indexes
+
+
+def _find_node_change(command: OwnCommand, model: Model) -> OwnChange | None:
+    """Find the entry that changed a node's spec, such as its labels. No event reports that."""
+    if not _changes_nodes(command):
+        return None
+    for node in model.records.records_of(Node):
+        if node.updated_at >= command.began_at and node.spec_version == node.version:
+            return attrs.evolve(command.change(), index=node.version)
     return None

@@ -26,23 +26,40 @@ class Phase(enum.StrEnum):
     REPLICATE = "replicate"
     COMMIT = "commit"
     APPLY = "apply"
+    CONFLICT = "conflict"
+    HEAL = "heal"
     REPAIR = "repair"
+    MEMBERS = "members"
     DETECT = "detect"
     SCHEDULE = "schedule"
     STOP = "stop"
     RUN = "run"
+    UPDATE = "update"
     WAITING = "waiting"
     END = "end"
 
 
 @attrs.frozen
+class Copy:
+    """What one manager's log has at an index. `term` and `text` are those of its entry, if it has one."""
+
+    state: EntryState
+    term: int
+    text: str
+
+
+@attrs.frozen
 class EntryCopies:
-    """One log entry, and its state on each manager."""
+    """One log entry, and its state on each manager. `rivals` are the other entries that managers have at its index."""
 
     index: int
     term: int
     text: str
     states: Mapping[str, EntryState]
+    rivals: Mapping[str, Copy] = attrs.field(factory=dict)
+
+    def copy_on(self, name: str) -> Copy:
+        return self.rivals.get(name) or Copy(self.states[name], self.term, self.text)
 
 
 class TaskStage(enum.Enum):
@@ -56,13 +73,14 @@ class Scene:
     """What a step adds to the cards. The history is too coarse for this, because a commit takes milliseconds.
 
     `notes` has a few words for some of the nodes, and `task` the node and stage of the new task that is followed.
-    `conditions` has the nodes that a fault has just halted.
+    `old_task` has those of the task that an update replaces, and `conditions` the nodes that a fault has just halted.
     """
 
     notes: Mapping[str, Span] = attrs.field(factory=dict)
     entry: EntryCopies | None = None
     task: tuple[str, TaskStage] | None = None
     conditions: Mapping[str, NodeCondition] = attrs.field(factory=dict)
+    old_task: tuple[str, TaskStage] | None = None
 
 
 @attrs.frozen
@@ -92,6 +110,7 @@ class FollowedTask:
     name: str
     new_id: str
     old_id: str = ""
+    is_update: bool = False
 
     @property
     def service(self) -> str:
@@ -100,12 +119,16 @@ class FollowedTask:
 
 @attrs.frozen
 class Story:
-    """`leader` is the node that wrote the story's entry. It is "" for a fault or an election."""
+    """`leader` is the node that wrote the story's entry. It is "" for a fault or an election.
+
+    `members` are the managers at the time of that entry, if they are known.
+    """
 
     title: str
     steps: tuple[Step, ...]
     task: FollowedTask | None = None
     leader: str = ""
+    members: frozenset[str] = frozenset()
 
     @property
     def participants(self) -> set[str]:

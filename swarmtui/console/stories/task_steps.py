@@ -17,15 +17,24 @@ from swarmtui.explain.services import placement_counts
 from swarmtui.explain.tasks import tasks_in_slot, why_waiting
 from swarmtui.objects.constraints import node_attribute
 from swarmtui.objects.events import Event, EventKind
-from swarmtui.objects.events.data import RaftRole, RecordChange, Replacement, new_role, recorded_state, reported_state
+from swarmtui.objects.events.data import (
+    RaftRole,
+    RecordChange,
+    Replacement,
+    TaskReport,
+    new_role,
+    recorded_state,
+    reported_state,
+)
 from swarmtui.objects.records import Task
-from swarmtui.objects.states import TaskState
+from swarmtui.objects.states import TaskCause, TaskState
 from swarmtui.placement.choice import spread_keys
 
 PENDING = TaskState.PENDING.name.lower()
 ASSIGNED = TaskState.ASSIGNED.name.lower()
 RUNNING = TaskState.RUNNING.name.lower()
 SHUTDOWN = TaskState.SHUTDOWN.name.lower()
+ENDS = frozenset(state.name.lower() for state in TaskState if state.is_terminal)
 SAME_DECISION_S = 1.0  # the leader reports a replacement and its new task separately, within this time
 
 
@@ -82,12 +91,25 @@ def follow_one(tasks: Sequence[NewTask], reports: Reports) -> tuple[FollowedTask
     if record is not None:
         task = attrs.evolve(task, name=facts.task_name(record))
     followed = FollowedTask(task.name, task.id, task.replacement.object if task.replacement else "")
-    steps = [_creation(task, len(tasks) - 1, reports), *_progress(task, record, reports)]
+    steps = [_creation(task, len(tasks) - 1, reports), *progress_steps(task, record, reports)]
     stop = stop_step(followed.old_id, f"the old {task.name}", reports)
     if stop is not None and stop.moment > steps[0].moment:
         position = sum(step.moment <= stop.moment for step in steps)
         steps.insert(position, attrs.evolve(stop, scene=steps[position - 1].scene))
     return followed, steps
+
+
+def end_reports(reports: Reports) -> dict[str, Event]:
+    """Return the event in which each task's node reported its end, by the task's ID.
+
+    A node that was restarted does not know when its tasks ended, so that report is left out.
+    """
+    ends: dict[str, Event] = {}
+    for event in reports.events:
+        report = TaskReport.from_event(event) if reported_state(event) in ENDS else None
+        if report is not None and report.end_cause != TaskCause.NODE_RESTARTED:
+            ends.setdefault(event.object, event)
+    return ends
 
 
 def stop_step(task_id: str, name: str, reports: Reports) -> Step | None:
@@ -115,7 +137,8 @@ def _creation(task: NewTask, other_count: int, reports: Reports) -> Step:
     return Step(Phase.SCHEDULE, text, created.time, (event_at(created.node, f"new {task.name}", "strong"),), why)
 
 
-def _progress(task: NewTask, record: Task | None, reports: Reports) -> Iterator[Step]:
+def progress_steps(task: NewTask, record: Task | None, reports: Reports) -> Iterator[Step]:
+    """Yield what became of a task after its creation."""
     events = [event for event in reports.events if event.object == task.id and event.kind == EventKind.TASK]
     assigned = next((event for event in events if recorded_state(event) == ASSIGNED), None)
     started = next((event for event in events if reported_state(event) == RUNNING), None)
@@ -165,7 +188,7 @@ def _start(task: NewTask, started: Event, reports: Reports) -> Step:
     node = started.node
     wins = (event for event in reports.events if new_role(event) == RaftRole.LEADER)
     is_same_leader = not any(win.term > task.created.term and win.time <= started.time for win in wins)
-    exchanges = [event_at(node, "started", "good")]
+    exchanges = [event_at(node, f"started {task.name}", "good")]
     text = f"{node} started {task.name}"
     if is_same_leader and node != leader:
         exchanges.insert(0, messages(f"run {task.name}", [Arrow(leader, node)], "key"))
@@ -189,6 +212,11 @@ def _unfinished(task: NewTask, record: Task | None, node: str, reports: Reports,
     facts = reports.snapshot.facts
     stage = TaskStage.RUNNING if has_started else TaskStage.ASSIGNED
     phase = Phase.WAITING
+    if node and (end := end_reports(reports).get(task.id)):
+        report = TaskReport.from_event(end)
+        text = f"{task.name} ended: {report.error if report and report.error else reported_state(end)}"
+        row = event_at(end.node, f"ended: {task.name}", "bad", glyph="✗")
+        return Step(Phase.END, text, end.time, (row,), scene=Scene(task=(node, TaskStage.ENDED)))
     if record is None or record.status.state is TaskState.RUNNING:
         phase = Phase.END
         text = f"the remaining reports about {task.name} are missing"

@@ -1,27 +1,34 @@
 """Tells how a log entry spread, in the order that Raft forces: appended, sent, stored, committed, applied.
 
-A follower that the leader did not count may have stored the entry before or after the commit, so its copy is unknown
-until it has learned of the commit. One that never got it has no arrow, because a leader holds entries back from a
-follower that does not answer.
+A follower that the leader did not count may have stored the entry before or after the commit. All that is certain is
+that the leader had no answer from it yet. One that never got the entry has no arrow, because a leader holds entries
+back from a follower that does not answer.
+
+Each manager's box is its own log at the entry's index, so it shows a rival if it has one: an entry of another term.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+import math
+from collections.abc import Collection, Iterable, Sequence
 
 from swarmtui.console.drawing.ink import Span
 from swarmtui.console.drawing.log_boxes import EntryState
 from swarmtui.console.model.exchange import Arrow, Delivery, Exchange, event_at, messages
-from swarmtui.console.stories.entry_facts import EntryFacts
+from swarmtui.console.stories.entry_facts import NOT_REMEMBERED, EntryFacts, entries_at, entry_facts
+from swarmtui.console.stories.fault_steps import ends_fault, fault_step, same_command
 from swarmtui.console.stories.reports import Reports
-from swarmtui.console.stories.story import EntryCopies, Phase, Scene, Step
+from swarmtui.console.stories.story import Copy, EntryCopies, Phase, Scene, Step
 from swarmtui.explain.elections import find_win
 from swarmtui.explain.explanation import join_names, natural_order
-from swarmtui.explain.faults import why_unreachable
+from swarmtui.explain.faults import REPORT_DELAY_S, why_unreachable
+from swarmtui.objects.events import Event
+from swarmtui.objects.events.data import Truncation
 from swarmtui.objects.membership import majority
 
 APPEND_ENTRIES = "AppendEntries"
 STORED = "stored"
+WITHOUT_COPY = (EntryState.MISSING, EntryState.UNKNOWN, EntryState.UNANSWERED)
 
 
 def write_steps(entry: EntryFacts, reports: Reports, replied: Sequence[str] = ()) -> list[Step]:
@@ -41,7 +48,10 @@ class _Narrator:
         self._entry = entry
         self._reports = reports
         self._leader = entry.leader
-        self._followers = [node.name for node in reports.snapshot.managers if node.name != entry.leader]
+        members = entry.member_names or {node.name for node in reports.snapshot.managers}
+        self._followers = natural_order(members - {entry.leader})
+        other_terms = sorted(entries_at(entry.index, reports).keys() - {entry.term})
+        self._rivals = list(filter(None, (entry_facts(entry.index, reports, term) for term in other_terms)))
         self._moment = entry.appended_at
         self._states = dict.fromkeys(self._followers, EntryState.MISSING)
         self._notes: dict[str, Span] = dict.fromkeys([entry.leader, *self._followers], ("", ""))
@@ -56,25 +66,50 @@ class _Narrator:
         if entry.counted and entry.counted_term == entry.term:
             counted = [name for name in entry.counted if name != entry.leader]
             self._moment = entry.committed_at
-            self._send(counted)
+            self._send(counted, EntryState.UNANSWERED)
             self._answer(counted)
             self._commit()
+            self._store_uncounted()
             self._apply()
+        elif entry.counted_term:
+            self._send(entry.receivers, EntryState.UNKNOWN)
+            self._commit_in_later_term()
         elif entry.is_committed:
-            self._send(entry.receivers)
             self._commit_without_count()
         else:
-            self._send(entry.receivers)
+            self._send(entry.receivers, EntryState.UNKNOWN)
             self._answer([name for name in entry.receivers if name in replied])
             self._wait_for_majority()
-            self._overwrite()
+            self._conflict()
+            for term in sorted({event.term for event in entry.discards}):
+                self._overwrite([event for event in entry.discards if event.term == term])
         return self._steps
 
     def _add(self, phase: Phase, text: str, why: str, *exchanges: Exchange) -> None:
+        drawn = tuple(exchange for exchange in exchanges if exchange.participants or phase is Phase.HEAL)
+        self._steps.append(Step(phase, text, self._moment, drawn, why, self._scene(), is_timed=False))
+
+    def _scene(self) -> Scene:
         entry = self._entry
-        scene = Scene(dict(self._notes), EntryCopies(entry.index, entry.term, entry.text, dict(self._states)))
-        drawn = tuple(exchange for exchange in exchanges if exchange.participants)
-        self._steps.append(Step(phase, text, self._moment, drawn, why, scene, is_timed=False))
+        rivals = {}
+        for rival in self._rivals:
+            for name in rival.copies:
+                if self._states.get(name) in WITHOUT_COPY and self._has_rival(name, rival):
+                    is_committed = rival.is_known_committed(name, self._moment)
+                    state = EntryState.COMMITTED if is_committed else EntryState.UNCOMMITTED
+                    rivals[name] = Copy(state, rival.term, rival.text)
+        return Scene(dict(self._notes), EntryCopies(entry.index, entry.term, entry.text, dict(self._states), rivals))
+
+    def _has_rival(self, name: str, rival: EntryFacts) -> bool:
+        """Whether the manager has this other entry at this point."""
+        if self._moment == NOT_REMEMBERED and rival.term > self._entry.term:
+            return False
+        discard = next((event for event in rival.discards if event.node == name), None)
+        if discard is None or self._moment < discard.time:
+            return rival.stored_by[name] <= self._moment
+        # The leader's mark can be later than the discard that its entry caused.
+        is_caused = discard.term == self._entry.term and _first_discarded(discard) == rival.index
+        return is_caused and not self._steps
 
     def _mark(self, names: Iterable[str], state: EntryState, note: str = "", ink: str = "") -> None:
         for name in names:
@@ -98,35 +133,53 @@ class _Narrator:
     def _append(self) -> None:
         entry = self._entry
         self._mark([self._leader], EntryState.UNCOMMITTED, "appended")
+        for name in self._absent_followers():
+            log = self._reports.log.nodes.get(name)
+            if log is not None and log.first <= entry.index <= log.last and entry.index not in log.lines:
+                self._mark([name], EntryState.UNKNOWN)  # it may have had a rival that has not been fetched
         text = f"the leader {self._leader} appended entry {entry.index} to its log: {entry.text}"
         why = "The leader and its followers, the managers, each keep a log of changes. This one is not safe yet."
         self._add(Phase.APPEND, text, why, event_at(self._leader, entry.text, "strong"))
 
-    def _send(self, receivers: Sequence[str]) -> None:
+    def _send(self, receivers: Sequence[str], state_of_others: EntryState) -> None:
         entry = self._entry
         absent = {name: reason for name, reason in self._absent_followers().items() if name not in receivers}
         unsure = [name for name in entry.receivers if name not in receivers and name not in absent]
         arrows = [Arrow(self._leader, name) for name in receivers]
         arrows += [Arrow(self._leader, name, Delivery.UNKNOWN) for name in unsure]
-        self._mark((name for name in self._followers if not self._is_known_to_lack(name)), EntryState.UNKNOWN)
+        self._mark_others(absent, state_of_others)
         self._mark(receivers, EntryState.UNCOMMITTED, STORED)
-        self._notes |= dict.fromkeys(absent, ("no contact", "bad"))
+        if entry.is_committed:  # otherwise the leader may be the one that is cut off
+            self._notes |= dict.fromkeys(absent, ("no contact", "bad"))
         if not self._followers:
             return
         text = f"{self._leader} sent the entry to its followers; {join_names(receivers)} stored it on disk"
         if not receivers:
             text = f"no follower is known to have got the entry from {self._leader}"
-        notes = [f"Whether it had reached {join_names(unsure)} by then is not known."] if unsure else []
+        notes = [f"{self._leader} has no answer from {join_names(unsure)} yet."] if unsure else []
         for reason in dict.fromkeys(absent.values()):
             names = [name for name in absent if absent[name] == reason]
-            notes.append(f"{join_names(names)} {'was' if len(names) == 1 else 'were'} {reason}.")
+            if reason == f"cut off from {self._leader}" and not entry.is_committed:
+                notes.append(f"{self._leader} was cut off from {join_names(names)}.")
+            else:
+                notes.append(f"{join_names(names)} {'was' if len(names) == 1 else 'were'} {reason}.")
         stored = Exchange(STORED, nodes=tuple(receivers))
         self._add(Phase.REPLICATE, text, " ".join(notes), messages(APPEND_ENTRIES, arrows, "key"), stored)
 
-    def _is_known_to_lack(self, name: str) -> bool:
-        """Whether the follower's log still ends before the entry. One that is silent may have more than it reported."""
+    def _mark_others(self, absent: Collection[str], state: EntryState) -> None:
+        """Give this state to the followers that may have the entry. Only a voter's answer is awaited."""
+        members = self._entry.members
+        for name in self._followers:
+            is_learner = members is not None and name in members.learners
+            if not self._is_known_to_lack(name, is_absent=name in absent):
+                self._mark([name], EntryState.UNKNOWN if is_learner else state)
+
+    def _is_known_to_lack(self, name: str, *, is_absent: bool) -> bool:
+        """Whether the entry has never reached the follower. One that is silent may have more than it reported."""
         node = self._reports.snapshot.node(name)
-        return node is not None and node.condition.is_responding and node.last < self._entry.index
+        if node is None or not node.is_manager or not node.condition.is_responding or name in self._entry.copies:
+            return False
+        return node.last < self._entry.index or (is_absent and any(name in rival.copies for rival in self._rivals))
 
     def _answer(self, followers: Sequence[str]) -> None:
         if not followers:
@@ -147,8 +200,28 @@ class _Narrator:
         self._mark([self._leader], EntryState.COMMITTED, "committed", "good")
         text = f"now the entry is safe: {join_names(entry.counted)} had it, so {self._leader} committed it"
         rule = "Any later leader needs a vote from one of them, and gets it only if it has the entry."
-        why = f"{copies} is a majority. {rule}" if entry.voter_count else f"They included a majority. {rule}"
+        why = (
+            f"{copies} is a majority, so it need not wait for more. {rule}"
+            if entry.voter_count
+            else f"They included a majority. {rule}"
+        )
         self._add(Phase.COMMIT, text, why, event_at(self._leader, "committed:", "leader", copies, "◆"))
+
+    def _store_uncounted(self) -> None:
+        """Show the other copies. Their answers came after the commit, but they may have been stored before it."""
+        entry = self._entry
+        absent = self._absent_followers()
+        names = [name for name in entry.receivers if name not in entry.counted and name not in absent]
+        if not names:
+            return
+        self._mark(names, EntryState.UNCOMMITTED, "has it too")
+        deliveries = {name: Delivery.ARRIVED if name in entry.answered else Delivery.UNKNOWN for name in names}
+        voters = [name for name in names if entry.members is None or name in entry.members.voters]
+        answers = messages(STORED, (Arrow(name, self._leader, deliveries[name]) for name in voters), "good")
+        text = f"{join_names(names)} {'has' if len(names) == 1 else 'have'} the entry too"
+        why = f"{self._leader} did not need {'this copy' if len(names) == 1 else 'these copies'} to commit."
+        why += " No report says when a follower stored the entry."
+        self._add(Phase.COMMIT, text, why, Exchange("has it", nodes=tuple(names)), answers)
 
     def _apply(self) -> None:
         entry = self._entry
@@ -177,23 +250,27 @@ class _Narrator:
         self._add(Phase.APPLY, text, why, news, Exchange("applied", ink="good", nodes=appliers, glyph="✓"))
 
     def _commit_without_count(self) -> None:
+        """Tell the copies and the commit in one step, because their order is not known."""
         entry = self._entry
         logs = self._reports.log.nodes
         aware = tuple(name for name in entry.copies if name in logs and logs[name].commit >= entry.index)
+        self._mark_others(self._absent_followers(), EntryState.UNKNOWN)
+        self._mark(entry.copies, EntryState.UNCOMMITTED, STORED)
+        self._mark(aware, EntryState.COMMITTED, "committed", "good")
         text = f"entry {entry.index} was committed, so a majority had stored it"
         why = "Which majority is not known: a leader keeps that only in memory."
-        if entry.counted_term:
-            self._advance_to_term(entry.counted_term)
-            self._mark(entry.counted, EntryState.UNCOMMITTED, STORED)
-            aware = (entry.committer,)
-            text = f"{entry.committer} committed it as the leader of term {entry.counted_term}"
-            why = f"It did so with an entry of its own term, once {join_names(entry.counted)} had both."
-        self._mark(aware, EntryState.COMMITTED, "committed", "good")
-        self._add(Phase.COMMIT, text, why, Exchange("committed", ink="leader", nodes=aware, glyph="◆"))
+        sent = messages(APPEND_ENTRIES, (Arrow(self._leader, name) for name in entry.receivers), "key")
+        self._add(Phase.COMMIT, text, why, sent, Exchange("committed", ink="leader", nodes=aware, glyph="◆"))
 
-    def _advance_to_term(self, term: int) -> None:
-        if win := find_win(self._reports.events, term):
+    def _commit_in_later_term(self) -> None:
+        entry = self._entry
+        if win := find_win(self._reports.events, entry.counted_term):
             self._moment = max(self._moment, win.time)
+        self._mark(entry.counted, EntryState.UNCOMMITTED, STORED)
+        self._mark([entry.committer], EntryState.COMMITTED, "committed", "good")
+        text = f"{entry.committer} committed it as the leader of term {entry.counted_term}"
+        why = f"It did so with an entry of its own term, once {join_names(entry.counted)} had both."
+        self._add(Phase.COMMIT, text, why, event_at(entry.committer, "committed", "leader", glyph="◆"))
 
     def _wait_for_majority(self) -> None:
         entry = self._entry
@@ -204,23 +281,77 @@ class _Narrator:
         why = f"It waits until the leader has heard of {needed}. Until then it has no effect, and may be overwritten."
         self._add(Phase.WAITING, text, why, event_at(self._leader, f"on {copies}, needs {needed}", "warn", glyph="◐"))
 
-    def _overwrite(self) -> None:
+    def _conflict(self) -> None:
+        """Show the entry that another leader committed at this index, if it did so before any repair."""
         entry = self._entry
-        why = "It was never committed, so no client was told that it had succeeded."
-        for term in sorted({event.term for event in entry.discards}):
-            discards = [event for event in entry.discards if event.term == term]
-            names = tuple(natural_order(event.node for event in discards))
-            successor = self._reports.leader_of(term)
-            self._moment = max(self._moment, discards[-1].time)
-            self._mark(names, EntryState.MISSING, "discarded", "bad")
-            text = f"the leader of term {term} had another log, so {join_names(names)} discarded the entry"
-            repair = messages(APPEND_ENTRIES, (Arrow(successor, name) for name in names if successor), "key")
-            discarded = Exchange("discarded", ink="bad", nodes=names, glyph="✗")
-            self._add(Phase.REPAIR, text, why, repair, discarded)
-        remaining = tuple(name for name in entry.copies if all(event.node != name for event in entry.discards))
-        if entry.is_superseded and remaining:
-            self._moment = self._reports.snapshot.now
-            self._mark(remaining, EntryState.CONFLICTING, "conflicts", "bad")
-            text = f"another leader has committed a different entry {entry.index}"
-            why = f"This one will be overwritten once the leader reaches {join_names(remaining)}. {why}"
-            self._add(Phase.REPAIR, text, why, Exchange("conflicts", ink="bad", nodes=remaining, glyph="!"))
+        winner = next((rival for rival in self._rivals if rival.is_committed), None)
+        if winner is None:
+            return
+        repaired_at = entry.discards[0].time if entry.discards else math.inf
+        times = [winner.committed_at, *(at for name, at in winner.informed_at.items() if name not in entry.copies)]
+        if winner.committed_at >= repaired_at:
+            return
+        self._moment = max(self._moment, *(time for time in times if time < repaired_at))
+        if winner.committed_at == NOT_REMEMBERED:
+            self._moment = min(repaired_at - REPORT_DELAY_S, self._reports.snapshot.now)
+        self._mark(entry.copies, EntryState.CONFLICTING, "conflicts", "bad")
+        leader = winner.leader or "another leader"
+        text = f"the majority follows {leader} in term {winner.term}, and has committed a different entry {entry.index}"
+        why = self._why_lost(f"“{entry.text}”")
+        why += f" It is overwritten once {leader} reaches {join_names(entry.copies)}."
+        committed = Exchange("committed", ink="leader", nodes=(winner.leader,) if winner.leader else (), glyph="◆")
+        conflicts = Exchange("conflicts", ink="bad", nodes=tuple(entry.copies), glyph="!")
+        self._add(Phase.CONFLICT, text, why, committed, conflicts)
+
+    def _overwrite(self, discards: Sequence[Event]) -> None:
+        """Tell how the leader of one term made followers discard the entry."""
+        entry = self._entry
+        term = discards[0].term
+        names = tuple(natural_order(event.node for event in discards))
+        successor = self._reports.leader_of(term)
+        leader = f"the leader {successor}" if successor else f"the leader of term {term}"
+        self._end_fault(discards[0].time)
+
+        self._moment = max(self._moment, discards[-1].time)
+        self._mark(names, EntryState.CONFLICTING, "conflicts", "bad")
+        index = _first_discarded(discards[0])
+        text = f"{leader} sent its own entry {index} to {join_names(names)}"
+        why = "Where two logs differ, the leader's wins. It was elected by a majority, so it has every committed entry."
+        sent = messages(APPEND_ENTRIES, (Arrow(successor, name) for name in names if successor), "key")
+        self._add(Phase.REPAIR, text, why, sent)
+
+        replacements = (rival for rival in self._rivals if set(names) <= set(rival.copies) and rival.term <= term)
+        replacement = next(
+            (rival for rival in replacements if rival.appended_at <= self._moment + REPORT_DELAY_S), None
+        )
+        text = f"{join_names(names)} discarded “{entry.text}”"
+        verb = "discarded"
+        if replacement is not None:
+            self._moment = max(self._moment, *(replacement.stored_by[name] for name in names))
+            text = f"{join_names(names)} replaced “{entry.text}” with the leader's entry"
+            verb = "replaced"
+        self._mark(names, EntryState.MISSING, verb, "warn")
+        why = f"{self._why_lost('It')} The write is lost, but no client was told that it had succeeded."
+        self._add(Phase.REPAIR, text, why, Exchange(verb, ink="warn", nodes=names, glyph="✗"))
+
+    def _why_lost(self, subject: str) -> str:
+        entry = self._entry
+        count = len({self._leader, *entry.copies})
+        if entry.voter_count and count < majority(entry.voter_count):
+            return f"{subject} reached only {share(count, entry.voter_count)} managers, so it was never committed."
+        return f"{subject} was never committed."
+
+    def _end_fault(self, repaired_at: float) -> None:
+        """Add the last end of a fault before a repair. The host can report it after its effect."""
+        events = self._reports.events
+        ends = (event for event in reversed(events) if ends_fault(event))
+        end = next((event for event in ends if self._moment < event.time <= repaired_at + REPORT_DELAY_S), None)
+        if end is not None:
+            self._moment = min(end.time, repaired_at)
+            step = fault_step(same_command(end, events), self._moment)
+            self._add(Phase.HEAL, step.text, "Now the leader's messages get through again.", *step.exchanges)
+
+
+def _first_discarded(discard: Event) -> int:
+    truncation = Truncation.from_event(discard)
+    return truncation.after + 1 if truncation else 0

@@ -57,6 +57,8 @@ def _report_change(store: Store, events: Events, term: int, change: Change) -> N
         data = RecordChange(name=name, availability=_new_availability(change.before, change.after))
         if isinstance(record, Task):
             data.recorded = record.status.state.name.lower()
+        if isinstance(change.before, Service) and isinstance(change.after, Service):
+            data.update = _new_update_state(change.before, change.after)
         if (brief := _brief_text(text, record)) != text:
             data.brief = brief
         events.emit(EventKind(record.TABLE), text, term=term, index=change.index, object=record.id, data=data)
@@ -73,6 +75,14 @@ def _new_availability(before: Record | None, after: Record | None) -> str:
     """Return a node's new availability, or "" for any other change."""
     if isinstance(before, Node) and isinstance(after, Node) and before.spec.availability is not after.spec.availability:
         return after.spec.availability.value
+    return ""
+
+
+def _new_update_state(before: Service, after: Service) -> str:
+    """Return the state of the service's update if nothing but its status changed, or else ""."""
+    is_same_service = before.stopped is after.stopped and before.spec == after.spec
+    if is_same_service and before.update_status != after.update_status and after.update_status is not None:
+        return after.update_status.state.value
     return ""
 
 
@@ -105,7 +115,7 @@ def _describe_service(_store: Store, before: Record | None, after: Record | None
         return f"service {after.name} scaled {_describe_replicas(before)} → {_describe_replicas(after)}"
     if before.spec != after.spec:
         return f"service {after.name} restarted" if _is_restart(before, after) else f"service {after.name} updated"
-    if before.update_status != after.update_status and after.update_status is not None:
+    if after.update_status is not None and _new_update_state(before, after):
         return f"service {after.name} {after.update_status.state}: {after.update_status.message}".rstrip(": ")
     return ""
 

@@ -237,6 +237,7 @@ class RecordChange(EventData):
     name: str
     availability: str = ""  # a node's, if it changed
     recorded: str = ""  # a task's state
+    update: str = ""  # the UpdateState of a service, if only its update's status changed
     brief: str = ""  # the event's text for a narrow column, if it differs
 
 
@@ -262,6 +263,10 @@ class Replacement(EventData):
 
 
 class TaskUpdate(EventData):
+    """An update created the event's task in the slot `name`."""
+
+    KEY = "replaces"
+
     name: str
     service: str
     replaces: str  # the old task's ID

@@ -11,12 +11,13 @@ from swarmtui.client.cluster import connect_to
 from swarmtui.console.actions.risk import own_command
 from swarmtui.console.drawing.log_boxes import EntryState
 from swarmtui.console.keys.commands import Invocation
+from swarmtui.console.model.exchange import Delivery
 from swarmtui.console.model.log_cache import LogCache
 from swarmtui.console.panes.log_figure import log_figure
 from swarmtui.console.panes.node_cards import build_card
 from swarmtui.console.panes.story_pane import story_rows
 from swarmtui.console.stories.catalogue import NoStory, banner_story, election_story, entry_story
-from swarmtui.console.stories.story import Story, StoryFrame
+from swarmtui.console.stories.story import Copy, Story, StoryFrame, TaskStage
 from swarmtui.console.view import View
 from swarmtui.explain.explanation import join_names
 from swarmtui.objects.operations import Put, Transaction
@@ -25,7 +26,7 @@ from tests.system.virtual.world import World, simulated
 
 pytestmark = pytest.mark.slow
 
-COMMIT = "append replicate replicate commit apply apply"
+COMMIT = "append replicate replicate commit commit apply apply"
 
 
 def phases(story: Story) -> str:
@@ -37,21 +38,25 @@ def texts(lines) -> list[str]:
 
 
 @simulated
-async def test_a_write_names_its_majority_and_leaves_the_other_copies_unknown(world: World):
+async def test_a_write_names_its_majority_and_awaits_the_other_answers(world: World):
     async with story_console(world, 5) as console:
         await console.run("kv put colour red")
         story = console.own_story
         assert (story.title, phases(story)) == ("A write: put colour = red", COMMIT)
         assert not any(step.is_timed for step in story.steps)
         commit = story.steps[3]
-        known = {name for name, state in commit.scene.entry.states.items() if state is not EntryState.UNKNOWN}
-        assert known == set(re.findall(r"n\d", commit.text))
+        awaited = {name for name, state in commit.scene.entry.states.items() if state is EntryState.UNANSWERED}
+        assert len(awaited) == 2
+        assert awaited.isdisjoint(re.findall(r"n\d", commit.text))
+        stored, answers = story.steps[4].exchanges
+        assert (set(stored.nodes), answers.deliveries) == (awaited, {Delivery.UNKNOWN})
         assert set(story.steps[-1].scene.entry.states.values()) == {EntryState.COMMITTED}
 
         top, *rows = texts(story_rows(StoryFrame(story, 3), console.reports.snapshot, 78, 20))
         (lane,) = (row.index("◆") for row in rows if "◆ committed" in row)
         assert top.index("┏") < lane < top.index("┓")
         assert "n6" not in top
+        assert "".join(rows).count("no reply yet") == 2
 
         await world.must("kill n1")
         await trio.sleep(3)
@@ -67,10 +72,129 @@ async def test_a_write_without_a_majority_waits_and_is_then_overwritten(world: W
         assert "not committed: it is known to be on 1 of 3" in console.own_story.steps[-1].text
         await world.must("resume n2")
         await trio.sleep(4)
-        assert "has committed a different entry" in console.own_story.steps[-1].text
-        await world.must("heal")
-        await trio.sleep(3)
-        assert console.own_story.steps[-1].text.endswith("n1 discarded the entry")
+        conflict = console.own_story.steps[-1]
+        assert "has committed a different entry" in conflict.text
+        entry = conflict.scene.entry
+        term = console.reports.snapshot.leadership.term
+        rival = Copy(EntryState.COMMITTED, term, f"no-op: new leader for term {term}")
+        assert entry.rivals == {"n2": rival, "n3": rival}
+        for step in console.own_story.steps:
+            assert step.scene.notes["n2"] == step.scene.notes["n3"] == ("", "")
+
+        await console.run("heal", 3)
+        repair = console.own_story
+        assert (repair.title, phases(repair)) == (
+            "A repair: put colour = red is overwritten",
+            "conflict heal repair repair",
+        )
+        assert repair.steps[-1].text == "n1 replaced “put colour = red” with the leader's entry"
+        assert [step.scene.entry.copy_on("n1").term for step in repair.steps] == [*[entry.term] * 3, rival.term]
+        winner = entry_story(entry.index, console.reports)
+        assert winner.steps[0].scene.entry.copy_on("n1").text == "put colour = red"
+
+
+@simulated
+async def test_a_repair_follows_the_users_write_among_the_overwritten_entries(world: World):
+    async with story_console(world) as console:
+        await world.must("partition n1")
+        world.start("offer n1 other 1")
+        await world.until(lambda: console.reports.snapshot.node("n1").last > world.store.index, 1, "the first write")
+        await console.run("offer n1 stray-write 1", 5)
+        await console.run("heal", 3)
+        assert console.own_story.steps[-1].text.startswith("n1 replaced “put stray-write = 1”")
+
+
+@pytest.mark.parametrize(
+    ("order", "slot_phases", "summary"),
+    [
+        ("stop-first", "schedule stop schedule run run", "the old task stopped first."),
+        ("start-first", "schedule schedule run run stop", "the new task started first."),
+    ],
+)
+@simulated
+async def test_an_update_follows_one_slot_and_sums_up_the_others(world: World, order, slot_phases, summary):
+    async with story_console(world) as console:
+        await console.run(f"service update -d --update-order {order} --env-add V=2 web", 0.5)
+        assert console.own_story.steps[-1].text == "no end of the update of web has been reported yet"
+        await trio.sleep(8)
+        story = console.own_story
+        assert (
+            phases(story)
+            .replace("schedule schedule stop", "schedule stop schedule")
+            .endswith(f"apply {slot_phases} update update")
+        )
+        *_, others, outcome = story.steps
+        assert others.text == "web.2, web.3 and web.4 followed, one slot at a time"
+        assert others.why.endswith(f"web.4, {summary}")
+        assert outcome.text == "the update of web completed"
+        await world.must("service update -d --env-add V=3 web")
+        await trio.sleep(8)
+        assert [step.text for step in console.own_story.steps] == [step.text for step in story.steps]
+
+
+@pytest.mark.parametrize(
+    ("action", "outcome"),
+    [("pause", "the update of web paused"), ("rollback", "web was rolled back to its previous version")],
+)
+@simulated
+async def test_a_failed_update_ends_with_its_outcome_and_the_reason(world: World, action, outcome):
+    async with story_console(world) as console:
+        await console.run(f"service update -d --update-failure-action {action} --args false web", 15)
+        last = console.own_story.steps[-1]
+        assert last.text == outcome
+        assert "web.1: exit 1" in last.why
+        assert last.scene.task[1] is TaskStage.ENDED
+
+
+@simulated
+async def test_a_restart_is_told_as_an_update(world: World):
+    async with story_console(world) as console:
+        await console.run("restart web")
+        assert console.own_story.steps[-1].why == "In web.2, web.3 and web.4, the old task stopped first."
+
+
+@simulated
+async def test_an_update_that_another_one_overtakes_says_so(world: World):
+    async with story_console(world) as console:
+        await console.run("service update -d --env-add V=2 web", 0.5)
+        await world.must("service update --env-add V=3 web")
+        assert console.own_story.steps[-1].text.startswith("a later change of web took over")
+
+
+@simulated
+async def test_a_change_of_the_members_says_what_the_majority_is(world: World):
+    async with story_console(world) as console:
+        await console.run("kv put colour red")
+        index = world.store.index
+        await console.run("node promote n4")
+        story = console.own_story
+        assert story.title == "A change of the members: promote n4"
+        assert story.steps[0].text.endswith("added n4 as a learner")
+        assert story.steps[-1].text == "the voters are now n1, n2, n3 and n4, so a majority is 3 of 4"
+        await console.run("node demote n2 n3")
+        story = console.own_story
+        assert story.title == "A change of the members: demote n2 and n3"
+        assert story.steps[-1].text == "the voters are now n1 and n4, so a majority is 2 of 2"
+        assert story.steps[-1].why.startswith("Before, it was 3 of 4.")
+        for reports in (console.reports, attrs.evolve(console.reports, events=[])):
+            commit = entry_story(index, reports).steps[3]
+            assert commit.why.startswith("2 of 3 is a majority")
+            assert set(commit.scene.entry.states) == {"n1", "n2", "n3"}
+
+
+@simulated
+async def test_a_command_that_cannot_be_replayed_says_why(world: World):
+    async with story_console(world) as console:
+        await console.run("kv put colour red")
+        await console.run("raft snapshot")
+        with pytest.raises(NoStory, match="“raft snapshot” made no change that a replay can follow"):
+            console.press("I")
+        await console.run("kill --yes n1 n4", 3)
+        console.console.model.events.events.clear()
+        with pytest.raises(NoStory, match="“kill --yes n1 n4” is older than the events that the console keeps"):
+            console.press("I")
+        with pytest.raises(NoStory, match="do not include the election for term"):
+            console.press("i")
 
 
 @simulated
@@ -208,4 +332,4 @@ async def test_a_single_manager_commits_without_a_message(world: World):
         assert "1 of 1" in console.own_story.steps[1].why
         await world.must("node promote n2")
         await trio.sleep(2)
-        assert not any("of 2" in step.why for step in console.own_story.steps)
+        assert "1 of 1" in console.own_story.steps[1].why

@@ -98,12 +98,12 @@ def test_a_card_changes_only_when_the_message_has_arrived(ui):
         cluster.step(MOTION_S / 2)
         halfway = await press(app, pilot)
         assert halfway.rindex("AppendEntries") > sent.rindex("AppendEntries")
-        assert "│ stored" not in halfway
-        assert halfway.count("(entry ") == 1
+        assert "│ committed" not in halfway
+        assert halfway.count(" in its log ") == 1
         cluster.step(MOTION_S)
         arrived = await press(app, pilot)
-        assert "│ stored" in arrived
-        assert arrived.count("(entry ") >= 3
+        assert "│ committed" in arrived
+        assert arrived.count("┗━ committed ") >= 3
 
     ui(scene)
 

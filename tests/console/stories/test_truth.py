@@ -1,144 +1,73 @@
-"""Under random faults, every story agrees with what the virtual cluster's nodes really sent, received and ran.
-
-The truth is taken from the inputs and effects of each Raft core and from the processes, which no console sees.
-"""
+"""Under random commands and faults, every story is true, and `I` and `i` never play an older one."""
 
 from __future__ import annotations
 
 import contextlib
 import random
+import re
 import time
-from collections import Counter, defaultdict
+from collections import Counter
 
 import pytest
 import trio
 
 from swarmtui.console.drawing.ink import line_width, to_ascii
-from swarmtui.console.drawing.log_boxes import EntryState
-from swarmtui.console.model.exchange import Arrow, Delivery
+from swarmtui.console.model import event_buffer
 from swarmtui.console.panes.story_pane import story_rows
 from swarmtui.console.stories.catalogue import NoStory, election_story, entry_story, fault_story
 from swarmtui.console.stories.entry_facts import entries_at
 from swarmtui.console.stories.reports import Reports
-from swarmtui.console.stories.story import Phase, Step, Story, StoryFrame, TaskStage
+from swarmtui.console.stories.story import Phase, Story, StoryFrame
 from swarmtui.explain.faults import is_fault_or_repair
-from swarmtui.raft.core import RaftCore
-from swarmtui.raft.effects import Send
-from swarmtui.raft.inputs import Received
-from swarmtui.raft.messages import Append, AppendReply, VoteReply, VoteRequest
-from tests.console.support.story_console import story_console
+from tests.console.support.story_console import StoryConsole, story_console
+from tests.console.support.story_truth import Wiretap, check_story
 from tests.system.virtual.world import World, simulate
 
 COMMANDS_PER_RUN = 7
 SIZES = ((40, 8), (78, 20), (158, 44))
-ELECTION_MESSAGE_S = 2.0  # an election's messages arrive within this time of their step
+FEW_EVENTS = 25
+FAULT = "A (fault|takeover|repair)"
+UPDATE = "service update --detach --env-add V={number}"
+NOTHING = "no story"
 
-
-class Wiretap:
-    """Records each Raft message with its time, by (source, target), and each commit by (node, index, term)."""
-
-    def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
-        self.sent = defaultdict(list)
-        self.received = defaultdict(list)
-        self.committed_at = {}
-        feed = RaftCore.feed
-        drain = RaftCore.drain
-
-        def tapped_feed(core, event, now):
-            if isinstance(event, Received):
-                self._note(self.received, core, event.message)
-            feed(core, event, now)
-
-        def tapped_drain(core):
-            effects = drain(core)
-            for effect in effects:
-                if isinstance(effect, Send):
-                    self._note(self.sent, core, effect.message)
-            for index in range(core.log.commit, core.log.base, -1):
-                key = core.name(core.node_id), index, core.log.term_at(index)
-                if key in self.committed_at:
-                    break
-                self.committed_at[key] = time.time()
-            return effects
-
-        monkeypatch.setattr(RaftCore, "feed", tapped_feed)
-        monkeypatch.setattr(RaftCore, "drain", tapped_drain)
-
-    @staticmethod
-    def _note(table, core, message) -> None:
-        table[core.name(message.source), core.name(message.target)].append((time.time(), message))
-
-
-def carries(message, index: int, term: int) -> bool:
-    return isinstance(message, Append) and any((entry.index, entry.term) == (index, term) for entry in message.entries)
-
-
-def is_drawn_message(message, at: float, name: str, arrow: Arrow, step: Step, tap: Wiretap) -> bool:
-    """Whether a real message, sent or received at this time, is what the arrow with this name claims."""
-    entry = step.scene.entry
-    match name, message:
-        case "AppendEntries", Append() if step.phase is Phase.REPAIR:
-            return bool(message.entries) and at <= step.moment and (entry is None or message.term > entry.term)
-        case "AppendEntries", Append():
-            return message.term == entry.term and carries(message, entry.index, entry.term)
-        case "stored", AppendReply():
-            is_in_time = at <= tap.committed_at[arrow.target, entry.index, entry.term]
-            return message.term == entry.term and message.match >= entry.index and is_in_time
-        case "committed", Append():
-            return message.term == entry.term and message.commit >= entry.index
-        case _, VoteRequest() if abs(at - step.moment) < ELECTION_MESSAGE_S:
-            return name == ("PreVote" if message.pre else "RequestVote")
-        case _, VoteReply() if abs(at - step.moment) < ELECTION_MESSAGE_S:
-            return name == f"{'pre-' * message.pre}vote {'granted' if message.granted else 'refused'}"
-    return False
-
-
-def check_arrow(name: str, arrow: Arrow, step: Step, tap: Wiretap) -> None:
-    def times_in(table) -> list[float]:
-        timed = table[arrow.source, arrow.target]
-        return [at for at, message in timed if is_drawn_message(message, at, name, arrow, step, tap)]
-
-    assert times_in(tap.received if arrow.delivery is Delivery.ARRIVED else tap.sent), (name, arrow, step)
-    if arrow.delivery is Delivery.LOST:
-        assert len(times_in(tap.received)) < len(times_in(tap.sent)), (name, arrow, step)
-
-
-def check_copies(story: Story, step: Step, tap: Wiretap) -> None:
-    entry = step.scene.entry
-    for name, state in entry.states.items():
-        if state is EntryState.COMMITTED:
-            assert (name, entry.index, entry.term) in tap.committed_at, (name, step)
-        elif state is EntryState.UNCOMMITTED and name != story.leader:
-            received = (
-                message for (_, target), timed in tap.received.items() if target == name for _, message in timed
-            )
-            assert any(carries(message, entry.index, entry.term) for message in received), (name, step)
-    if step.phase is Phase.LEAD:
-        assert entry.index == min(index for _, index, term in tap.committed_at if term == entry.term), step
-    if step.phase is Phase.REPAIR:
-        assert not any(key[1:] == (entry.index, entry.term) for key in tap.committed_at), step
-
-
-def check_task(story: Story, step: Step, world: World, tap: Wiretap) -> None:
-    """Check that the process ran on that node, and that the other end of each arrow led at about that time."""
-    node, _ = step.scene.task
-    assert [task.node for task in world.tasks if story.task.new_id in task.environment["SWARMTUI_TASK"]] == [node]
-    for arrow in (arrow for exchange in step.exchanges for arrow in exchange.arrows):
-        (leader,) = {arrow.source, arrow.target} - {node}
-        sent = (item for (source, _), timed in tap.sent.items() if source == leader for item in timed)
-        assert any(isinstance(message, Append) and abs(at - step.moment) < 1 for at, message in sent), step
-
-
-def check_story(story: Story, world: World, tap: Wiretap) -> None:
-    for step in story.steps:
-        if step.scene.entry is not None:
-            check_copies(story, step, tap)
-        if step.scene.task is not None and step.scene.task[1] is TaskStage.RUNNING:
-            check_task(story, step, world, tap)
-            continue
-        for exchange in step.exchanges:
-            for arrow in exchange.arrows:
-                check_arrow(exchange.text, arrow, step, tap)
+COMMANDS = {
+    "kv put colour {number}": "A write: put colour = {number}",
+    "kv cas key{number} 0 1": "A write: put key{number} = 1",
+    "kv write a {number} b 2": "A write: atomic write: put a = {number}",
+    "kv delete colour": "A write: remove key colour",
+    "offer {leader} colour {number}": "A write: put colour = {number}",
+    "secret create s{number} cluster.toml": "A write: create secret s{number}",
+    "config create c{number} cluster.toml": "A write: create config c{number}",
+    "node update --label-add a={number} {one}": "A write: node {one}",
+    "service scale --detach web={replicas}": "A (change|write): (service )?web",
+    f"{UPDATE} web": "A (change|write): (service )?web",
+    f"{UPDATE} --update-order start-first --update-parallelism 2 web": "A (change|write): (service )?web",
+    "service rollback --detach web": "A (change|write): (service )?web",
+    "restart --yes web": "A (change|write): (service )?web",
+    "service create --detach --name job{number} sleep 60": "A (change|write): (create service )?job{number}",
+    "service rebalance --detach web": "A (change|write): (service )?web",
+    "drain --yes {one}": "A (change|write): (drain |node ){one}",
+    "activate {one}": "A (change|write): (node )?{one}",
+    "node promote {worker}": "A change of the members: .*{worker}|A write: node {worker}",
+    "node demote {one}": "A change of the members|A write: node {one}",
+    "raft transfer {one}": "A takeover",
+    "timeout {one}": "A takeover",
+    "kill --yes {leader}": FAULT,
+    "kill --yes web.1": FAULT,
+    "pause --yes {one}": FAULT,
+    "restart --yes {one}": FAULT,
+    "partition --yes {leader}": FAULT,
+    "cut --yes {one} {other}": FAULT,
+    "link {one} {other} delay=20ms": FAULT,
+    "undo": FAULT,
+    "heal": FAULT,
+    "swarm join --name x{number}": "A write: create node x{number}",
+    "node rm --force --yes {last}": "A (write|change)",
+    "pace 1": NOTHING,
+    "fill 5": NOTHING,
+    "raft snapshot": NOTHING,
+}
+"""Each kind of command, and the title of the story that `I` may play after it."""
 
 
 def check_drawing(story: Story, reports: Reports, dice: random.Random) -> None:
@@ -175,12 +104,24 @@ def random_commands(world: World, managers: int, dice: random.Random) -> list[st
         [f"drain --yes {one}"],
         [f"service scale --detach web={dice.randrange(3, 9)}"],
         ["raft snapshot"],
+        [UPDATE.format(number=dice.randrange(1000)) + f" --update-order {dice.choice(('stop', 'start'))}-first web"],
+        [f"node promote n{managers + 1}", write],
+        [f"node demote {one}", write],
         *[["heal"]] * 3,
     ]
     return dice.choice(choices)
 
 
-def check_seed(seed: int) -> Counter[Phase]:
+def overwriting_commands(world: World, managers: int, dice: random.Random) -> list[str]:
+    """Cut off the leader with a write, alone or with a follower, or else heal the cluster."""
+    if not world.leader or dice.random() < 0.5:
+        return ["heal"]
+    followers = [f"n{number + 1}" for number in range(managers) if f"n{number + 1}" != world.leader]
+    side = " ".join([world.leader, *dice.sample(followers, dice.randrange(managers // 2))])
+    return [f"partition --yes {side}", f"offer {world.leader} colour {dice.randrange(1000)}"]
+
+
+def check_seed(seed: int, commands=random_commands) -> Counter[Phase]:
     """Return how many steps of each phase were checked."""
     dice = random.Random(seed)
     managers = dice.choice((3, 5))
@@ -190,7 +131,7 @@ def check_seed(seed: int) -> Counter[Phase]:
         async with story_console(world, managers, hurry=dice.random() < 0.3) as console:
             first_index = console.reports.log.last_index
             for _ in range(COMMANDS_PER_RUN):
-                for line in random_commands(world, managers, dice):
+                for line in commands(world, managers, dice):
                     await world.run(line)
                 await trio.sleep(dice.choice((0.05, 1, 3, 8)))
                 reports = console.reports
@@ -205,9 +146,73 @@ def check_seed(seed: int) -> Counter[Phase]:
     return checked
 
 
+def press(console: StoryConsole, key: str) -> Story | None:
+    try:
+        return console.press(key)
+    except NoStory as error:
+        if error.__cause__ is not None:
+            raise
+        return None
+
+
+async def check_keys_after(command: str, console: StoryConsole, tap: Wiretap, dice: random.Random) -> Story | None:
+    """Run a command, check what `I` and `i` play, and return the story of `I`."""
+    world = console.console.world
+    snapshot = console.reports.snapshot
+    names = [node.name for node in snapshot.nodes]
+    one, other = dice.sample(names[:-1], 2)
+    worker = next((node.name for node in snapshot.nodes if not node.is_manager), one)
+    words = {"one": one, "other": other, "leader": world.leader or one, "worker": worker, "last": names[-1]}
+    words |= {"number": dice.randrange(1000), "replicas": dice.randrange(2, 6)}
+    began_at = time.time()
+    has_succeeded = await console.run(command.format(**words), dice.choice((0.4, 3, 8)))
+    change = press(console, "I")
+    election = press(console, "i")
+    for story in filter(None, (change, election)):
+        check_story(story, world, tap)
+        check_drawing(story, console.reports, dice)
+    if change is not None and has_succeeded:
+        assert re.match(COMMANDS[command].format(**words), change.title), (command, change.title)
+        assert change.steps[-1].moment >= began_at, (command, change)
+    if election is not None:
+        assert election.title.endswith(f" term {max(tap.led_terms)}")
+    return change
+
+
+def check_keys(seed: int, commands: list[str], events_kept: int) -> dict[str, Story | None]:
+    """Return what `I` played after each command."""
+    dice = random.Random(seed)
+    played = {}
+
+    async def scenario(world: World) -> None:
+        async with story_console(world, 3) as console:
+            for command in commands:
+                played[command] = await check_keys_after(command, console, tap, dice)
+
+    with pytest.MonkeyPatch.context() as monkeypatch:
+        monkeypatch.setattr(event_buffer, "EVENTS_MAX", events_kept)
+        tap = Wiretap(monkeypatch)
+        simulate(scenario, seed)
+    return played
+
+
+@pytest.mark.slow
+def test_the_keys_play_no_older_story_after_any_kind_of_command():
+    played = check_keys(1, list(COMMANDS), FEW_EVENTS)
+    assert sum(map(bool, played.values())) > len(COMMANDS) / 2
+
+
+@pytest.mark.soak
+@pytest.mark.parametrize("seed", range(100))
+def test_the_keys_play_no_older_story_in_many_runs(seed):
+    dice = random.Random(seed)
+    commands = dice.choices([*COMMANDS, *["heal"] * 4], k=2 * COMMANDS_PER_RUN)
+    check_keys(seed, commands, dice.choice((5, FEW_EVENTS, 100, event_buffer.EVENTS_MAX)))
+
+
 @pytest.mark.slow
 def test_every_kind_of_step_is_true():
-    checked = sum(map(check_seed, (2, 5, 8)), Counter())
+    checked = sum(map(check_seed, (2, 9)), Counter())
     assert set(checked) == set(Phase)
 
 
@@ -215,3 +220,9 @@ def test_every_kind_of_step_is_true():
 @pytest.mark.parametrize("seed", range(100))
 def test_the_stories_of_many_runs_are_true(seed):
     assert check_seed(seed)
+
+
+@pytest.mark.soak
+@pytest.mark.parametrize("seed", range(40))
+def test_the_stories_of_overwritten_writes_are_true(seed):
+    assert check_seed(seed, overwriting_commands)

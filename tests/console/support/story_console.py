@@ -6,16 +6,17 @@ import shlex
 import time
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
+from types import SimpleNamespace
 
 import trio
 
 from swarmtui.client.cluster import connect_to
 from swarmtui.console.actions.risk import own_command
+from swarmtui.console.actions.story_choice import last_election, selection_or_last_change
 from swarmtui.console.history.recorder import log_tail_requests
 from swarmtui.console.history.timeline import Timeline
 from swarmtui.console.keys.commands import Invocation
 from swarmtui.console.live.log_requests import LogRequests
-from swarmtui.console.stories.catalogue import own_story
 from swarmtui.console.stories.own_changes import OwnChanges
 from swarmtui.console.stories.reports import Reports
 from swarmtui.console.stories.story import Story
@@ -50,13 +51,27 @@ class StoryConsole:
             await trio.sleep(FETCH_INTERVAL_S)
             self.own_changes.update(self.console.model, time.time())
 
-    async def run(self, line: str, then_wait_s: float = 1.0) -> None:
-        """Run a command as the console does."""
+    async def run(self, line: str, then_wait_s: float = 1.0) -> bool:
+        """Run a command as the console does, and return whether it succeeded."""
         command = own_command(Invocation(tuple(shlex.split(line))), self.console.model, time.time())
         self.own_changes.begin(command)
         result = await self.console.world.run(line)
-        self.own_changes.end(command, time.time(), result.out.splitlines())
+        self.own_changes.end(command, time.time(), result.out.splitlines(), has_failed=result.code != 0)
+        self.own_changes.update(self.console.model, time.time())
         await trio.sleep(then_wait_s)
+        return result.code == 0
+
+    def press(self, key: str) -> Story:
+        """Return the story that `I` or `i` plays while the nodes are selected. Raises NoStory."""
+        reports = self.reports
+        travel = SimpleNamespace(timeline=self.timeline)
+        context = SimpleNamespace(
+            state=SimpleNamespace(own_changes=self.own_changes, travel=travel, held_view=None),
+            screen=SimpleNamespace(current_pane="nodes", log_grid="log", what_happened="what happened"),
+            view=lambda: reports,
+            hint=lambda *_: "",
+        )
+        return {"I": selection_or_last_change, "i": last_election}[key](context)
 
     @property
     def reports(self) -> Reports:
@@ -69,7 +84,7 @@ class StoryConsole:
 
     @property
     def own_story(self) -> Story:
-        return own_story(self.own_changes.made_by(time.time()), self.reports)
+        return self.press("I")
 
 
 @asynccontextmanager

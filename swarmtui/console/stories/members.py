@@ -1,0 +1,76 @@
+"""Finds the members of the Raft cluster at an index of its log.
+
+A change of the members is a log entry, and holds from that entry on. Managers also report it as an event. Both may be
+gone by now, so the voters that leaders listed in their status are used as well.
+"""
+
+from __future__ import annotations
+
+import attrs
+
+from swarmtui.console.stories.reports import Reports
+from swarmtui.objects.events.data import EventName, RaftNote, Truncation, event_name
+
+CONFIGURATION = "configuration"  # the kind of a log entry
+LEARNERS = "learners"
+HEADINGS = ("voters", "outgoing", LEARNERS)
+
+
+@attrs.frozen
+class Members:
+    """The members at `index` in `term`. `is_change` means that the entry there made them the members."""
+
+    term: int
+    index: int
+    voters: tuple[str, ...]
+    learners: tuple[str, ...] = ()
+    is_change: bool = False
+
+
+def member_changes(reports: Reports) -> list[Members]:
+    """Return the known changes of the members that have not been overwritten, oldest first."""
+    changes: dict[int, Members] = {}
+    for event in reports.events:
+        note = RaftNote.from_event(event) if event_name(event) == EventName.MEMBERS else None
+        if note is not None and note.configuration and note.since:
+            changes.setdefault(note.since, _parse(event.term, note.since, note.configuration))
+        elif truncation := Truncation.from_event(event):
+            for index, _, text in truncation.entries:
+                if index in changes and changes[index] == _parse(changes[index].term, index, text):
+                    del changes[index]
+    for log in reports.log.nodes.values():
+        for index, (term, kind, text) in log.lines.items():
+            if kind == CONFIGURATION and log.committed_entry(index):
+                changes[index] = _parse(term, index, text)
+    return [changes[index] for index in sorted(changes)]
+
+
+def members_at(index: int, term: int, reports: Reports) -> Members | None:
+    """Return the members for the entry at this index and of this term, or None if they are not known."""
+    known = member_changes(reports)
+    for node in reports.snapshot.nodes:
+        known += [Members(*report) for report in node.voters_as_leader]
+    known.sort(key=lambda members: (members.term, members.index, not members.is_change))
+    before = next((members for members in reversed(known) if members.index <= index and members.term <= term), None)
+    after = next((members for members in known if members.index > index), None)
+    if after is None:
+        return before or Members(term, index, reports.snapshot.voters)
+    if after.is_change:
+        return before
+    if before is None:
+        return after
+    # If the two differ, the change between them is at an unknown index.
+    return before if set(before.voters) == set(after.voters) else None
+
+
+def _parse(term: int, index: int, text: str) -> Members:
+    """Read the notation of `raft.Configuration`, such as `voters n1 n2 n3 learners n4+(for n3)`."""
+    voters: list[str] = []
+    learners: list[str] = []
+    names = voters
+    for word in text.split():
+        if word in HEADINGS:
+            names = learners if word == LEARNERS else voters
+        elif not word.endswith(")"):
+            names.append(word.partition("+")[0])
+    return Members(term, index, tuple(dict.fromkeys(voters)), tuple(learners), is_change=True)
