@@ -86,7 +86,7 @@ class ClusterScreen(Screen[None]):
         self.pane_layout = layout
         self.is_swarm = layout is ScreenLayout.SWARM
         self.is_full = False  # whether the current pane fills the screen
-        self.hides_services = False  # the Raft layout hides the Services pane until the user opens it
+        self._hides_services = False
         self._place_panes: Callable[[PaneNeeds], Regions] = arrange
         self._shows_tabs = True
         self._scrolled_to_service = ""  # the service that the task list was last scrolled to
@@ -257,6 +257,11 @@ class ClusterScreen(Screen[None]):
         self._open_order = OpenOrder.initial(layout)
         self.show_pane(NODES if layout is ScreenLayout.RAFT else SERVICES)
 
+    def hide_services(self) -> None:
+        """Open on the Raft layout, and hide the Services pane there until the user opens it."""
+        self._hides_services = True
+        self.pane_layout = ScreenLayout.RAFT
+
     async def add_pane(self, number: int, pane: FramedPane) -> None:
         """Add a pane that an arrangement can place. The caller shows the views in it."""
         pane.display = False
@@ -328,7 +333,7 @@ class ClusterScreen(Screen[None]):
             is_at_nodes=is_at_nodes,
             managers=len(snapshot.managers),
             lists_entries=self.log_grid.shows_list,
-            services=None if self.hides_services else len(snapshot.services),
+            services=None if self._hides_services else len(snapshot.services),
             program_list_width=program_list_width(snapshot, width),
             notice=self.what_happened.notice_height(view, width) if has_notice else 0,
         )

@@ -33,7 +33,8 @@ from swarmtui.console.app import ConsoleApp
 from swarmtui.console.arrangement import MESSAGES
 from swarmtui.console.backend import NOT_CONNECTED, Backend
 from swarmtui.console.keys.table import CHANGING_ACTIONS
-from swarmtui.console.layouts import RAFT, ScreenLayout
+from swarmtui.console.layouts import RAFT
+from swarmtui.console.lesson_paging import LessonState, PageAction, page_action
 from swarmtui.console.lesson_view import (
     arrange_lesson,
     as_earlier_page,
@@ -135,8 +136,7 @@ class LessonApp(ConsoleApp):
         super().__init__(manifest, backend, **options)
         self.course = Course(lesson, player.variables)
         self._referee = referee or Referee(player)
-        self.panel = LessonPanel(self.course, player, self._referee, notes=notes)
-        self.panel.key_hint = self.key_hint
+        self.panel = LessonPanel(self.course, player, self._referee, self.key_hint, notes=notes)
         self.message_pane = MessagePane(id="messages")
         self.sequel: Sequel | None = None
         self._earlier_answers = answers
@@ -145,9 +145,8 @@ class LessonApp(ConsoleApp):
         self.dispatcher.asks_first = not lesson.is_exercise
         self._pane = RAFT  # the pane that the lesson selected last
         self._is_filtered = False
-        self.main_screen.hides_services = not lesson.cluster.services
         if not lesson.cluster.services:  # a single manager would otherwise open on the empty list of services
-            self.main_screen.pane_layout = ScreenLayout.RAFT
+            self.main_screen.hide_services()
         self._player = player
         self._play = play
         self._hide_distractions()
@@ -176,7 +175,7 @@ class LessonApp(ConsoleApp):
         await self.main_screen.add_pane(MESSAGES, self.message_pane)
         self._show_page()
         if self._earlier_answers:
-            self.panel.is_busy = True
+            self.panel.begin_steps()
             self.run_worker(self._return_to_page())
         self._update_answer_field()
 
@@ -185,10 +184,10 @@ class LessonApp(ConsoleApp):
         for typed in self._earlier_answers:
             if self.course.page.is_last or self.course.page.exercise:
                 return
-            self.panel.is_busy = True
+            self.panel.begin_steps()
             await asyncio.sleep(SETTLE_S)
             self._browse_to_newest()
-            self.panel.answer.value = typed
+            self.panel.enter_answer(typed)
             self._keep_picture()
             await self._run_steps_and_turn_page(self.course.page)
 
@@ -222,9 +221,9 @@ class LessonApp(ConsoleApp):
         """Hide what is irrelevant to the lesson, until its last page invites the student to experiment."""
         is_over = self.course.page.is_last
         shows_alarms = self.course.lesson.alarms or is_over
-        self.main_screen.status.shows_health = shows_alarms
+        self.main_screen.status.set_shows_health(shows_alarms)
         messages = self.course.page.messages
-        self.message_pane.messages = messages
+        self.message_pane.set_messages(messages)
         place_panes = partial(
             arrange_lesson, shows_what_happened=shows_alarms, topic=messages.topic if messages else None
         )
@@ -301,34 +300,43 @@ class LessonApp(ConsoleApp):
         self.paint()
 
     def action_turn_page(self, pages: int) -> None:
-        course = self.course
-        panel = self.panel
-        if self.state.story_player.frame is not None:
-            self.action_turn_story(pages)
-        elif self.state.held_view is not None:  # the lesson is hidden while the view is held, so go live first
-            self.action_toggle_hold()
-        elif pages < 0 or not course.is_at_newest:
-            course.browse(pages)
-            self._show_page()
-        elif self.refuse_if_too_small():
-            pass
-        elif course.page.is_failure or panel.has_needs:
-            self._end_with(Sequel.SAME_PAGE)
-        elif course.page.is_last:
-            self.action_next_lesson()
-        elif panel.turn is not None and panel.turn.trials:
-            self.clear_notifications()
-            panel.mark_results_as_old()
-            self._referee.request_test()
-        elif panel.turn is not None:
-            self.notify("the exercise goes on by itself once every goal has a ✓; h gives a hint")
-        elif panel.is_busy:
-            pass
-        elif self._expects_answer and self.focused is not panel.answer:
-            pass  # this key press only returns the focus to the answer field, below
-        else:
-            self._play_page()
-        self._update_answer_field()
+        match page_action(self._lesson_state(), pages):
+            case PageAction.TURN_STORY:
+                self.action_turn_story(pages)
+            case PageAction.GO_LIVE:
+                self.action_toggle_hold()
+            case PageAction.BROWSE:
+                self.course.browse(pages)
+                self._show_page()
+            case PageAction.REFUSE:
+                self.refuse_if_too_small()
+            case PageAction.RETURN_ON_NEW_CLUSTER:
+                self._end_with(Sequel.SAME_PAGE)
+            case PageAction.NEXT_LESSON:
+                self.action_next_lesson()
+            case PageAction.TEST_EXERCISE:
+                self.clear_notifications()
+                self.panel.mark_results_as_old()
+                self._referee.request_test()
+            case PageAction.EXPLAIN_EXERCISE:
+                self.notify("the exercise goes on by itself once every goal has a ✓; h gives a hint")
+            case PageAction.PLAY:
+                self._play_page()
+            case PageAction.STAY:
+                pass
+        self._update_answer_field()  # this also returns the focus to an answer field that the student has left
+
+    def _lesson_state(self) -> LessonState:
+        return LessonState(
+            self.course.page,
+            is_at_newest=self.course.is_at_newest,
+            shows_story=self.state.story_player.frame is not None,
+            is_held=self.state.held_view is not None,
+            is_too_small=self.main_screen.is_too_small,
+            has_needs=self.panel.has_needs,
+            is_busy=self.panel.is_busy,
+            has_left_answer=self.panel.expects_answer and self.focused is not self.panel.answer,
+        )
 
     def _browse_to_newest(self) -> None:
         if not self.course.is_at_newest:
@@ -336,14 +344,10 @@ class LessonApp(ConsoleApp):
             self._show_page()
             self.paint()
 
-    @property
-    def _expects_answer(self) -> bool:
-        return bool(self.course.page.prompt) and not self.panel.is_automatic
-
     def _play_page(self) -> None:
         self._keep_picture()
         if self.course.page.steps:
-            self.panel.is_busy = True
+            self.panel.begin_steps()
             self.run_worker(self._run_steps_and_turn_page(self.course.page))
         else:
             self._turn_page()
@@ -363,10 +367,8 @@ class LessonApp(ConsoleApp):
         self._update_answer_field()
 
     def _turn_page(self, failure: str = "", broken_rule: str = "") -> None:
-        self.course.turn_page(Turn(self._player.variables, self.panel.answer.value.strip(" ."), failure, broken_rule))
-        self.panel.answer.value = ""
-        self.panel.is_busy = False
-        self.panel.help_position = 0
+        self.course.turn_page(Turn(self._player.variables, self.panel.typed_answer, failure, broken_rule))
+        self.panel.reset_for_next_page()
         self._show_page()
         page = self.course.page
         if page.exercise:  # the student's turn begins without a further key
@@ -394,10 +396,8 @@ class LessonApp(ConsoleApp):
             self.main_screen.panes[self._pane].set_filter(page.filter)
 
     def _update_answer_field(self) -> None:
-        page = self.course.page
+        self.panel.update_answer_field()
         answer = self.panel.answer
-        answer.display = self._expects_answer and self.course.is_at_newest and not self.panel.is_busy
-        answer.placeholder = f"type {page.prompt} here"
         if answer.display and self.state.held_view is None and not self.main_screen.command_line.display:
             self.main_screen.set_focus(answer)
         elif self.main_screen.focused is answer:

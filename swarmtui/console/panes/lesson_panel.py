@@ -18,7 +18,7 @@ from swarmtui.console.drawing.bars import KeyHint, clicked_key, key_row
 from swarmtui.console.drawing.caption import CAPTION_ROWS_MIN, caption_frame, wrap_paragraph
 from swarmtui.console.drawing.ink import Line, Span, line_width, one_line
 from swarmtui.console.keys.exercise_keys import exercise_keys
-from swarmtui.console.keys.table import DEFAULT_HINTS
+from swarmtui.console.keys.table import KeyHints
 from swarmtui.console.layouts import TALL
 from swarmtui.console.panes.client_rows import client_rows
 from swarmtui.console.panes.exercise_rows import goal_rows, help_labels, help_rows
@@ -65,11 +65,11 @@ class LessonPanel(Vertical):
     `is_busy` is set while a step runs, and `is_automatic` while a tour turns the pages.
     """
 
-    def __init__(self, course: Course, player: Player, referee: Referee, *, notes: bool) -> None:
+    def __init__(self, course: Course, player: Player, referee: Referee, key_hint: KeyHints, *, notes: bool) -> None:
         super().__init__()
         self.is_busy = False
         self.is_automatic = False
-        self.key_hint = DEFAULT_HINTS
+        self.key_hint = key_hint
         self.text = _Lines()
         self.client = _Lines(id="lesson-client")
         self.keys = _Keys(id="lesson-keys")
@@ -87,6 +87,31 @@ class LessonPanel(Vertical):
 
     def compose(self) -> ComposeResult:
         yield from (self.text, self.answer)
+
+    def begin_steps(self) -> None:
+        """Show the progress of the page's steps, until `reset_for_next_page`."""
+        self.is_busy = True
+
+    def reset_for_next_page(self) -> None:
+        self.answer.value = ""
+        self.is_busy = False
+        self.help_position = 0
+
+    @property
+    def expects_answer(self) -> bool:
+        return bool(self._course.page.prompt) and not self.is_automatic
+
+    @property
+    def typed_answer(self) -> str:
+        return self.answer.value.strip(" .")
+
+    def enter_answer(self, typed: str) -> None:
+        self.answer.value = typed
+
+    def update_answer_field(self) -> None:
+        """Show the field only while the page can be answered."""
+        self.answer.display = self.expects_answer and self._course.is_at_newest and not self.is_busy
+        self.answer.placeholder = f"type {self._course.page.prompt} here"
 
     def mark_results_as_old(self) -> None:
         """Dim the client's results so far, so that they are not mistaken for those of the step that begins."""

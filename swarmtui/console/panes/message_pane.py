@@ -21,10 +21,13 @@ GAP_ROWS_MAX = 1
 
 
 class MessagePane(FramedPane):
-    messages: Messages | None = None
+    _messages: Messages | None = None
+
+    def set_messages(self, messages: Messages | None) -> None:
+        self._messages = messages
 
     def draw(self, view: View, width: int, height: int) -> list[Line]:
-        if self.messages is None:
+        if self._messages is None:
             return []
         snapshot = view.snapshot
         reports = Reports(snapshot, view.log, view.events)
@@ -33,9 +36,9 @@ class MessagePane(FramedPane):
             middles = card_middles([[node.name for node in side] for side in sides], width)
             columns = {node.name: middles[node.name] for node in snapshot.managers}
             silent = [node.name for node in snapshot.managers if not node.condition.is_responding]
-            return _lanes(self.messages, reports, Lifelines(columns, width, silent), height)
+            return _lanes(self._messages, reports, Lifelines(columns, width, silent), height)
         room = max(1, height - FRAME_CELLS - 1)  # the first row has the names
-        subject, rows = page_exchanges(self.messages, reports, room)
+        subject, rows = page_exchanges(self._messages, reports, room)
         names = [node.name for node in snapshot.managers]
         text_room = text_width(names, width - FRAME_CELLS)
         lines = sequence_diagram(names, [_without_cut_detail(row, text_room) for row in rows], width - FRAME_CELLS)

@@ -33,6 +33,9 @@ class StatusLine(LineWidget):
         self.shows_raft = True
         self.shows_health = True
 
+    def set_shows_health(self, shows_health: bool) -> None:
+        self.shows_health = shows_health
+
     def draw(self, view: View, width: int, height: int) -> list[Line]:
         snapshot = view.snapshot
         pen = _draw_cluster_name(view, width)
