@@ -61,47 +61,46 @@ def assess_quorum(
     `cuts` are known to be cut, even if the managers have not noticed.
     """
     by_id = {report.node_id: report for report in reports if report.raft_role}
-    leader_report = _find_leader_report(by_id, {*off, *refusing})
-    latest_report = leader_report  # the best source for the list of voters
-    if latest_report is None:
-        reports_with_voters = (report for report in by_id.values() if report.voters)
-        latest_report = max(reports_with_voters, key=lambda report: report.last, default=None)
-    voters = {id for id, _ in latest_report.voters} if latest_report is not None else set(managers)
+    off_or_refusing = {*off, *refusing}
+    leader_report = _find_leader_report(by_id, off_or_refusing)
+    reports_with_voters = (report for report in by_id.values() if report.voters)
+    latest_report = leader_report or max(reports_with_voters, key=lambda report: report.last, default=None)
+    voters = {id for id, _ in latest_report.voters} if latest_report else set(managers)
     needed = majority(len(voters))
-    if leader_report is not None and not leader_report.holds_quorum and len(voters - set(off)) < needed:
-        leader_report = None  # the follower's leader has just lost its majority
+    can_have_majority = len(voters - set(off)) >= needed  # if not, a follower's leader has just lost it
 
-    def not_cut_from(node: str) -> set[str]:
-        return {voter for voter in voters if frozenset((voter, node)) not in cuts}
-
-    def reachable_from(report: NodeReport) -> frozenset[str]:
-        voters_heard = set(report.heard) & not_cut_from(report.node_id)
-        others_off = set(off) - {report.node_id}
-        return frozenset(voters_heard - others_off)
-
-    if leader_report is not None:
-        leader = leader_report.node_id if leader_report.holds_quorum else leader_report.leader_id
-        if len(not_cut_from(leader)) < needed:  # The leader is cut off from its majority, and has yet to notice.
-            connected_count = largest_side_size(voters - {*off, *refusing}, cuts)
-            quorum = Quorum(len(voters), needed, connected_count, False)
-            return QuorumAssessment(quorum, "", leader_report.term, frozenset())
-
-    term = leader_report.term if leader_report else max((report.term for report in by_id.values()), default=0)
-    if leader_report is None:
-        reachable = max((len(reachable_from(report)) for report in by_id.values()), default=0)
-        silent = voters - set(by_id) - set(off) - set(refusing)
+    if leader_report is None or not (leader_report.holds_quorum or can_have_majority):
+        reachable = max((len(_reachable_from(report, voters, off, cuts)) for report in by_id.values()), default=0)
+        silent = voters - set(by_id) - off_or_refusing
         # Without a report the voters are a guess. After a recovery, a silent manager may be the only one.
-        is_certain = len(silent) < (needed if latest_report is not None else 1)
-        return QuorumAssessment(Quorum(len(voters), needed, reachable, False, is_certain), "", term, frozenset())
+        is_certain = len(silent) < (needed if latest_report else 1)
+        quorum = Quorum(len(voters), needed, reachable, held=False, known=is_certain)
+        return QuorumAssessment(quorum, "", max((report.term for report in by_id.values()), default=0), frozenset())
+
+    leader = leader_report.node_id if leader_report.holds_quorum else leader_report.leader_id
+    term = leader_report.term
+    if len(_not_cut_from(leader, voters, cuts)) < needed:  # It is cut off from its majority, and has yet to notice.
+        reachable = largest_side_size(voters - off_or_refusing, cuts)
+        return QuorumAssessment(Quorum(len(voters), needed, reachable, held=False), "", term, frozenset())
+
     if leader_report.holds_quorum:
-        heard = reachable_from(leader_report)
-        return QuorumAssessment(Quorum(len(voters), needed, len(heard), True), leader_report.node_id, term, heard)
-    # Only a follower has named the leader, which did not answer itself.
-    leader = leader_report.leader_id
-    followers = {id for id, report in by_id.items() if report.leader_id == leader and report.term == term}
-    heard = frozenset(({leader} | followers) & voters)
-    reachable = max(needed, len(heard))  # a leader implies a majority, even if not all of it answered
-    return QuorumAssessment(Quorum(len(voters), needed, reachable, True), leader, term, heard)
+        heard = _reachable_from(leader_report, voters, off, cuts)
+        reachable = len(heard)
+    else:  # Only a follower has named the leader, which did not answer itself.
+        followers = {id for id, report in by_id.items() if report.leader_id == leader and report.term == term}
+        heard = ({leader} | followers) & voters
+        reachable = max(needed, len(heard))  # a leader implies a majority, even if not all of it answered
+    return QuorumAssessment(Quorum(len(voters), needed, reachable, held=True), leader, term, frozenset(heard))
+
+
+def _not_cut_from(node: str, voters: set[str], cuts: Cuts) -> set[str]:
+    return {voter for voter in voters if frozenset((voter, node)) not in cuts}
+
+
+def _reachable_from(report: NodeReport, voters: set[str], off: Collection[str], cuts: Cuts) -> set[str]:
+    voters_heard = set(report.heard) & _not_cut_from(report.node_id, voters, cuts)
+    others_off = set(off) - {report.node_id}
+    return voters_heard - others_off
 
 
 def _find_leader_report(by_id: Mapping[str, NodeReport], off: Collection[str]) -> NodeReport | None:
