@@ -77,7 +77,6 @@ class ByteRelay:
         self._watches_client = watches_client
         self._backend: trio.SocketStream | None = None
         self._conditions = UNAFFECTED
-        self._is_affected = False  # whether any fault applies, so that data must go through the queues
         self._directions: tuple[_Direction, ...] = ()
         self._is_waiting = False  # whether data, an end-of-file or a reset waits for the end of the current cut
         self._is_ended_normally = False  # whether the backend has sent its end-of-file, or the client has left
@@ -95,6 +94,11 @@ class ByteRelay:
     def is_refused(self) -> bool:
         """Whether a fault refuses the connection. During a cut it does not, because no refusal would arrive."""
         return self._conditions.is_refused and not self.is_cut
+
+    @property
+    def _is_affected(self) -> bool:
+        """Whether any fault applies, so that data must go through the queues."""
+        return self._conditions != UNAFFECTED
 
     @property
     def has_backend(self) -> bool:
@@ -139,9 +143,8 @@ class ByteRelay:
         if conditions.is_cut != self.is_cut and (self.has_backend or not self._watches_client):
             self._set_packets_ignored(conditions.is_cut)
         self._conditions = conditions
-        self._is_affected = conditions != UNAFFECTED
         self._is_waiting &= self.is_cut
-        self._wake()
+        self._changed.notify()
 
     def _set_packets_ignored(self, is_ignored: bool) -> None:
         for stream in filter(None, (self.client, self._backend)):
@@ -258,10 +261,7 @@ class ByteRelay:
             await self._send(direction.target, chunk.data, nursery)
             direction.queue.popleft()
             direction.queued_bytes -= len(chunk.data) + CHUNK_OVERHEAD_BYTES
-            self._wake()
-
-    def _wake(self) -> None:
-        self._changed.notify()
+            self._changed.notify()
 
 
 async def _write_all(stream: trio.SocketStream, data: bytes) -> None:
