@@ -23,8 +23,8 @@ PATIENCE_S = 90  # Docker needs about 20 s to notice a dead node and replace its
 PROGRAM = "while :; do echo request $((n=n+1)); sleep 2; done"
 # The services of the guide. Each image is a tag of the test image, which runs PROGRAM.
 SERVICES = {
-    "shop_web": ("shop-web:1", "--replicas=3", "--publish=8080:8000"),
-    "shop_cache": ("redis:7", "--constraint=node.hostname==m3"),
+    "shop_web": ("shop-web:v1", "--replicas=3", "--publish=8080:8000"),
+    "shop_cache": ("redis:alpine", "--constraint=node.hostname==m3"),
 }
 
 

@@ -28,12 +28,12 @@ async def save_labelled(console: Console) -> None:
     await console.pilot.pause(1)
     screen = console.app.main_screen
     labels = {
-        screen.status: "1 Health",
-        screen.nodes: "2 Nodes and tasks",
-        screen.log_grid: "3 The log",
-        screen.writes: "4 The chart",
-        screen.what_happened: "5 What happened",
-        screen.key_bar: "6 Keys",
+        screen.status: "A Health",
+        screen.nodes: "B Nodes and tasks",
+        screen.log_grid: "C The log",
+        screen.writes: "D The chart",
+        screen.what_happened: "E What happened",
+        screen.key_bar: "F Keys",
     }
     labelled(screenshot(console.app), labels).save(IMAGES / "console-labelled.png", optimize=True)
     await console.pilot.resize_terminal(*TUTORIAL_SIZE)
