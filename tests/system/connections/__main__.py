@@ -1,4 +1,9 @@
-"""Compares random conversations through published ports with direct ones: `python -m tests.system.connections`."""
+"""Compares random conversations through published ports with direct ones, and with those through `docker run -p`.
+
+    python -m tests.system.connections --minutes 20
+
+The connections, bytes and endings must be equal. It needs root.
+"""
 
 from __future__ import annotations
 

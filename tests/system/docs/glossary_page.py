@@ -19,6 +19,7 @@ MANUAL_WORDS = {
     "project": "the services of a Compose file, Procfile or `cluster.toml`",
     "stack": "a named group of services, deployed to a running cluster",
     "job": "a service whose tasks are meant to finish",
+    "migration": "a service that must complete before another starts",
     "spec": "a service's settings; each change makes a new version of the service",
     "healthy": "a task that passes its health check; a cluster with [no known problem](health.md)",
     "ready task": "one that has passed its health check or, without a check, has run for a second; "
@@ -26,9 +27,9 @@ MANUAL_WORDS = {
     "ready node": "one whose heartbeats reach the leader; `node ls` shows it as `Ready`",
     "`Ready` in `ps`": "Docker's name for [the state](scheduling.md#task-states) of a task that is prepared, "
     "but has not started yet",
-    "server": "a service that is [expected to listen](health.md#the-rules) on a port",
+    "server": "a service that is [expected to listen](port-checks.md#terms) on a port",
     "problem": "something that keeps the cluster from being healthy; each has a [status word](health.md#status-words)",
-    "note": "a report of a [closed or unreachable port](health.md#ports-that-do-not-answer) that may be harmless",
+    "note": "a report of a [closed or unreachable port](port-checks.md) that may be harmless",
     "fault": "a failure that you cause on purpose, such as a kill or a partition",
     "host process": "the parent of the nodes, which forwards ports and injects faults",
     "published port": "a port of this machine that leads to a service",

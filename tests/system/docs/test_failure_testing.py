@@ -25,6 +25,7 @@ WEB_APP = "A web app loses its Redis"
 DATABASE = "Your code loses its database"
 ETCD = "etcd elects a new leader"
 SENTINEL = "Redis Sentinel loses an acknowledged write"
+OWN_LEADER = "Your code loses swarmtui's leader"
 NEEDS = {
     DATABASE: (("postgres", "initdb", "pg_isready"), ("psycopg", "psycopg_pool")),
     WEB_APP: (("redis-server",), ("flask", "redis")),
@@ -51,7 +52,13 @@ def test_every_example_of_the_guide_is_run() -> None:
     for title, (original, weakened, _) in WEAKENED.items():
         assert projects(GUIDE)[title]["app.py"].count(original) == 1
         assert f"Set `{weakened}`" in GUIDE.read_text()
-    assert sum(map(len, projects(GUIDE).values())) == GUIDE.read_text().count("```") / 2
+    assert sum(map(len, projects(GUIDE).values())) + 1 == GUIDE.read_text().count("```") / 2  # and the leader's test
+
+
+def leader_test() -> str:
+    """Return the guide's test that kills swarmtui's own leader. It fits any project."""
+    section = GUIDE.read_text().partition(f"## {OWN_LEADER}\n")[2]
+    return "import pytest\n" + re.findall(r"```python\n(.*?)```", section, re.DOTALL)[0]
 
 
 def run_example(title: str, directory: Path, original: str = "", replacement: str = "") -> tuple[int, str]:
@@ -82,6 +89,13 @@ def run_project(files: dict[str, str], directory: Path) -> tuple[int, str]:
 @pytest.mark.parametrize("title", NEEDS)
 def test_the_example_passes(title: str, tmp_path: Path) -> None:
     code, output = run_example(title, tmp_path)
+    assert code == 0, output
+
+
+@pytest.mark.slow
+@pytest.mark.cluster
+def test_the_example_that_kills_the_leader_passes(tmp_path: Path) -> None:
+    code, output = run_project({"Procfile": "worker: sleep 600\n", "test_leader.py": leader_test()}, tmp_path)
     assert code == 0, output
 
 

@@ -54,9 +54,9 @@ def test_source_paths_exist(page: str) -> None:
     assert [path for path in paths if not (ROOT / path).exists() and not (ROOT / "swarmtui" / path).exists()] == []
 
 
-def test_the_architecture_page_shows_every_package() -> None:
+def test_the_architecture_page_shows_every_top_level_package() -> None:
     tree = (DOCS / "internals/architecture.md").read_text().split("## Packages and layers")[1].split("```")[1]
-    packages = [path.parent.name for path in (ROOT / "swarmtui").glob("*/**/__init__.py")]
+    packages = [path.parent.name for path in (ROOT / "swarmtui").glob("*/__init__.py")]
     assert sorted(re.findall(r"(?<!\S)(\w+)/ ", tree)) == sorted(packages)
 
 

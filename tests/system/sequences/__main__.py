@@ -1,4 +1,25 @@
-"""Runs random sequences of commands, reports each finding, and goes on with the next seed."""
+"""Runs random sequences of commands, reports each finding, and goes on with the next seed.
+
+    python -m tests.system.sequences --minutes 30
+
+Each seed gives a project, a nested and a sibling project, and steps such as an edit, a rename, `up --no-deps`, a bad
+update, a restore or a power cut, also during a command. `model.py` says what the manual promises for each step, and
+imports no product code. After each step, the right versions must run on the right data, no dependent may have started
+early, and nothing else may have started, stopped or run again. Seeds take turns at four values of `--variant`:
+
+    virtual      40 steps on the virtual cluster; it also kills commands after a random write, and repeats them
+    processes    18 steps with real processes; `--command` tests another installation
+    containers   18 steps with real containers; needs root
+    compared     the same, and then again with `docker-compose`; needs root
+
+A finding is printed with its seed and a bash script. A virtual one is shortened first, and `--confirm` repeats it with
+real processes. `test_directed.py` has chosen sequences, and kills commands after each of their writes in turn. A write
+is a proposal or a request to shut down.
+
+A new step is a method in `steps.py`, its effect in `model.py`, its random arguments in `choices.py` and a weight in
+`generator.py`. This changes the sequence of every seed, so add a finding to `test_directed.py`. A difference from
+Compose is allowed only by a row in `differences.py`, which must quote the manual.
+"""
 
 from __future__ import annotations
 
