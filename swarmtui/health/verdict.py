@@ -13,7 +13,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from swarmtui.health.convergence import Convergence, compute_convergence
-from swarmtui.health.notes import HealthNote
+from swarmtui.health.notes import HealthNote, find_task_notes
 from swarmtui.health.ports import port_troubles
 from swarmtui.health.stalled_update import stalled_update_trouble, unreported_update_note
 from swarmtui.health.troubles import (
@@ -110,11 +110,12 @@ def judge_services(services: Iterable[Service], tasks: Iterable[Task], nodes: Se
 
 def find_swarm_notes(verdicts: Iterable[ServiceVerdict], now: float) -> tuple[HealthNote, ...]:
     """Return the notes on the services of a Docker swarm. `now` is by the manager's clock."""
-    notes = (
-        unreported_update_note(verdict.service, verdict.convergence, verdict.tasks, verdict.nodes, now)
-        for verdict in verdicts
-    )
-    return tuple(filter(None, notes))
+    notes = []
+    for verdict in verdicts:
+        if note := unreported_update_note(verdict.service, verdict.convergence, verdict.tasks, verdict.nodes, now):
+            notes.append(note)
+        notes += find_task_notes(verdict.service, verdict.convergence, now)
+    return tuple(notes)
 
 
 def find_troubles(

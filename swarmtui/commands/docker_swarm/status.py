@@ -15,7 +15,7 @@ from swarmtui.docker_swarm.client import DockerSwarm
 from swarmtui.docker_swarm.errors import NoSwarmLeader
 from swarmtui.docker_swarm.snapshot import Snapshot
 from swarmtui.health.assessment import Quorum
-from swarmtui.health.notes import HealthNote, find_task_notes
+from swarmtui.health.notes import HealthNote
 from swarmtui.health.polled_facts import polled_facts
 from swarmtui.health.problems import Problem, ProblemKind, SwarmFacts, find_problems, leaderless_swarm_problem
 from swarmtui.health.stalled_update import describe_unreported_update
@@ -134,7 +134,5 @@ def list_notes(swarm: DockerSwarm, snapshot: Snapshot, verdicts: Sequence[Servic
     """Return the notes on the services. There are none without a quorum, because their advice needs one."""
     if not snapshot.quorum.is_held:
         return []
-    notes = list(find_swarm_notes(verdicts, snapshot.time))
-    for verdict in verdicts:
-        notes += find_task_notes(verdict.service, verdict.convergence, snapshot.time)
+    notes = find_swarm_notes(verdicts, snapshot.time)
     return [replace(note, text=add_docker_flags(note.text, swarm.name)) for note in notes]

@@ -27,6 +27,7 @@ def test_replicas_that_have_ended_beside_running_ones_get_a_note(shell, fake_swa
         "see: swarmtui --docker prod service ps shop_web"
     )
     assert status_of(shell) == ("HEALTHY", [text])
+    assert text in shell("service ls").err
 
 
 @pytest.mark.parametrize(("count", "state", "headline"), [(4, "complete", "HEALTHY"), (1, "failed", "shop_web FAILED")])
