@@ -153,7 +153,7 @@ def test_a_deploy_warns_about_values_that_docker_rewrites_without_showing_them()
 
 
 def test_the_manual_lists_exactly_the_conversion_reasons():
-    manual = (Path(__file__).parents[3] / "docs/reference/stacks.md").read_text()
+    manual = (Path(__file__).parents[3] / "docs/guides/stacks.md").read_text()
     section = manual.partition("## Differences from docker stack deploy")[2].partition("\n## ")[0]
     _heading, *rows = [line.split(" | ") for line in section.splitlines() if line.startswith("| ")]
     assert [row[-1].removesuffix(" |").replace("`", "") for row in rows] == list(ConversionReason)

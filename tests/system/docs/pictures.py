@@ -90,7 +90,7 @@ async def console_of(real: RealCluster, size: tuple[int, int]) -> AsyncIterator[
 
 async def draw_partition(real: RealCluster) -> None:
     """Draw the console after the leader and a follower were cut off and the majority elected a new leader."""
-    async with console_of(real, (120, 38)) as console:
+    async with console_of(real, (120, 42)) as console:
         await asyncio.sleep(HISTORY_S)
         leader = console.snapshot.leadership.name
         follower = next(name for name in console.snapshot.voters if name != leader)
@@ -102,7 +102,7 @@ async def draw_partition(real: RealCluster) -> None:
 
 async def draw_replay(real: RealCluster) -> None:
     """Draw the replay of a write, at the step in which the leader commits it."""
-    async with console_of(real, (120, 30)) as console:
+    async with console_of(real, (120, 26)) as console:
         view = console.app.view
         await console.pilot.press(*":kv put colour red", "enter")
         await console.until("the write", lambda _: view().own_change)
