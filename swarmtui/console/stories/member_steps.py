@@ -15,6 +15,8 @@ from swarmtui.console.stories.write_steps import share, write_steps
 from swarmtui.explain.explanation import join_names, natural_order
 from swarmtui.objects.membership import majority
 
+ROLE_REPORT_S = 0.5  # a node reports its new role within this time of the commit
+
 
 def voters_before(change: Members, reports: Reports) -> tuple[str, ...]:
     """Return the voters that this change replaced, or () if they are not known."""
@@ -71,7 +73,7 @@ def _result(before: Sequence[str], after: Members, steps: Sequence[Step], report
     needed = share(majority(count), count)
     text = f"the voters are now {join_names(after.voters)}, so a majority is {needed}"
     spare = count - majority(count)
-    why = f"Writes go on if {spare} of them {'fails' if spare == 1 else 'fail'}." if spare else "None of them may fail."
+    why = f"Writes now go on with {spare} of the voters down." if spare else "Writes now need every voter."
     if before and len(before) != count:
         why = f"Before, it was {share(majority(len(before)), len(before))}. {why}"
     if after.learners:
@@ -79,6 +81,7 @@ def _result(before: Sequence[str], after: Members, steps: Sequence[Step], report
     notes = dict.fromkeys(before, ("no vote", "quiet")) | dict.fromkeys(after.voters, ("voter", "good"))
     rows = [Exchange("voter", ink="good", nodes=after.voters)]
     rows += [event_at(name, "removed", "warn", glyph="■") for name in natural_order(set(before) - set(after.voters))]
-    moment = steps[-1].moment if steps else reports.snapshot.now
+    now = reports.snapshot.now
+    moment = min(now, steps[-1].moment + ROLE_REPORT_S) if steps else now
     scene = attrs.evolve(steps[-1].scene, notes=notes) if steps else Scene(notes)
     return Step(Phase.MEMBERS, text, moment, tuple(rows), why, scene, is_timed=False)
