@@ -16,6 +16,7 @@ from textual.message import Message
 
 # The current input and the frame itself follow this delay, and frames are to be at most 100 ms apart.
 FRAME_DELAY_MAX_S = 0.05
+WHEEL_STEPS_MAX = 30  # handled together, with no frame between them
 
 
 class InputBacklog:
@@ -23,7 +24,7 @@ class InputBacklog:
 
     def __init__(self) -> None:
         self._events: deque[Message] = deque()
-        self._taken_as_text: set[Message] = set()
+        self._taken_early: set[Message] = set()
 
     def __bool__(self) -> bool:
         return bool(self._events)
@@ -32,9 +33,9 @@ class InputBacklog:
         self._events.append(event)
 
     def take(self, event: Message) -> bool:
-        """Remove an event whose turn has come. Return False if `take_text` has taken it already."""
-        if event in self._taken_as_text:
-            self._taken_as_text.remove(event)
+        """Remove an event whose turn has come. Return False if it was taken together with an earlier one."""
+        if event in self._taken_early:
+            self._taken_early.remove(event)
             return False
         if event in self._events:
             self._events.remove(event)
@@ -45,8 +46,22 @@ class InputBacklog:
         text = ""
         while self._events and (character := typed_character(self._events[0])):
             text += character
-            self._taken_as_text.add(self._events.popleft())
+            self._take_early()
         return text
+
+    def take_wheel_steps(self, first: events.MouseEvent) -> list[events.Event]:
+        """Remove and return the events at the front that repeat this step of the wheel, at the same place."""
+        steps: list[events.Event] = []
+        while self._events and len(steps) < WHEEL_STEPS_MAX:
+            step = self._events[0]
+            if not isinstance(step, type(first)) or step.screen_offset != first.screen_offset:
+                break
+            steps.append(step)
+            self._take_early()
+        return steps
+
+    def _take_early(self) -> None:
+        self._taken_early.add(self._events.popleft())
 
 
 def typed_character(event: Message) -> str:

@@ -81,9 +81,13 @@ class BaseApp(App[int]):
             self.clear_notifications()
         if isinstance(event, events.Key) and isinstance(self.focused, Input) and (text := typed_character(event)):
             event.character = text + self._backlog.take_text()  # so the field completes or filters only once
+        steps = [event]
+        if isinstance(event, events.MouseScrollUp | events.MouseScrollDown):
+            steps += self._backlog.take_wheel_steps(event)  # they keep their order, as they go to the same widget
         self._input_effects = deque()
         try:
-            await super().on_event(event)
+            for step in steps:
+                await super().on_event(step)
             await self._finish_input(self._input_effects)
         finally:
             self._input_effects = None

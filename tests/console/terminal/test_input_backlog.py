@@ -26,6 +26,16 @@ def test_text_is_taken_up_to_the_next_key_that_is_not_printable():
     assert not backlog
 
 
+def test_steps_of_the_wheel_are_taken_together_only_in_one_direction_and_at_one_place():
+    wheel_down = WHEEL_UP.replace("64", "65")
+    elsewhere = wheel_down.replace("40", "41")
+    steps = list(XTermParser().feed(WHEEL_UP * 2 + wheel_down + elsewhere))
+    backlog = InputBacklog()
+    for step in steps:
+        backlog.add(step)
+    assert [backlog.take_wheel_steps(step) for step in steps if backlog.take(step)] == [[steps[1]], [], []]
+
+
 def send(app, typed: str) -> None:
     for event in XTermParser().feed(typed):
         app.post_message(event)
