@@ -1,6 +1,7 @@
 """Remembers which project directory built an image, because checkouts of one project give their images the same names.
 
     STATE/builds/DIGEST_OF_THE_NAME.json     the last image built under that name, and the directories that built it
+    STATE/builds/DIGEST_OF_THE_NAME.lock     locked while an image of that name is built
 
 STATE is the per-user state directory. The builder is not recorded in a label, because that would change the image and
 be pushed with it. An image that has no record, such as one that Compose built, may be used by any directory.
@@ -46,8 +47,7 @@ def record_build(name: str, image_id: str, directory: Path) -> None:
     builders = (_Builder(str(directory.resolve()), directory_id(directory)), *other_builders)
     path = _record_path(name)
     with suppress(OSError):
-        for parent in (state_directory(), path.parent):
-            parent.mkdir(mode=PRIVATE_DIRECTORY, parents=True, exist_ok=True)
+        _make_parents(path)
         replace_file(path, encode_json(_Record(image_id, builders[:BUILDERS_MAX])).encode())
 
 
@@ -55,6 +55,20 @@ def other_builder(name: str, image_id: str, directory: Path) -> str:
     """Return the path of the project that built this image, or "" if the one in `directory` did or none is known."""
     builders = _builders(name, image_id)
     return builders[0].path if builders and not any(builder.is_at(directory) for builder in builders) else ""
+
+
+def make_lock_file(name: str) -> Path:
+    """Return the file that a command locks while it builds this image. It is missing if it cannot be created."""
+    path = _record_path(name).with_suffix(".lock")
+    with suppress(OSError):
+        _make_parents(path)
+        path.touch()
+    return path
+
+
+def _make_parents(path: Path) -> None:
+    for parent in (state_directory(), path.parent):
+        parent.mkdir(mode=PRIVATE_DIRECTORY, parents=True, exist_ok=True)
 
 
 def _builders(name: str, image_id: str) -> tuple[_Builder, ...]:

@@ -129,6 +129,7 @@ class Host:
         self._frozen = FrozenWatch(directory, manifest.id, lambda: self._feed.newest_view, self._is_node_usable)
         self._bridge = BridgePorts(
             directory,
+            manifest.id,
             lambda: self._feed.newest_view,
             lambda: self._records_changed.upcoming,
             self._try_write,

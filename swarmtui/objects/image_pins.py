@@ -1,6 +1,7 @@
 """Keeps a service on the image that it ran, even if a build or a pull points the image's name elsewhere.
 
 The first container that runs reports its image ID, which the leader stores as the service's *pin* (`Service.image_id`).
+An image that swarmtui has built is pinned at once.
 Later tasks are created from the pin, and a rollback restores the previous pin. The pin is not part of the spec, so
 storing it makes no task outdated. The host gives each pin a tag, so that the engine keeps it (`host.pinned_images`).
 

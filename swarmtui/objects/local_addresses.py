@@ -23,8 +23,14 @@ _PORT_VARIABLE = re.compile(r"(\w+)PORT=(\d{1,5})")  # such as PGPORT
 _HOST_KEYWORD = re.compile(r"(?<![\w.-])(?:host|hostaddr|server) *= *'?([\w.-]+)", re.IGNORECASE)
 _PORT_KEYWORD = re.compile(r"(?<![\w.-])(port *= *'?)(\d{1,5})(?!\w)", re.IGNORECASE)
 # A URL such as `postgresql+psycopg://ann@localhost/shop`, which means its scheme's usual port.
-_URL_WITHOUT_PORT = re.compile(r"\b([a-z]+)(?:\+\w+)?://(?:[^\s/]*@)?(\[::1\]|[\w.-]++)(?![:@])", re.IGNORECASE)
-USUAL_PORTS = {"postgres": 5432, "postgresql": 5432, "mysql": 3306, "redis": 6379, "mongodb": 27017, "amqp": 5672}
+_URL_WITHOUT_PORT = re.compile(r"\b([a-z][a-z0-9]*)(?:\+\w+)?://(?:[^\s/]*@)?(\[::1\]|[\w.-]++)(?![:@])", re.IGNORECASE)
+USUAL_PORTS = {
+    **dict.fromkeys(("postgres", "postgresql", "postgis"), 5432),
+    **dict.fromkeys(("mysql", "mysql2", "mariadb"), 3306),
+    **dict.fromkeys(("redis", "valkey"), 6379),
+    "mongodb": 27017,
+    "amqp": 5672,
+}
 
 NewPorts = Mapping[tuple[str, int], int]
 """The new port for each host name, in lower case, and old port."""

@@ -12,7 +12,7 @@ from functools import partial
 
 import attrs
 
-from swarmtui.objects.addresses import LOOPBACK, published_address
+from swarmtui.objects.addresses import LOOPBACK, published_address, slot_ports
 from swarmtui.objects.health import CheckKind
 from swarmtui.objects.image_label import with_container
 from swarmtui.objects.local_addresses import (
@@ -56,8 +56,24 @@ class PortTable:
 
     def address_of(self, spec: ServiceSpec, number: int | None, protocol: str = "tcp") -> str:
         """Like `published_address`, but `number` may also be the one that the file has for a moved port."""
-        moved = (change.new for change in self.changes if (change.service, change.old) == (spec.name, number))
-        return published_address(spec, number, protocol) or published_address(spec, next(moved, number), protocol)
+        if address := published_address(spec, number, protocol):
+            return address
+        for change in self.changes:
+            if change.service != spec.name or number is None:
+                continue
+            is_later_slot = number > change.old and change.new in slot_ports(spec)  # it may have been scaled since
+            if number == change.old or is_later_slot:
+                return published_address(spec, change.new + number - change.old, protocol)
+        return ""
+
+    def describe_old_ports(self, task: TaskSpec, command: Sequence[str]) -> list[str]:
+        """Return a warning for each old port in a command that the user has typed, which is run as it is."""
+        addresses = {address for word in command for address in addresses_in(word, {})}
+        return [
+            f"the command has port {change.old}, but {change.service} is at {change.new} in this checkout"
+            for change in self.tcp_changes
+            if not addresses.isdisjoint(_new_ports(task, [change])) and _uses_host_network(task)
+        ]
 
     def with_new_variables(self, task: TaskSpec, variables: Mapping[str, str]) -> dict[str, str]:
         """Return variables that a task gets from outside its spec, with the new ports in their values.

@@ -19,7 +19,7 @@ import attrs
 from swarmtui.commands.apply.file_specs import with_file_digest, without_file_labels
 from swarmtui.commands.apply.steps import Action, RunAgain, ServiceDecision
 from swarmtui.objects.identifiers import new_id
-from swarmtui.objects.image_pins import with_current_image
+from swarmtui.objects.image_pins import built_image, uses_same_image, with_current_image
 from swarmtui.objects.matching import with_slots_revived
 from swarmtui.objects.operations import Create, Update
 from swarmtui.objects.records import Service, Task
@@ -40,9 +40,17 @@ def operation_for(decision: ServiceDecision) -> Create | Update:
     stored = decision.stored
     spec = with_file_digest(decision.file, decision.spec)
     if stored is None:
-        return Create(Service(id=new_id(), spec=spec, file_spec=decision.file, skipped_dependencies=decision.skipped))
+        service = Service(id=new_id(), spec=spec, file_spec=decision.file, skipped_dependencies=decision.skipped)
+        return Create(_with_built_image(service, decision))
     service = attrs.evolve(stored, file_spec=decision.file, skipped_dependencies=decision.skipped)
-    return Update(_changed(service, spec, decision.run_again), version=stored.version)
+    return Update(_with_built_image(_changed(service, spec, decision.run_again), decision), version=stored.version)
+
+
+def _with_built_image(service: Service, decision: ServiceDecision) -> Service:
+    """Pin the image that was just built, because another checkout may reuse its name before a task starts."""
+    if service.image_id or decision.action is Action.LEAVE or not uses_same_image(service.spec, decision.file):
+        return service
+    return attrs.evolve(service, image_id=built_image(decision.file))
 
 
 def _changed(service: Service, spec: ServiceSpec, run_again: RunAgain) -> Service:

@@ -20,6 +20,7 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.images.build_context import DOCKERFILES, BuildContext, copy_additional_context
+from swarmtui.commands.images.build_lock import building
 from swarmtui.commands.machine.docker_command import (
     docker_argv_for_shell,
     docker_output,
@@ -52,16 +53,45 @@ async def with_built_images(
     flags: Sequence[str] = (),
     always: Sequence[str] = (),
     no_build: bool = False,
+    kept_locks: ExitStack | None = None,
 ) -> ClusterFile:
     """Build the missing images, and return the file with each image's ID in its services' labels.
 
     `rebuild` rebuilds all images, and `always` names services to rebuild in any case. An image that another checkout
     built counts as missing, except with `no_build` or without a Dockerfile here. `message_type` is the kind of output
-    that announces each build, and `flags` are passed to `docker build`. Raises CommandFailed.
+    that announces each build, and `flags` are passed to `docker build`. For `kept_locks`, see `building`.
+    Raises CommandFailed.
     """
     services = dict(file.services)
+    builds = _needed_builds(file)
+    async with building(context, (with_default_tag(build.image) for build in builds.values()), kept_locks):
+        images = {}  # by service name, the ID of its image, or "" if that must be built
+        for name, build in builds.items():
+            if rebuild or name in always:
+                images[name] = ""
+            else:
+                images[name] = await image_id(context.place.environment, build.image)
+        for name, build in builds.items():
+            other_directory = other_builder(with_default_tag(build.image), images[name], directory)
+            if other_directory and not no_build and _has_dockerfile(build, directory):
+                problem = f"the image {build.image} was built in {other_directory}"
+                context.out.show(Note(f"{problem}, so {name} is built again"))
+                images[name] = ""
+        _require_dockerfiles({name: build for name, build in builds.items() if not images[name]}, directory)
+        for name, build in builds.items():
+            image = images[name]
+            if not image:
+                context.out.show(message_type(f"building {name}"))
+                image = await build_and_record(context, name, build, directory, flags)
+            for user, spec in file.services.items():  # several services may use the built image
+                if tagged_image(spec) == with_default_tag(build.image):
+                    services[user] = _with_built_image_label(spec, image)
+    return attrs.evolve(file, services=services)
 
-    # Choose the builds, in order: those of the selected services, and those of other services whose images they need.
+
+def _needed_builds(file: ClusterFile) -> dict[str, Build]:
+    """Return the builds in order: those of the selected services, and those of others whose images they need."""
+    services = file.services
     used_images = {tagged_image(spec) for spec in services.values()}
     bases = {base for name in services.keys() & file.builds.keys() for base in file.builds[name].bases}
     used_images |= {with_default_tag(file.builds[base].image) for base in bases if base in file.builds}
@@ -78,27 +108,7 @@ async def with_built_images(
         build = file.builds[name]
         if name in services or with_default_tag(build.image) in borrowed_images:
             builds[name] = build
-    images = {}  # by service name, the ID of its image, or "" if that must be built
-    for name, build in builds.items():
-        if rebuild or name in always:
-            images[name] = ""
-        else:
-            images[name] = await image_id(context.place.environment, build.image)
-    for name, build in builds.items():
-        other_directory = other_builder(with_default_tag(build.image), images[name], directory)
-        if other_directory and not no_build and _has_dockerfile(build, directory):
-            context.out.show(Note(f"the image {build.image} was built in {other_directory}, so {name} is built again"))
-            images[name] = ""
-    _require_dockerfiles({name: build for name, build in builds.items() if not images[name]}, directory)
-    for name, build in builds.items():
-        image = images[name]
-        if not image:
-            context.out.show(message_type(f"building {name}"))
-            image = await build_and_record(context, name, build, directory, flags)
-        for user, spec in file.services.items():  # several services may use the built image
-            if tagged_image(spec) == with_default_tag(build.image):
-                services[user] = _with_built_image_label(spec, image)
-    return attrs.evolve(file, services=services)
+    return builds
 
 
 def tagged_image(spec: ServiceSpec) -> str:
@@ -130,7 +140,7 @@ def _has_dockerfile(build: Build, directory: Path) -> bool:
 async def build_and_record(
     context: Context, name: str, build: Build, directory: Path, flags: Sequence[str] = ()
 ) -> str:
-    """Build the image, record it as this directory's, and return its ID."""
+    """Build the image, record it as this directory's, and return its ID. The caller holds its lock (`building`)."""
     await build_image(context, name, build, directory, flags)
     image = await image_id(context.place.environment, build.image)
     record_build(with_default_tag(build.image), image, directory)

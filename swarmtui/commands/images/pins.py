@@ -1,19 +1,24 @@
-"""Checks and releases the images that a cluster's services are pinned to (`objects.image_pins`)."""
+"""Checks, tags and releases the images that a cluster's services are pinned to (`objects.image_pins`)."""
 
 from __future__ import annotations
 
-from collections.abc import Collection
-from contextlib import aclosing
+from collections.abc import Collection, Iterable
+from contextlib import aclosing, suppress
+from typing import TYPE_CHECKING
 
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note
 from swarmtui.datadir.built_images import other_builder
-from swarmtui.engine.pin_tags import is_tag_of, pin_repository
+from swarmtui.datadir.markers.image_engines import record_image_engine
+from swarmtui.engine.pin_tags import is_tag_of, needed_tags, pin_repository
 from swarmtui.objects.image_pins import built_image
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.records import Service
 from swarmtui.objects.stacks import stack_of
+
+if TYPE_CHECKING:
+    from swarmtui.engine.api import Engine
 
 
 def refuse_image_of_other_checkout(context: Context, service: Service, image_id: str) -> None:
@@ -28,6 +33,19 @@ def refuse_image_of_other_checkout(context: Context, service: Service, image_id:
     project_directory = context.cluster.directory / context.cluster.manifest.base_directory
     if other_directory := other_builder(image, image_id, project_directory):
         raise CommandFailed(f"the image {image} was built in {other_directory}; build it here with: swarmtui build")
+
+
+async def add_pin_tags(context: Context, services: Iterable[Service]) -> None:
+    """Tag the services' pinned images now. The host does the same, but only once a node has used the engine."""
+    from swarmtui.commands.resources.declared_volumes import ask_engine  # loads an HTTP client
+
+    async def add_tags(engine: Engine) -> None:
+        record_image_engine(context.cluster.directory, engine.address)
+        for tag, image_id in needed_tags(services).items():
+            await engine.add_tag(image_id, pin_repository(context.cluster.manifest), tag)
+
+    with suppress(OSError):  # `up` has reported a directory that is not writable
+        await ask_engine(context, add_tags)
 
 
 async def remove_pin_tags(

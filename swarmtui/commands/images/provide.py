@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import ExitStack
 from pathlib import Path
 
 from swarmtui.commands.framework.command import Context
@@ -22,7 +23,12 @@ from swarmtui.project.cluster_file import ClusterFile
 
 
 async def provide_images(
-    context: Context, file: ClusterFile, directory: Path, options: UpOptions, message_type: type[Line | Note] = Line
+    context: Context,
+    file: ClusterFile,
+    directory: Path,
+    options: UpOptions,
+    message_type: type[Line | Note] = Line,
+    kept_locks: ExitStack | None = None,
 ) -> ClusterFile:
     """Pull and build the images, and return the file with the IDs of the built ones. Raises CommandFailed.
 
@@ -51,5 +57,5 @@ async def provide_images(
             name for name, spec in file.services.items() if spec.task_template.container_spec.pull_policy == "build"
         ]
     return await with_built_images(
-        context, file, directory, options.build, message_type, flags, always_built, options.no_build
+        context, file, directory, options.build, message_type, flags, always_built, options.no_build, kept_locks
     )

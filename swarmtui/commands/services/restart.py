@@ -26,17 +26,17 @@ from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.updates import apply_recreate
 
 
-async def restart_service(context: Context, name: str, *, has_new_image: bool) -> Service:
+async def restart_service(context: Context, name: str, *, new_image_id: str) -> Service:
     """Request a restart for `watch` without waiting. A paused update is retried, because the files have changed.
 
-    With `has_new_image`, the service's image is unpinned, so that the new tasks get the one that was just built.
+    The service is pinned to `new_image_id`, if one was just built, because another checkout may reuse its name.
     """
     service = find_service(name, (await fetch(context, "service")).services)
     spec = await spec_for_restart(context, service)
 
     def change(current: Service) -> Service:
-        unpinned = attrs.evolve(current, image_id="") if has_new_image else current
-        return apply_recreate(unpinned, spec if current.spec == service.spec else None)
+        pinned = attrs.evolve(current, image_id=new_image_id or current.image_id)
+        return apply_recreate(pinned, spec if current.spec == service.spec else None)
 
     return await change_service(context.cluster, service, change)
 

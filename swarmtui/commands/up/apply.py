@@ -57,7 +57,7 @@ async def apply_and_wait(
     is_applied = False
     refused_count = 0
     rejected_names: Collection[str] = ()
-    with trio.move_on_after(limit_s) as timeout:
+    with deployment.image_locks, trio.move_on_after(limit_s) as timeout:
 
         def extend_deadline(progress_at: float) -> None:
             timeout.deadline = max(timeout.deadline, progress_at + limit_s)
@@ -87,6 +87,7 @@ async def apply_and_wait(
             refused_count += rejections.count
             rejected_names = rejections.services
             progress.mark_rejected(rejected_names)
+            await _release_images(context, deployment, file)
             _show_addresses(context, project, rejected_names)
             has_written = not deployment.was_running or (await fetch(context, "cluster")).index != tables.index
         is_applied = True
@@ -143,6 +144,15 @@ async def _apply_file(
     record_project = partial(prepare_cluster, context, options, project, DirectoryState.RUNNING, plan.once_accepted)
     apply = apply_with_free_port if is_demo(project) else apply_project
     return await apply(context, request, tables, record_project)
+
+
+async def _release_images(context: Context, deployment: Deployment, file: ClusterFile) -> None:
+    """Let other checkouts build under the names of this one's images, once that cannot delete those."""
+    if file.builds:
+        from swarmtui.commands.images.pins import add_pin_tags  # slow to import
+
+        await add_pin_tags(context, (await fetch(context, "service", consistent=True)).services)
+    deployment.image_locks.close()
 
 
 def _show_addresses(context: Context, project: LoadedProject, rejected_names: Collection[str]) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import ExitStack
 from functools import partial
 from importlib import import_module
 from pathlib import Path
@@ -62,11 +63,13 @@ async def _decide_and_prepare(
     file_notes = project.file.notes if project.file is not None else ()
     for note in (*file_notes, *survey.notes):
         context.out.show(Note(note))
-    if plan.provides_images:  # a build can take minutes, after which the facts may be outdated
-        project = await provide_project_images(context, options, project)
-        survey, plan = await _decide(context, options, project)
-    deployment = await prepare_cluster(context, options, survey.project, survey.facts.state, plan.prepare)
-    return replace(deployment, shared_data=tuple(warning_texts(survey.facts.uses))), plan
+    with ExitStack() as locks:
+        if plan.provides_images:  # a build can take minutes, after which the facts may be outdated
+            project = await provide_project_images(context, options, project, locks)
+            survey, plan = await _decide(context, options, project)
+        deployment = await prepare_cluster(context, options, survey.project, survey.facts.state, plan.prepare)
+        shared_data = tuple(warning_texts(survey.facts.uses))
+        return replace(deployment, shared_data=shared_data, image_locks=locks.pop_all()), plan
 
 
 async def _decide(context: Context, options: UpOptions, project: LoadedProject) -> tuple[DataSurvey, UpPlan]:

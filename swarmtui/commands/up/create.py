@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 
 import attrs
-from msgspec import Struct
+from msgspec import Struct, field
 
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.docker_text import counted
@@ -37,6 +37,7 @@ class Deployment(Struct, frozen=True):
     was_running: bool
     previous_path: str | None  # the PATH that was saved before this command
     shared_data: tuple[str, ...] = ()  # a warning for each volume or directory that another run writes to
+    image_locks: ExitStack = field(default_factory=ExitStack)  # held until the services are applied (`build_lock`)
 
 
 async def prepare_cluster(
@@ -64,12 +65,16 @@ async def prepare_cluster(
     return Deployment(options, project, context.machine.manifest(project.directory), was_running, previous_path)
 
 
-async def provide_project_images(context: Context, options: UpOptions, project: LoadedProject) -> LoadedProject:
+async def provide_project_images(
+    context: Context, options: UpOptions, project: LoadedProject, locks: ExitStack
+) -> LoadedProject:
     """Pull and build the project's images, and return the project with the IDs of the built ones in its specs."""
     from swarmtui.commands.images.provide import provide_images  # imported only when needed
 
     assert project.file is not None
-    return project.with_file(await provide_images(context, project.file, project.env_file.parent, options))
+    kept_locks = locks if project.selection is not None else None  # tests start in parallel
+    directory = project.env_file.parent
+    return project.with_file(await provide_images(context, project.file, directory, options, kept_locks=kept_locks))
 
 
 def _record_project(context: Context, options: UpOptions, project: LoadedProject, state: DirectoryState) -> None:

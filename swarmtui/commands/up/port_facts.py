@@ -110,6 +110,6 @@ async def _describe_held_old_ports(context: Context, table: PortTable) -> list[s
             ports_by_holder.setdefault(holder, {})[change.old] = f"{change.old} of {change.service}"
     return [
         f"{holder} holds the old {'port' if len(ports) == 1 else 'ports'} {join_names(list(ports.values()))}; "
-        "an address in your code still leads there, but one in a variable follows"
+        "a port in your code, in a configuration file or in a library's defaults still leads there"
         for holder, ports in ports_by_holder.items()
     ]

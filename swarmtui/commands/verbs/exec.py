@@ -42,6 +42,8 @@ async def run_exec(context: Context, arguments: Arguments) -> None:
     grace_s = task.spec.container_spec.stop_grace_period_ns / SECOND_NS
     table = read_port_table(context.cluster.directory, context.cluster.manifest.id)
     overrides = table.with_new_variables(task.spec, env_overrides(arguments, context))
+    for text in table.describe_old_ports(task.spec, command):
+        context.out.show(Note(text))
     if surroundings.container:
         if code := await _exec_in_container(context, surroundings, arguments, overrides, grace_s):
             raise FailedWith("", code)

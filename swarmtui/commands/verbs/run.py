@@ -109,6 +109,8 @@ async def _run_one_off(context: Context, arguments: Arguments, project: LoadedPr
     overrides = env_overrides(arguments, context)
     if project.ports is not None:
         overrides = project.ports.table.with_new_variables(service.task_template, overrides)
+        for text in project.ports.table.describe_old_ports(service.task_template, command):
+            context.out.show(Note(text))
     await _warn_of_other_checkouts(context, project, service, command, overrides)
     if service.task_template.is_container:
         from swarmtui.commands.interactive.one_off_container import RunOverrides

@@ -15,7 +15,8 @@ from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.concurrently import gather
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Failure, Line, Note
-from swarmtui.commands.images.build import build_and_record
+from swarmtui.commands.images.build import build_and_record, with_default_tag
+from swarmtui.commands.images.build_lock import building
 from swarmtui.commands.images.kept_volumes import describe_kept_volumes
 from swarmtui.commands.loading.project import load_project
 from swarmtui.commands.options.up import UpOptions
@@ -184,18 +185,18 @@ async def _rebuild_and_restart(
     from a container before it starts.
     """
     with _show_errors_and_continue(context, name):
-        is_built = False
+        image_id = ""
         if build is not None:
             synced: SyncedFiles = {}
             if are_copied:
                 synced = await record_synced_files(context, name, {})  # adds nothing, and returns the list
             existing = existing_files(synced)
-            is_built = not are_copied or existing != synced
-            if is_built:
-                await build_and_record(context, name, build, base)
+            if not are_copied or existing != synced:
+                async with building(context, [with_default_tag(build.image)]):
+                    image_id = await build_and_record(context, name, build, base)
                 await record_synced_files(context, name, existing, replace=True)
         old_ids = await reports.before_restart(name)
-        service = await restart_service(context, name, has_new_image=is_built)
+        service = await restart_service(context, name, new_image_id=image_id)
         if service.stopped:
             outcome = f"{name} stays stopped"
         elif service.schedule:
@@ -204,7 +205,7 @@ async def _rebuild_and_restart(
             outcome = f"restarted {name}"
             reports.follow(service, old_ids)
         context.out.show(Line(f"{outcome}: {_describe_files(files, base)} changed"))
-        if is_built and (kept_volumes := describe_kept_volumes(service.spec, service.spec)):
+        if image_id and (kept_volumes := describe_kept_volumes(service.spec, service.spec)):
             context.out.show(Note(kept_volumes))
 
 

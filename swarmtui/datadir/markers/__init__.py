@@ -14,7 +14,7 @@ for_run          for-run               run                    run               
 exited           exited                a foreground up        host, agents, ps, logs  at down, or the next start
 shell_variables  shell.json            up                     agents, run             at the next up
                  withheld/NAME         up, stack deploy       agents, run, up         once no file has the secret
-moved_ports      moved-ports.json      up, run                agents, commands        never
+moved_ports      moved-ports.json      up, run                host, agents, commands  never
 piped_env        piped-env.json        up, run, a restart     agents, run             when the cluster stops
 value_files      value-files/SERVICE   up, deploy, a restart  a restart, deploy       never
 synced_files     synced/SERVICE.json   watch                  agents, watch           when the cluster stops
@@ -24,6 +24,6 @@ kept_volumes     kept-volumes/VOLUME   up, run, agents        down --volumes    
 shared_volumes   shared-volumes/STACK  up, run, stack deploy  agents, run             at the next up
 home             home.json             the host, up, down     every command           at a start elsewhere
 volume_engines   volume-engines        agents                 down --volumes          never
-image_engines    image-engines         the host               down -v and --rmi       never
+image_engines    image-engines         the host, up           down -v and --rmi       never
 adopted_volumes  adopted-volumes/KEY   up, the stopping host  agents, down --volumes  never
 """

@@ -13,17 +13,19 @@ from __future__ import annotations
 
 import contextlib
 import ipaddress
-import itertools
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from pathlib import Path
+from typing import NamedTuple
 
 import trio
 
+from swarmtui.datadir.markers.moved_ports import UnreadablePortTable, read_port_table
 from swarmtui.engine.hosts_file import BRIDGE_NAME, NAMES_NAME, read_bridges, stack_file_path
 from swarmtui.host.feed import ManagerView
 from swarmtui.host.network.proxy import FaultProxy, ProxiedConnection
 from swarmtui.host.network.relay import BROKEN
 from swarmtui.host.ports.published import ACCEPT_RETRY_S, PublishedPorts
+from swarmtui.objects.moved_ports import NO_MOVED_PORTS, PortTable
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.stacks import service_aliases, stack_of
 from swarmtui.objects.states import TaskState
@@ -80,6 +82,24 @@ def process_ports(view: ManagerView, stack: str = "") -> set[int]:
     return ports
 
 
+def with_old_numbers(ports: Collection[int], table: PortTable) -> dict[int, int]:
+    """Map each number that containers may call to one of these ports.
+
+    A bridge belongs to one cluster, so `web:8000` keeps working there after `up --free-ports` has moved that port.
+    """
+    old_numbers = {change.old: change.new for change in table.tcp_changes if change.new in ports}
+    return old_numbers | {port: port for port in ports}
+
+
+class _Forwarding(NamedTuple):
+    """Connections to `called_port` of the bridge go to `port`, which listens on the loopback `address`."""
+
+    bridge: ipaddress.IPv4Interface
+    called_port: int
+    port: int
+    address: str
+
+
 def _listening_tasks(view: ManagerView, port: int) -> list[Task]:
     """Return the process tasks that may be listening on this fixed port, with started tasks first."""
     processes = (task for task in view.tasks.values() if not (task.spec.is_container or task.status.state.is_terminal))
@@ -96,6 +116,7 @@ class BridgePorts:
     def __init__(
         self,
         directory: Path,
+        cluster_id: str,
         view: Callable[[], ManagerView],
         changed: Callable[[], trio.Event],
         save: Callable[[Callable[[], None]], None],
@@ -105,12 +126,12 @@ class BridgePorts:
         self._ports = ports
         self._proxy = proxy
         self._directory = directory
+        self._cluster_id = cluster_id
         self._view = view
         self._changed = changed
         self._save = save
         self._free_slots = min(CONNECTIONS_MAX, descriptors.connection_budget() // 8)
-        # The open listeners, keyed by the bridge's address, the port, and the program's loopback address.
-        self._open: dict[tuple[ipaddress.IPv4Interface, int, str], trio.CancelScope] = {}
+        self._open: dict[_Forwarding, trio.CancelScope] = {}
         self._names: dict[str, str] = {}  # the last written content of each stack's names file
 
     def clear_files(self) -> None:
@@ -134,19 +155,21 @@ class BridgePorts:
         view = self._view()
         stacks = {"", *map(_stack_of_service, view.services.values())}
         bridges: dict[str, Sequence[ipaddress.IPv4Interface]] = {}
-        ports: set[tuple[ipaddress.IPv4Interface, int]] = set()
+        ports: set[tuple[ipaddress.IPv4Interface, int, int]] = set()  # each with the called port before it
         for stack in stacks:
             if stack_bridges := read_bridges(self._directory, stack):
                 bridges[stack] = stack_bridges
-                ports.update(itertools.product(stack_bridges, process_ports(view, stack)))
+                called_ports = with_old_numbers(process_ports(view, stack), self._moved_ports())
+                ports.update((bridge, *numbers) for bridge in stack_bridges for numbers in called_ports.items())
         listening = listening_ports() if ports else {}
-        wanted_listeners = {(bridge, port, listening[port]) for bridge, port in ports if listening.get(port)}
+        wanted_listeners = {
+            _Forwarding(bridge, called, port, listening[port]) for bridge, called, port in ports if listening.get(port)
+        }
         for key in self._open.keys() - wanted_listeners:
             self._open.pop(key).cancel()
         for key in wanted_listeners - self._open.keys():
-            bridge, port, _ = key
             with contextlib.suppress(OSError):  # the engine is down, or the program already listens on the bridge
-                (listener,) = await trio.open_tcp_listeners(port, host=str(bridge.ip))
+                (listener,) = await trio.open_tcp_listeners(key.called_port, host=str(key.bridge.ip))
                 self._open[key] = trio.CancelScope()
                 nursery.start_soon(self._serve, listener, self._open[key], nursery, key)
         for stack in stacks:
@@ -157,9 +180,15 @@ class BridgePorts:
         stacks_needing_bridge = {
             _stack_of_service(service) for service in view.services.values() if _needs_bridge(service)
         }
-        is_awaited = stacks_needing_bridge - bridges.keys() or any(port not in listening for _, port in ports)
+        is_awaited = stacks_needing_bridge - bridges.keys() or any(port not in listening for _, _, port in ports)
         # Keep polling even when nothing is awaited: `swarmtui run` may create a bridge at any time.
         return FAST_POLL_INTERVAL_S if is_awaited else POLL_INTERVAL_S
+
+    def _moved_ports(self) -> PortTable:
+        try:
+            return read_port_table(self._directory, self._cluster_id)
+        except UnreadablePortTable:  # commands and tasks report it
+            return NO_MOVED_PORTS
 
     def _write_names(self, stack: str, names: str) -> None:
         """Write a stack's names file if it has changed. `names` holds its bridge addresses and service names."""
@@ -177,7 +206,7 @@ class BridgePorts:
         listener: trio.SocketListener,
         scope: trio.CancelScope,
         connections: trio.Nursery,
-        key: tuple[ipaddress.IPv4Interface, int, str],
+        key: _Forwarding,
     ) -> None:
         """Accept connections on one bridge port. Open connections outlive the listener, so that requests can finish."""
         with scope, listener.socket, self._proxy.arrivals.watch(listener) as queue:
@@ -187,7 +216,7 @@ class BridgePorts:
                 except OSError:
                     await trio.sleep(ACCEPT_RETRY_S)
                     continue
-                connections.start_soon(self._forward, client, *key)
+                connections.start_soon(self._forward, client, key.bridge, key.port, key.address)
 
     async def _forward(
         self, client: trio.SocketStream, bridge: ipaddress.IPv4Interface, port: int, address: str

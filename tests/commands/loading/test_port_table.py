@@ -8,7 +8,7 @@ import pytest
 
 from swarmtui.client.discovery import register_cluster
 from swarmtui.commands.framework.errors import WrongUsage
-from swarmtui.commands.loading.ports.apply import with_moved_ports
+from swarmtui.commands.loading.ports.apply import describe_old_ports_left, with_moved_ports
 from swarmtui.commands.loading.ports.choose import choose_ports
 from swarmtui.commands.loading.ports.remembered import find_lost_numbers
 from swarmtui.commands.loading.ports.reservations import open_reservations
@@ -62,6 +62,29 @@ services:
     moved = with_moved_ports(file, choose(file), {"DB_HOST": "example.com", "URL": "db://:sesame@localhost:5432"})
     assert container(moved, "web").env == ("DB_PORT=5432", "PGPORT=100")
     assert without_image_label(moved.services["web"].task_template).container_spec.image == ""
+
+
+def test_only_an_inherited_value_that_cannot_follow_gets_a_warning() -> None:
+    file = read("services: {db: {image: x, ports: ['5432:5432']}, web: {command: x}}")
+    inherited = {"DSN": "host=localhost port=5432", "OPTIONS": "-p 5432"}
+    (warning,) = describe_old_ports_left(with_moved_ports(file, choose(file), inherited), choose(file), inherited)
+    assert "web still has 5432 in OPTIONS;" in warning
+
+
+def test_the_old_number_of_a_replica_is_accepted_after_scaling() -> None:
+    file = read("web: serve\n", "Procfile")
+    web = scaled_spec(with_moved_ports(file, choose(file), {}).services["web"], 2)
+    addresses = [choose(file).address_of(web, number) for number in (4999, 5000, 5001, 5002, 101)]
+    assert addresses == ["", "127.0.0.1:100", "127.0.0.1:101", "", "127.0.0.1:101"]
+
+
+def test_an_old_port_in_a_typed_command_gets_a_warning() -> None:
+    file = read("db: serve\n", "Procfile")
+    task = file.services["db"].task_template
+    assert choose(file).describe_old_ports(task, ["get", "example.com:5000", "localhost:100"]) == []
+    assert choose(file).describe_old_ports(task, ["get", "db://localhost:5000"]) == [
+        "the command has port 5000, but db is at 100 in this checkout"
+    ]
 
 
 def test_only_a_number_that_is_used_and_taken_is_lost() -> None:

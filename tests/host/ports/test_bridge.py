@@ -11,6 +11,7 @@ import pytest
 import trio
 
 from swarmtui.commands.interactive.containers import read_usage
+from swarmtui.datadir.markers.moved_ports import write_port_table
 from swarmtui.engine.hosts_file import BRIDGE_NAME, NAMES_NAME, HostsFile
 from swarmtui.engine.virtual_machine import local_bridge_address
 from swarmtui.host.events import EventRing
@@ -20,6 +21,7 @@ from swarmtui.host.network.task_network import TaskNetwork
 from swarmtui.host.ports.bridge import BridgePorts, process_ports
 from swarmtui.host.ports.listening.watch import ListenerWatch
 from swarmtui.host.ports.published import PublishedPorts
+from swarmtui.objects.moved_ports import PortChange, PortTable
 from swarmtui.objects.records import Service, Task, TaskStatus
 from swarmtui.objects.specs import EndpointSpec, PortConfig, ServiceSpec, TaskSpec
 from swarmtui.objects.states import Runtime, TaskState
@@ -39,13 +41,19 @@ def view_of(web: PortConfig) -> ManagerView:
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="bridges are Linux's")
-async def test_a_bridge_port_opens_once_its_program_listens_and_only_to_its_network(tmp_path: Path, nursery) -> None:
+@pytest.mark.parametrize("is_moved", [False, True])
+async def test_a_bridge_port_opens_once_its_program_listens_and_only_to_its_network(
+    tmp_path: Path, nursery, is_moved: bool
+) -> None:
     port = free_port()
+    called_port = free_port() if is_moved else port
+    if is_moved:
+        write_port_table(tmp_path, "bridge", PortTable(changes=(PortChange("web", called_port, port),)))
     view = view_of(PortConfig(port, port))
 
     async def answer(caller: str) -> bytes | None:
         try:
-            async with await trio.open_tcp_stream(BRIDGE, port, local_address=caller) as stream:
+            async with await trio.open_tcp_stream(BRIDGE, called_port, local_address=caller) as stream:
                 return await stream.receive_some()
         except (OSError, trio.BrokenResourceError):
             return None
@@ -56,7 +64,9 @@ async def test_a_bridge_port_opens_once_its_program_listens_and_only_to_its_netw
     ports = PublishedPorts(
         lambda: view, lambda node_id: None, EventRing(), proxy, PortGuard("bridge", tmp_path, EventRing()), listeners
     )
-    nursery.start_soon(BridgePorts(tmp_path, lambda: view, trio.Event, lambda write: write(), ports, proxy).run)
+    nursery.start_soon(
+        BridgePorts(tmp_path, "bridge", lambda: view, trio.Event, lambda write: write(), ports, proxy).run
+    )
     await until((tmp_path / NAMES_NAME).exists, "the names")
     assert (tmp_path / NAMES_NAME).read_text() == f"{BRIDGE} web"
     assert await answer(CONTAINER) is None

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from itertools import product
 
 import attrs
 
@@ -36,8 +35,12 @@ def with_first_slot_port(spec: ServiceSpec, first: int) -> ServiceSpec:
 def describe_old_ports_left(moved: ClusterFile, table: PortTable, inherited: Mapping[str, str]) -> dict[str, int]:
     """Return a warning, with its port, for each old port that is left in a variable. The values may be secret."""
     warnings = {}
-    for spec, change in product(moved.services.values(), table.tcp_changes):
-        if names := variables_with_old_port(spec, change, inherited):
+    for spec in moved.services.values():
+        variables = table.with_new_variables(spec.task_template, inherited)
+        for change in table.tcp_changes:
+            names = variables_with_old_port(spec, change, variables)
+            if not names:
+                continue
             text = (
                 f"{change.service} has a new port instead of {change.old}, "
                 f"but {spec.name} still has {change.old} in {', '.join(names)}; "

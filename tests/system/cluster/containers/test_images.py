@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import shutil
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -14,7 +15,7 @@ from tests.commands.images.build_contexts import IGNORED, make_files
 from tests.support.real_engine.container_engine import IMAGE, OwnEngine, why_unavailable
 from tests.support.waiting import wait_for
 from tests.system.cluster.containers.projects import box, compose, start_command
-from tests.system.cluster.real_cluster import RealCluster
+from tests.system.cluster.real_cluster import RealCluster, ended
 
 pytestmark = [
     pytest.mark.cluster,
@@ -161,3 +162,24 @@ def test_after_the_project_is_renamed_build_tags_the_new_name_and_up_runs_that_i
     assert b"BUILT=after" in engine.docker("image", "inspect", "after-web").stdout
     project.run("up", "-d")
     assert "BUILT=after" in project.run("exec", "web", "env").stdout
+
+
+def test_checkouts_that_build_at_the_same_moment_each_run_their_own_image(project: RealCluster) -> None:
+    def start(checkout: RealCluster) -> str:
+        checkout.directory.mkdir()
+        checkout.environment = project.environment
+        (checkout.directory / "Dockerfile").write_text(f"FROM {IMAGE}\nCOPY who /who\n")
+        (checkout.directory / "who").write_text(checkout.directory.name)
+        (checkout.directory / "compose.yaml").write_text(
+            "services: {web: {build: ., image: same-name, command: sleep 999, stop_signal: SIGKILL}}"
+        )
+        checkout.run("up", "-d")
+        return checkout.run("exec", "web", "cat", "/who").stdout
+
+    checkouts = [RealCluster(project.directory / name) for name in ("first", "second")]
+    try:
+        with ThreadPoolExecutor(len(checkouts)) as pool:
+            assert list(pool.map(start, checkouts)) == ["first", "second"]
+    finally:
+        for checkout in checkouts:
+            ended(checkout)
