@@ -192,7 +192,7 @@ class CommandDispatcher:
             return await self._run(invocation, typed)
         state.own_changes.begin(command)
         answer = await self._run(invocation, typed)
-        state.own_changes.end(command, state.now(), answer.lines)
+        state.own_changes.end(command, state.now(), answer.lines, has_failed=answer.exit_code != 0)
         return answer
 
     async def _run(self, invocation: Invocation, typed: bool) -> Answer:

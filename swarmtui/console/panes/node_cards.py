@@ -52,6 +52,8 @@ def build_card(
         is_recent_vote = source.condition is NodeCondition.CANDIDATE or _is_leader_new(snapshot)
         if is_recent_vote:
             link_label = f"voted for {one_line(source.name)}"
+    elif source is not None and node.name in source.late_votes and _is_leader_new(snapshot):
+        link_label = "late vote"
     return Card(
         name=one_line(node.name),
         standing=standing,
@@ -78,9 +80,10 @@ def _followed_node(node: NodeRow, snapshot: ClusterSnapshot) -> NodeRow | None:
         if other is not node and other.term == node.term:
             if other.condition in (NodeCondition.LEADER, NodeCondition.DOUBTED) and node.name in other.reached:
                 return other
-            if other.condition is NodeCondition.LEADER and snapshot.quorum.awaited and node.name in other.votes:
+            has_voted = node.name in other.votes | other.late_votes
+            if other.condition is NodeCondition.LEADER and snapshot.quorum.awaited and has_voted:
                 return other
-            if other.condition is NodeCondition.CANDIDATE and node.name in other.votes:
+            if other.condition is NodeCondition.CANDIDATE and has_voted:
                 return other
     return None
 
