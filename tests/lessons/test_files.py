@@ -38,8 +38,8 @@ def test_no_packaged_lesson_relies_on_slow_motion_which_would_end():
     assert {command for command in commands if command.startswith("pace")} == {"pace stop", "pace 1"}
 
 
-def test_the_examples_in_the_teaching_guide_are_valid():
-    page = (Path(__file__).parents[2] / "docs/guides/teaching.md").read_text()
+def test_the_examples_in_the_manual_are_valid():
+    page = (Path(__file__).parents[2] / "docs/reference/lessons.md").read_text()
     examples = [part.split("```")[0] for part in page.split("```toml\n")[1:]]
     assert [parse_lesson(text, "mine", check_command).is_exercise for text in examples] == [False, True]
 

@@ -107,7 +107,7 @@ def test_every_packaged_file_is_in_the_course():
 
 
 def test_the_guides_follow_the_order():
-    listed = re.findall(r"\| `([\w-]+)` \| ", (GUIDES / "teaching.md").read_text().partition("To show one promise")[0])
+    listed = re.findall(r"\| `([\w-]+)` \| ", (GUIDES / "teaching.md").read_text().partition("## Run a lesson")[0])
     assert tuple(listed) == ORDER
     planned = re.findall(r"\| `swarmtui lesson run ([\w-]+)`", (GUIDES / "raft-workshop.md").read_text())
     assert planned
