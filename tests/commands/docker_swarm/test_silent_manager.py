@@ -5,6 +5,7 @@ The product's time limits are the real ones. Its clock runs faster once the mana
 
 import io
 import itertools
+import json
 from contextlib import ExitStack
 from functools import partial
 
@@ -170,6 +171,19 @@ def test_a_deploy_ends_if_its_manager_goes_silent_during_a_change(path):
 def test_a_deploy_whose_first_change_is_refused_is_not_partly_deployed(shell, fake_swarm):
     fake_swarm.intercept = lambda request: (403, {"message": "denied"}) if is_change(request) else None
     assert shell(f"--write {DEPLOY}", expect=1).err.endswith("denied; no service was changed\n")
+
+
+@pytest.mark.slow
+def test_a_deploy_that_docker_rejects_halfway_ends_with_its_result(shell, fake_swarm):
+    def reject_services(request):
+        if request.path == "/services/create":
+            return 400, {"message": "no such thing"}
+        return answer_for_docker(fake_swarm, request)
+
+    fake_swarm.intercept = reject_services
+    result = json.loads(shell(f"--write {DEPLOY} --format json", expect=1).out.splitlines()[-1])
+    assert result["Healthy"] is False
+    assert "no such thing" in result["Problems"][0]["cause"]
 
 
 @pytest.mark.slow

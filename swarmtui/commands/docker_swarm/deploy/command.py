@@ -40,6 +40,7 @@ from swarmtui.commands.docker_swarm.deploy.plan import (
 from swarmtui.commands.docker_swarm.deploy.ports import label_port_changes
 from swarmtui.commands.docker_swarm.deploy.preview import Preview, preview_deploy
 from swarmtui.commands.docker_swarm.deploy.report import DeployReport
+from swarmtui.commands.docker_swarm.deploy.result import partial_deploy_problem, result_line
 from swarmtui.commands.docker_swarm.deploy.secrets import (
     ValueChanges,
     ValueReader,
@@ -106,10 +107,13 @@ async def deploy(context: Context, arguments: Arguments) -> None:
     await watch.record_earlier_tasks()
     context.interrupted = "no service was changed"
     await set_labels(context.swarm, prepared.values.relabelled)
+    earlier_changes = context.swarm.changes_sent
     try:
         with _warning_of_partial_deploy(context, stack):
             await _execute_deploy(context, arguments, prepared)
     except (CommandFailed, SwarmError) as error:
+        if context.swarm.changes_sent != earlier_changes and not arguments.get_flag("detach"):
+            context.out.show(result_line(stack, [partial_deploy_problem(stack, error)], (), has_failed=True))
         raise Reworded(error, f"{error}; {context.interrupted}") from None
     if not arguments.get_flag("detach"):
         context.interrupted = (

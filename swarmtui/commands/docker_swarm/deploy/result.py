@@ -30,6 +30,11 @@ def unfinished_problem(state: SlotProgress, limit_s: float, swarm_name: str) -> 
     return Problem(ProblemKind.SERVICE, state.name, "UNFINISHED", cause, next_step)
 
 
+def partial_deploy_problem(stack: str, error: Exception) -> Problem:
+    """Return the problem of a deploy that has failed before its wait, but after it had sent a change."""
+    return Problem(ProblemKind.SERVICE, stack, "FAILED", str(error), "deploy it again to finish")
+
+
 def outage_problem(error: SwarmError, swarm_name: str) -> Problem:
     """Return the only known problem of a swarm that has stopped answering."""
     health = QuorumHealth.NO_LEADER if isinstance(error, NoSwarmLeader) else QuorumHealth.UNKNOWN
