@@ -39,8 +39,8 @@ def story_card(node: NodeRow, snapshot: ClusterSnapshot, frame: StoryFrame, widt
     """Return the node's card from the history, with the step's note and the task that the story follows."""
     if node.name in frame.scene.conditions:
         node = attrs.evolve(node, condition=frame.scene.conditions[node.name])
-    shows_other_tasks = task_rows > UPDATE_TASK_ROWS
-    boxes = _task_boxes(node, snapshot, frame, shows_others=shows_other_tasks) if task_rows else ()
+    is_roomy = task_rows > UPDATE_TASK_ROWS
+    boxes = _task_boxes(node, snapshot, frame, shows_other_services=is_roomy) if task_rows else ()
     body = tuple(map(line_of, boxes_on_card(boxes, text_width(width), task_rows)))
     note = frame.scene.notes.get(node.name)
     if not frame.has_history:
@@ -59,11 +59,11 @@ def story_card(node: NodeRow, snapshot: ClusterSnapshot, frame: StoryFrame, widt
 
 
 def _task_boxes(
-    node: NodeRow, snapshot: ClusterSnapshot, frame: StoryFrame, *, shows_others: bool
+    node: NodeRow, snapshot: ClusterSnapshot, frame: StoryFrame, *, shows_other_services: bool
 ) -> tuple[TaskBox, ...]:
     """Return the task that is followed and the one that it replaces in colour, and the others in grey.
 
-    Without `shows_others`, only a card that would be empty gets others, and only those of the same service.
+    Without `shows_other_services`, the others are only those of the same service.
     """
     task = frame.story.task
     if task is None:
@@ -85,11 +85,9 @@ def _task_boxes(
             boxes.append(box._replace(glyph=look.glyph, state=look.word, ink=look.ink, rank=Rank.MOVED))
         elif box.id == task.old_id:
             boxes.append(box._replace(rank=Rank.MOVED))
-        elif box.id != task.new_id:
+        elif box.id != task.new_id and (shows_other_services or box.service == task.service):
             others.append(box._replace(ink="quiet", tags=(), brief="", rank=Rank.STEADY))
-    if shows_others:
-        return *boxes, *others
-    return tuple(boxes or (box for box in others if box.service == task.service))
+    return *boxes, *others
 
 
 def _followed_box(task: FollowedTask, task_id: str, age: str, stage: TaskStage, ink: str) -> TaskBox:
@@ -101,7 +99,8 @@ def _followed_box(task: FollowedTask, task_id: str, age: str, stage: TaskStage, 
         ink = look.ink
     name = one_line(f"{age} {task.name}" if task.is_update else task.name)
     state = look.word if task.is_update else age
-    return TaskBox(task_id, name, task.service, look.glyph, look.glyph, ink, Rank.SELECTED, state=state)
+    rank = Rank.MOVED if stage is TaskStage.ENDED else Rank.SELECTED
+    return TaskBox(task_id, name, task.service, look.glyph, look.glyph, ink, rank, state=state)
 
 
 def entry_rows(entry: EntryCopies | None, lifelines: Lifelines, card_width: int, height: int) -> list[Line]:

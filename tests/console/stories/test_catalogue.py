@@ -132,6 +132,17 @@ async def test_an_update_follows_one_slot_and_sums_up_the_others(world: World, o
         assert [step.text for step in console.own_story.steps] == [step.text for step in story.steps]
 
 
+@simulated
+async def test_a_small_card_shows_a_running_task_beside_the_ended_one(world: World):
+    async with story_console(world) as console:
+        await console.run("service update -d --update-order start-first --env-add V=2 web", 9)
+        story = console.own_story
+        rows = texts(story_rows(StoryFrame(story, len(story.steps) - 1), console.reports.snapshot, 78, 20))
+        tasks = "".join(rows[3:5])
+        assert "old web.1" in tasks
+        assert tasks.count("●") == 4
+
+
 @pytest.mark.parametrize(
     ("action", "outcome"),
     [("pause", "the update of web paused"), ("rollback", "web was rolled back to its previous version")],
