@@ -12,6 +12,7 @@ from swarmtui.console.panes.badge import health_badge, updating_service
 from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.console.panes.port_notes import NOTE_INK, header_text
 from swarmtui.console.panes.time_bar import history_label
+from swarmtui.console.stories.story import Phase, StoryFrame
 from swarmtui.console.view import View
 from swarmtui.health.problems import ProblemKind
 from swarmtui.health.quorum import QuorumHealth
@@ -43,7 +44,7 @@ class StatusLine(LineWidget):
         # The snapshot may be of another time than the story, or may not show its fault yet.
         if view.story is not None and (view.story.scene.conditions or not view.story.has_history):
             return [header_row(pen.line(), [], corner, width)]
-        is_ahead_of_counts = view.story is not None and view.story.scene.task is not None
+        is_ahead_of_counts = view.story is not None and _is_ahead_of_counts(view.story)
         if (is_ahead_of_counts or not self.shows_health) and snapshot.connection is ConnectionState.LIVE:
             clauses = [_leader_clause(snapshot)] if snapshot.leadership.name else []
             return [header_row(pen.line(), clauses, corner, width)]
@@ -57,6 +58,11 @@ class StatusLine(LineWidget):
         clauses = _with_faults(clauses, snapshot, pen.room - line_width(corner))
         clauses = _with_note(clauses, routine_clauses, snapshot, pen.room - line_width(corner))
         return [header_row(pen.line(), clauses, corner, width)]
+
+
+def _is_ahead_of_counts(frame: StoryFrame) -> bool:
+    """Whether the step shows a new task or a restored contact, which the nodes report only a moment later."""
+    return frame.scene.task is not None or frame.step.phase in (Phase.HEAL, Phase.REPAIR)
 
 
 def _with_note(clauses: list[Clause], routine: list[Clause], snapshot: ClusterSnapshot, room: int) -> list[Clause]:

@@ -15,6 +15,7 @@ from swarmtui.console.model.exchange import Delivery
 from swarmtui.console.model.log_cache import LogCache
 from swarmtui.console.panes.log_figure import log_figure
 from swarmtui.console.panes.node_cards import build_card
+from swarmtui.console.panes.status_line import StatusLine
 from swarmtui.console.panes.story_pane import story_rows
 from swarmtui.console.stories.catalogue import NoStory, banner_story, election_story, entry_story
 from swarmtui.console.stories.story import Copy, Story, StoryFrame, TaskStage
@@ -91,6 +92,23 @@ async def test_a_write_without_a_majority_waits_and_is_then_overwritten(world: W
         assert [step.scene.entry.copy_on("n1").term for step in repair.steps] == [*[entry.term] * 3, rival.term]
         winner = entry_story(entry.index, console.reports)
         assert winner.steps[0].scene.entry.copy_on("n1").text == "put colour = red"
+
+
+@simulated
+async def test_the_header_does_not_count_a_repaired_manager_as_missing(world: World):
+    async with story_console(world) as console:
+        await world.must("partition n1")
+        await console.run("offer n1 stray-write 1", 5)
+        model = console.console.model
+        parted = View(console.reports.snapshot, model.log, (), model.output, 0)
+        await console.run("heal", 3)
+        views = [attrs.evolve(parted, story=StoryFrame(console.own_story, position)) for position in range(4)]
+        conflict, *healed = (texts(StatusLine().draw(view, 160, 1))[0] for view in views)
+        assert "2 of 3 managers" in conflict
+        for header in healed:
+            assert f"{world.leader} leads" in header
+            assert "DEGRADED" not in header
+            assert "2 of 3" not in header
 
 
 @simulated
