@@ -15,6 +15,7 @@ from swarmtui.console.drawing.task_boxes import Rank, TaskBox, boxes_on_card, li
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot, NodeRow
 from swarmtui.console.panes.node_cards import availability_spans, build_card
 from swarmtui.console.panes.node_tasks import ENDED, LOST, RUNNING, STARTING, NodeTasks
+from swarmtui.console.stories.entry_facts import begins_term
 from swarmtui.console.stories.story import Copy, EntryCopies, FollowedTask, Phase, StoryFrame, TaskStage
 
 FRAMED_ENTRY_ROWS = 3
@@ -31,7 +32,6 @@ ABSENT_TEXTS = {  # the longest form that fits is used
     EntryState.UNKNOWN: ("? unknown",),
     EntryState.UNANSWERED: ("… no answer yet", "no answer yet", "no reply yet", "awaited"),
 }
-OPTIONAL_PREFIXES = ("put ", "no-op: ")  # of an entry's text
 TASK_LOOKS = {TaskStage.ASSIGNED: STARTING, TaskStage.RUNNING: RUNNING, TaskStage.ENDED: ENDED}
 
 
@@ -135,8 +135,8 @@ def _first_that_fits(texts: Sequence[str], room: int) -> str:
 
 def _entry_text(copy: Copy, room: int) -> str:
     text = one_line(copy.text)
-    brief = next((text.removeprefix(prefix) for prefix in OPTIONAL_PREFIXES if text.startswith(prefix)), text)
-    return fit_to_width(_first_that_fits((text, brief), room).center(room), room)
+    forms = (f"start of term {copy.term}", "term start") if begins_term(text) else (text, text.removeprefix("put "))
+    return fit_to_width(_first_that_fits(forms, room).center(room), room)
 
 
 def _brief_entry(index: int, copy: Copy, width: int) -> list[Line]:

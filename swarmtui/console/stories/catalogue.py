@@ -304,7 +304,7 @@ def _first_commit(win: Event, reports: Reports) -> list[Step]:
     sent = messages(APPEND_ENTRIES, (Arrow(win.node, name) for name in entry.counted if name != win.node), "key")
     stored = messages(STORED, (Arrow(arrow.target, win.node) for arrow in sent.arrows), "good")
     states = dict.fromkeys(entry.counted, EntryState.UNCOMMITTED) | {win.node: EntryState.COMMITTED}
-    scene = Scene({win.node: ("", "")}, EntryCopies(entry.index, entry.term, "new leader", states))
+    scene = Scene({win.node: ("", "")}, EntryCopies(entry.index, entry.term, entry.text, states))
     why = f"It is committed like any write. Only the majority that counted is drawn: {join_names(entry.counted)}."
     return [Step(Phase.LEAD, text, leading.time, (sent, stored, committed), why, scene)]
 

@@ -21,6 +21,7 @@ from swarmtui.objects.events import Event
 from swarmtui.objects.older_wording import without_condition
 
 NOT_REMEMBERED = 0.0  # the time of something that is older than the history
+NO_OP_PREFIX = "no-op: "  # of the text of the entry with which a leader begins its term
 
 
 @attrs.frozen
@@ -63,6 +64,11 @@ class EntryFacts:
         if name == self.leader:
             return self.is_committed and self.committed_at <= moment
         return self.informed_at.get(name, math.inf) <= moment
+
+
+def begins_term(text: str) -> bool:
+    """Whether this is the text of a leader's first entry."""
+    return text.startswith(NO_OP_PREFIX)
 
 
 def entries_at(index: int, reports: Reports) -> dict[int, str]:

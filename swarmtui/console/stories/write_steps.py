@@ -15,7 +15,7 @@ from collections.abc import Collection, Iterable, Sequence
 from swarmtui.console.drawing.ink import Span
 from swarmtui.console.drawing.log_boxes import EntryState
 from swarmtui.console.model.exchange import Arrow, Delivery, Exchange, event_at, messages
-from swarmtui.console.stories.entry_facts import NOT_REMEMBERED, EntryFacts, entries_at, entry_facts
+from swarmtui.console.stories.entry_facts import NOT_REMEMBERED, EntryFacts, begins_term, entries_at, entry_facts
 from swarmtui.console.stories.fault_steps import ends_fault, fault_step, same_command
 from swarmtui.console.stories.reports import Reports
 from swarmtui.console.stories.story import Copy, EntryCopies, Phase, Scene, Step
@@ -297,6 +297,8 @@ class _Narrator:
         self._mark(entry.copies, EntryState.CONFLICTING, "conflicts", "bad")
         leader = winner.leader or "another leader"
         text = f"the majority follows {leader} in term {winner.term}, and has committed a different entry {entry.index}"
+        if begins_term(winner.text):
+            text = f"the majority committed another entry {entry.index}, with which {leader} began its term"
         why = self._why_lost(f"“{entry.text}”")
         why += f" It is overwritten once {leader} reaches {join_names(entry.copies)}."
         committed = Exchange("committed", ink="leader", nodes=(winner.leader,) if winner.leader else (), glyph="◆")
@@ -316,6 +318,8 @@ class _Narrator:
         self._mark(names, EntryState.CONFLICTING, "conflicts", "bad")
         index = _first_discarded(discards[0])
         text = f"{leader} sent its own entry {index} to {join_names(names)}"
+        if begins_term(entries_at(index, self._reports).get(term, "")):
+            text = f"{leader} sent {join_names(names)} its own entry {index}, with which it began its term"
         why = "Where two logs differ, the leader's wins. It was elected by a majority, so it has every committed entry."
         sent = messages(APPEND_ENTRIES, (Arrow(successor, name) for name in names if successor), "key")
         self._add(Phase.REPAIR, text, why, sent)

@@ -74,8 +74,8 @@ async def test_a_write_without_a_majority_waits_and_is_then_overwritten(world: W
         await world.must("resume n2")
         await trio.sleep(4)
         conflict = console.own_story.steps[-1]
-        assert "has committed a different entry" in conflict.text
         entry = conflict.scene.entry
+        assert conflict.text.endswith(f"another entry {entry.index}, with which {world.leader} began its term")
         term = console.reports.snapshot.leadership.term
         rival = Copy(EntryState.COMMITTED, term, f"no-op: new leader for term {term}")
         assert entry.rivals == {"n2": rival, "n3": rival}
@@ -88,6 +88,9 @@ async def test_a_write_without_a_majority_waits_and_is_then_overwritten(world: W
             "A repair: put colour = red is overwritten",
             "conflict heal repair repair",
         )
+        assert repair.steps[2].text.endswith(f"sent n1 its own entry {entry.index}, with which it began its term")
+        rows = texts(story_rows(StoryFrame(repair, 3), console.reports.snapshot, 78, 20))
+        assert "".join(rows).count(f"start of term {term}") == 3
         assert repair.steps[-1].text == "n1 replaced “put colour = red” with the leader's entry"
         assert [step.scene.entry.copy_on("n1").term for step in repair.steps] == [*[entry.term] * 3, rival.term]
         winner = entry_story(entry.index, console.reports)
