@@ -37,7 +37,7 @@ LIFELINE_INKS = ("frame", "faint")
 HOW_TO_READ = (
     "Time runs down each node's line.",
     "──▶ a message that arrived",
-    "╌╌▷ sent; no report says it had arrived",
+    "╌╌▷ sent, but not known to have arrived",
 )
 
 DrawExchange = Callable[[Exchange, float], list[Line]]

@@ -126,7 +126,7 @@ class _Narrator:
         entry = self._entry
         self._mark(self._followers, EntryState.UNKNOWN)
         self._mark(entry.copies, EntryState.COMMITTED if entry.is_committed else EntryState.UNCOMMITTED)
-        why = f"The leader of term {entry.term} wrote it. No report says any more who that was."
+        why = f"The leader of term {entry.term} wrote it. It is no longer known who that was."
         stored = Exchange(STORED, nodes=tuple(entry.copies))
         self._add(Phase.END, f"entry {entry.index} reached {join_names(entry.copies)}", why, stored)
 
@@ -220,7 +220,7 @@ class _Narrator:
         answers = messages(STORED, (Arrow(name, self._leader, deliveries[name]) for name in voters), "good")
         text = f"{join_names(names)} {'has' if len(names) == 1 else 'have'} the entry too"
         why = f"{self._leader} did not need {'this copy' if len(names) == 1 else 'these copies'} to commit."
-        why += " No report says when a follower stored the entry."
+        why += " A follower that was not counted may have stored the entry before or after the commit."
         self._add(Phase.COMMIT, text, why, Exchange("has it", nodes=tuple(names)), answers)
 
     def _apply(self) -> None:

@@ -49,6 +49,7 @@ async def test_a_write_names_its_majority_and_awaits_the_other_answers(world: Wo
         awaited = {name for name, state in commit.scene.entry.states.items() if state is EntryState.UNANSWERED}
         assert len(awaited) == 2
         assert awaited.isdisjoint(re.findall(r"n\d", commit.text))
+        assert story.steps[4].why.endswith("may have stored the entry before or after the commit.")
         stored, answers = story.steps[4].exchanges
         assert (set(stored.nodes), answers.deliveries) == (awaited, {Delivery.UNKNOWN})
         assert set(story.steps[-1].scene.entry.states.values()) == {EntryState.COMMITTED}
