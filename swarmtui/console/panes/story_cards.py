@@ -30,7 +30,7 @@ STATE_WORDS = {
 ABSENT_TEXTS = {  # the longest form that fits is used
     EntryState.MISSING: ("· no entry", "no entry"),
     EntryState.UNKNOWN: ("? unknown",),
-    EntryState.UNANSWERED: ("… no answer yet", "no answer yet", "no reply yet", "awaited"),
+    EntryState.UNANSWERED: ("… no reply yet", "no reply yet", "awaited"),
 }
 TASK_LOOKS = {TaskStage.ASSIGNED: STARTING, TaskStage.RUNNING: RUNNING, TaskStage.ENDED: ENDED}
 
@@ -41,7 +41,10 @@ def story_card(node: NodeRow, snapshot: ClusterSnapshot, frame: StoryFrame, widt
         node = attrs.evolve(node, condition=frame.scene.conditions[node.name])
     is_roomy = task_rows > UPDATE_TASK_ROWS
     boxes = _task_boxes(node, snapshot, frame, shows_other_services=is_roomy) if task_rows else ()
-    body = tuple(map(line_of, boxes_on_card(boxes, text_width(width), task_rows)))
+    room = text_width(width)
+    if task_rows == UPDATE_TASK_ROWS:  # `old` or `new` before a name needs the right margin too
+        room = max(room, width - FRAME_CELLS - 1)
+    body = tuple(map(line_of, boxes_on_card(boxes, room, task_rows)))
     note = frame.scene.notes.get(node.name)
     if not frame.has_history:
         if node.name == frame.story.leader:

@@ -58,7 +58,9 @@ async def test_a_write_names_its_majority_and_awaits_the_other_answers(world: Wo
         (lane,) = (row.index("◆") for row in rows if "◆ committed" in row)
         assert top.index("┏") < lane < top.index("┓")
         assert "n6" not in top
-        assert "".join(rows).count("no reply yet") == 2
+        for width, height in ((78, 20), (158, 44)):
+            rows = texts(story_rows(StoryFrame(story, 3), console.reports.snapshot, width, height))
+            assert "".join(rows).count("no reply yet") == 2
 
         await world.must("kill n1")
         await trio.sleep(3)
@@ -156,13 +158,14 @@ async def test_an_update_follows_one_slot_and_sums_up_the_others(world: World, o
 
 @simulated
 async def test_a_small_card_shows_a_running_task_beside_the_ended_one(world: World):
-    async with story_console(world) as console:
+    async with story_console(world, 4) as console:
         await console.run("service update -d --update-order start-first --env-add V=2 web", 9)
         story = console.own_story
         rows = texts(story_rows(StoryFrame(story, len(story.steps) - 1), console.reports.snapshot, 78, 20))
         tasks = "".join(rows[3:5])
-        assert "old web.1" in tasks
-        assert tasks.count("●") == 4
+        assert "○ old web.1" in tasks
+        assert "● new web.1" in tasks
+        assert tasks.count("●") == 5
 
 
 @pytest.mark.parametrize(
