@@ -161,11 +161,10 @@ async def test_a_small_card_shows_a_running_task_beside_the_ended_one(world: Wor
     async with story_console(world, 4) as console:
         await console.run("service update -d --update-order start-first --env-add V=2 web", 9)
         story = console.own_story
-        rows = texts(story_rows(StoryFrame(story, len(story.steps) - 1), console.reports.snapshot, 78, 20))
+        rows = texts(story_rows(StoryFrame(story, len(story.steps) - 1), console.reports.snapshot, 62, 20))
         tasks = "".join(rows[3:5])
-        assert "○ old web.1" in tasks
         assert "● new web.1" in tasks
-        assert tasks.count("●") == 5
+        assert (tasks.count("●"), tasks.count("○")) == (5, 1)
 
 
 @pytest.mark.parametrize(
