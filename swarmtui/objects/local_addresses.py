@@ -24,8 +24,10 @@ _HOST_KEYWORD = re.compile(r"(?<![\w.-])(?:host|hostaddr|server) *= *'?([\w.-]+)
 _PORT_KEYWORD = re.compile(r"(?<![\w.-])(port *= *'?)(\d{1,5})(?!\w)", re.IGNORECASE)
 # A URL such as `postgresql+psycopg://ann@localhost/shop`, which means its scheme's usual port.
 _URL_WITHOUT_PORT = re.compile(r"\b([a-z][a-z0-9]*)(?:\+\w+)?://(?:[^\s/]*@)?(\[::1\]|[\w.-]++)(?![:@])", re.IGNORECASE)
+_ADDRESS_IN_QUERY = re.compile(r"[?&](?:host|hostaddr|port|socket|unix_socket)=", re.IGNORECASE)
+POSTGRES_PORT = 5432
 USUAL_PORTS = {
-    **dict.fromkeys(("postgres", "postgresql", "postgis"), 5432),
+    **dict.fromkeys(("postgres", "postgresql", "postgis"), POSTGRES_PORT),
     **dict.fromkeys(("mysql", "mysql2", "mariadb"), 3306),
     **dict.fromkeys(("redis", "valkey"), 6379),
     "mongodb": 27017,
@@ -44,7 +46,7 @@ def addresses_in(text: str, variables: Mapping[str, str]) -> Iterator[tuple[str,
     for host in _HOST_KEYWORD.findall(text):
         yield from ((host, int(port)) for _, port in _PORT_KEYWORD.findall(text))
     yield from ((host, int(port)) for host, port in _ADDRESS.findall(text))
-    yield from ((host, USUAL_PORTS.get(scheme, 0)) for scheme, host in _URL_WITHOUT_PORT.findall(text))
+    yield from ((url[2], _implied_port(url, variables)) for url in _URL_WITHOUT_PORT.finditer(text))
 
 
 def with_ports_replaced(new_ports: NewPorts, variables: Mapping[str, str], text: str) -> str:
@@ -54,7 +56,7 @@ def with_ports_replaced(new_ports: NewPorts, variables: Mapping[str, str], text:
         return str(new_ports.get((host, int(port)), port))
 
     def with_port_added(url: re.Match[str]) -> str:
-        new_port = new_ports.get((url[2].lower(), USUAL_PORTS.get(url[1].lower(), 0)))
+        new_port = new_ports.get((url[2].lower(), _implied_port(url, variables)))
         return f"{url[0]}:{new_port}" if new_port else url[0]
 
     if variable := _PORT_VARIABLE.fullmatch(text):
@@ -76,6 +78,13 @@ def has_port_without_host(name: str, value: str, port: int) -> bool:
     if _PORT_VARIABLE.fullmatch(f"{name}={value}"):
         return False
     return str(port) in _NUMBER.findall(_ADDRESS.sub("", value))
+
+
+def _implied_port(url: re.Match[str], variables: Mapping[str, str]) -> int:
+    """Return the port that a URL without one means, or 0 if its query or PGPORT says where the server is."""
+    port = USUAL_PORTS.get(url[1].lower(), 0)
+    has_other_port = port == POSTGRES_PORT and variables.get("PGPORT", "") not in ("", str(port))
+    return 0 if has_other_port or _ADDRESS_IN_QUERY.search(url.string, url.end()) else port
 
 
 def _hosts_of_port_variable(prefix: str, variables: Mapping[str, str]) -> tuple[str, ...]:

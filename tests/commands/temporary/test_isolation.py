@@ -107,6 +107,8 @@ services:
             "postgres://db:100,redis://localhost,postgres://localhost.example.com",
         ),
         ("postgresql://localhost:5433/shop", "postgresql://localhost:5433/shop"),
+        ("postgres://localhost/shop?host=/tmp", "postgres://localhost/shop?host=/tmp"),
+        ("postgres://localhost/shop?port=5433", "postgres://localhost/shop?port=5433"),
         ("postgresql://db:5432@elsewhere/", "postgresql://db:5432@elsewhere/"),  # a password
         ("postgresql://db:5432-x@db:5432/?user=a@b", "postgresql://db:5432-x@db:100/?user=a@b"),
     ],
@@ -149,6 +151,16 @@ services:
 """)
     web = container(moved(file, {"FROM_SHELL_HOST": "example.com"}), "web")
     assert dict(entry.split("=") for entry in web.env)[next(iter(variables))] == port
+
+
+@pytest.mark.parametrize(("port", "url"), [(5432, "postgres://localhost:100/x"), (5433, "postgres://localhost/x")])
+def test_a_url_gets_no_port_if_pgport_names_another_server(port: int, url: str) -> None:
+    file = read(f"""
+services:
+  db: {{image: x, ports: ["5432:5432"]}}
+  web: {{command: x, environment: {{URL: "postgres://localhost/x", PGPORT: {port}}}}}
+""")
+    assert f"URL={url}" in container(moved(file), "web").env
 
 
 def test_a_udp_port_is_followed_and_keeps_the_same_number_as_its_tcp_port() -> None:
