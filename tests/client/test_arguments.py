@@ -57,8 +57,9 @@ async def test_a_string_command_is_split_into_arguments():
         ((PortConfig(4222, target_port=14222),), "no address for port 4222; .*: 4222:14222$"),
     ],
 )
-async def test_a_port_without_an_address_is_explained(ports, message):
+async def test_a_port_without_an_address_is_explained(ports, message, tmp_path):
     state = AsyncMock()
+    state.connections.directory = tmp_path
     state.records.return_value.records = [
         Service(id="s1", spec=ServiceSpec("queue", endpoint_spec=EndpointSpec(ports)))
     ]

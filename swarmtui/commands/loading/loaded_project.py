@@ -16,7 +16,7 @@ from swarmtui.commands.selection.project import Selection
 from swarmtui.commands.selection.resolved import ResolvedProject
 from swarmtui.datadir.cluster_records import ClusterRecord, is_remainder
 from swarmtui.objects.manifest import Manifest
-from swarmtui.objects.moved_ports import PortTable
+from swarmtui.objects.moved_ports.table import PortTable
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.project.cluster_file import ClusterFile
 

@@ -14,7 +14,7 @@ from swarmtui.commands.loading.ports.apply import with_moved_ports
 from swarmtui.commands.loading.ports.choose import Reserver
 from swarmtui.objects.addresses import LOOPBACK
 from swarmtui.objects.image_label import with_container
-from swarmtui.objects.moved_ports import PortTable
+from swarmtui.objects.moved_ports.table import PortTable
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.project.cluster_file import ClusterFile
 

@@ -16,7 +16,7 @@ from swarmtui.commands.temporary.databases import reachable_databases
 from swarmtui.commands.temporary.old_ports import unguarded_listener
 from swarmtui.commands.temporary.redis import spared_redis_files
 from swarmtui.objects.file_labels import reads_dot_env
-from swarmtui.objects.moved_ports import settings_with_local_ports
+from swarmtui.objects.moved_ports.table import settings_with_local_ports
 from swarmtui.project.cluster_file import ClusterFile
 
 

@@ -16,7 +16,7 @@ from swarmtui.commands.loading.ports.choose import declared_ports
 from swarmtui.commands.resources.taken_ports import free_ports_advice
 from swarmtui.datadir.host_info import is_same_directory
 from swarmtui.objects.fixed_ports import auto_port_hint
-from swarmtui.objects.moved_ports import NO_MOVED_PORTS, PortTable, settings_with_local_ports
+from swarmtui.objects.moved_ports.table import NO_MOVED_PORTS, PortTable, settings_with_local_ports
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import PortConfig, ServiceSpec
 from swarmtui.objects.states import PublishMode, TaskState

@@ -20,7 +20,7 @@ from swarmtui.commands.resources.taken_ports import (
 )
 from swarmtui.commands.up.other_checkouts import describe_shared_ports, describe_unmovable_service, find_shared_ports
 from swarmtui.objects.fixed_ports import auto_port_hint, fixed_target_port
-from swarmtui.objects.moved_ports import PortTable, variables_with_local_url
+from swarmtui.objects.moved_ports.table import PortTable, variables_with_local_url
 from swarmtui.objects.specs import PortConfig
 from swarmtui.parsing.tables import join_names
 

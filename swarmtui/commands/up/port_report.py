@@ -11,7 +11,7 @@ from swarmtui.commands.loading.ports.choose import declared_ports
 from swarmtui.commands.query.listings import format_number_range
 from swarmtui.commands.resources.taken_ports import dependents_of, find_taken_ports, free_ports_advice, other_cluster_at
 from swarmtui.objects.addresses import LOOPBACK, join_address, slot_ports
-from swarmtui.objects.moved_ports import PortTable
+from swarmtui.objects.moved_ports.table import PortTable
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.parsing.tables import join_names
 from swarmtui.wire.host_calls import HostReport

@@ -20,7 +20,7 @@ from swarmtui.commands.loading.ports.apply import with_first_slot_port
 from swarmtui.commands.loading.ports.choose import slot_ports_key
 from swarmtui.commands.query.views import fetch
 from swarmtui.objects.addresses import slot_port, slot_ports
-from swarmtui.objects.moved_ports import PortChange, with_new_addresses
+from swarmtui.objects.moved_ports.table import PortChange, with_new_addresses
 from swarmtui.objects.operations import Transaction, Update
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import EndpointSpec, ServiceSpec

@@ -13,7 +13,7 @@ from pathlib import Path
 import psutil
 
 from swarmtui.objects.file_labels import reads_dot_env
-from swarmtui.objects.moved_ports import NO_MOVED_PORTS, PortTable
+from swarmtui.objects.moved_ports.table import NO_MOVED_PORTS, PortTable
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.states import TaskState
 from swarmtui.parsing.env_file import read_env_file

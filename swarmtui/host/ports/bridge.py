@@ -25,7 +25,7 @@ from swarmtui.host.feed import ManagerView
 from swarmtui.host.network.proxy import FaultProxy, ProxiedConnection
 from swarmtui.host.network.relay import BROKEN
 from swarmtui.host.ports.published import ACCEPT_RETRY_S, PublishedPorts
-from swarmtui.objects.moved_ports import NO_MOVED_PORTS, PortTable
+from swarmtui.objects.moved_ports.table import NO_MOVED_PORTS, PortTable
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.stacks import service_aliases, stack_of
 from swarmtui.objects.states import TaskState

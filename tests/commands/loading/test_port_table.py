@@ -17,7 +17,7 @@ from swarmtui.datadir.markers.moved_ports import remembered_ports, write_port_ta
 from swarmtui.host.provision import create
 from swarmtui.objects.addresses import slot_ports
 from swarmtui.objects.image_label import without_image_label
-from swarmtui.objects.moved_ports import PortTable
+from swarmtui.objects.moved_ports.table import PortTable
 from tests.commands.temporary.projects import container, read
 
 

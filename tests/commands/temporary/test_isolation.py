@@ -13,7 +13,7 @@ from swarmtui.commands.loading.ports.choose import choose_ports, fixed_ports
 from swarmtui.commands.temporary.isolation import isolate_project
 from swarmtui.commands.temporary.ports import with_own_ports
 from swarmtui.objects.addresses import published_address
-from swarmtui.objects.moved_ports import settings_with_local_ports
+from swarmtui.objects.moved_ports.table import settings_with_local_ports
 from swarmtui.project.cluster_file import ClusterFile
 from tests.commands.temporary.projects import container, read
 

@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from swarmtui.commands.waiting.env_notes import outdated_env_notes
-from swarmtui.objects.moved_ports import PortChange, PortTable
+from swarmtui.objects.moved_ports.table import PortChange, PortTable
 from swarmtui.objects.records import Service, Task, TaskStatus
 from swarmtui.objects.specs import ContainerSpec, ServiceSpec, TaskSpec
 from swarmtui.objects.states import TaskState

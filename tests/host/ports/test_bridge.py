@@ -21,7 +21,7 @@ from swarmtui.host.network.task_network import TaskNetwork
 from swarmtui.host.ports.bridge import BridgePorts, process_ports
 from swarmtui.host.ports.listening.watch import ListenerWatch
 from swarmtui.host.ports.published import PublishedPorts
-from swarmtui.objects.moved_ports import PortChange, PortTable
+from swarmtui.objects.moved_ports.table import PortChange, PortTable
 from swarmtui.objects.records import Service, Task, TaskStatus
 from swarmtui.objects.specs import EndpointSpec, PortConfig, ServiceSpec, TaskSpec
 from swarmtui.objects.states import Runtime, TaskState

@@ -15,7 +15,7 @@ from msgspec import Struct
 
 from swarmtui.objects.addresses import slot_port, slot_ports
 from swarmtui.objects.fixed_ports import fixed_target_port
-from swarmtui.objects.moved_ports import PortChange, PortTable
+from swarmtui.objects.moved_ports.table import PortChange, PortTable
 from swarmtui.objects.specs import EPHEMERAL_PORTS, PortConfig, ServiceSpec
 
 SLOT_PORTS_MIN = 10  # for a Procfile's line, so that it can be scaled later

@@ -21,7 +21,7 @@ from swarmtui.commands.loading.ports.apply import with_moved_ports
 from swarmtui.commands.loading.ports.choose import choose_ports, declared_ports, fixed_ports, movable_ports
 from swarmtui.commands.loading.ports.reservations import Reservations, is_unused
 from swarmtui.datadir.markers.moved_ports import has_port_table, read_port_table
-from swarmtui.objects.moved_ports import NO_MOVED_PORTS, PortTable
+from swarmtui.objects.moved_ports.table import NO_MOVED_PORTS, PortTable
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.project.cluster_file import ClusterFile
 

@@ -15,7 +15,7 @@ import attrs
 from swarmtui.objects.addresses import LOOPBACK, published_address, slot_ports
 from swarmtui.objects.health import CheckKind
 from swarmtui.objects.image_label import with_container
-from swarmtui.objects.local_addresses import (
+from swarmtui.objects.moved_ports.address_text import (
     ENGINE_HOSTS,
     LOCAL_HOSTS,
     NewPorts,
