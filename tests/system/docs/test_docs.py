@@ -154,4 +154,4 @@ def test_every_relative_link_has_a_target(path: Path) -> None:
 
 
 def test_the_readme_has_at_most_110_lines() -> None:
-    assert len((ROOT / "README.md").read_text().splitlines()) <= 110
+    assert len((ROOT / "README.md").read_text().splitlines()) <= 100

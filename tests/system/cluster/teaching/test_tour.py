@@ -25,7 +25,9 @@ def test_the_tour_starts_by_itself_and_continues_by_hand(cluster):
         terminal.forbidden_texts = PORT_ALARMS
         terminal.type("", "take over")
         terminal.type("", "put colour=blue: acknowledged")
-        terminal.type("", "A write: put colour = blue", "step 2 of ")  # one step less if every follower was counted
+        terminal.type("", "A write: put colour = blue", "step 2 of ")
+        screen = terminal.read()
+        assert "step 2 of 7" in screen or "step 2 of 6" in screen  # 6 if every follower was counted
         terminal.type(PAGE_DOWN, "waiting for you")
         terminal.type(" ", "─ A tour ", "PgDn")
         student = Student(terminal, heading="─ A tour ")
