@@ -195,7 +195,7 @@ def _with_move(box: TaskBox, move: TaskMove) -> TaskBox:
         tag = f"from {move.source}"
         brief = f"←{move.source}"
     else:
-        tag = f"to {move.target}"
+        tag = f"copy on {move.target}" if STILL_RUNS.word in box.tags else f"to {move.target}"
         brief = f"→{move.target}"
     box = box._replace(tags=(*box.tags, one_line(tag)))
     if move.reason is MoveReason.UPDATED:  # an update moves many tasks, and their version matters more

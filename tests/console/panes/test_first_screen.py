@@ -239,8 +239,9 @@ def test_a_task_on_a_cut_off_node_still_runs_while_its_process_is_measured(obser
     tasks = observed.snapshot().node("n2").tasks
     assert card_rows(observed.snapshot(), "n2", 22) == ["? web.2 unknown, to n5", "? agent unknown"]
     observed.cluster.emit(UsageSeen(tuple(TaskUsage(task.id, 0.0, 1) for task in tasks)))
-    assert card_rows(observed.snapshot(), "n2", 11, 5) == ["● web.2", "still runs", "to n5", "● agent", "still runs"]
-    assert card_rows(observed.snapshot(), "n2", 24) == ["● web.2 still runs to n5", "● agent still runs"]
+    narrow = card_rows(observed.snapshot(), "n2", 11, 5)
+    assert narrow == ["● web.2", "still runs", "copy on n5", "● agent", "still runs"]
+    assert card_rows(observed.snapshot(), "n2", 30) == ["● web.2 still runs, copy on n5", "● agent still runs"]
 
 
 def test_a_dead_node_names_its_lost_tasks_after_they_are_replaced(observed) -> None:
