@@ -35,6 +35,7 @@ from swarmtui.project.export.wider_access import network_restriction_errors
 from swarmtui.project.file_text import FileText
 from swarmtui.project.loader import is_cluster_file
 from swarmtui.project.naming import Naming
+from swarmtui.project.normalize.providers import is_only_provided
 from swarmtui.project.normalize.services import is_in_active_profile
 
 _NUMBER_ADVICE = "Docker rewrites an unquoted number or date; put it in quotes to keep it as written"
@@ -49,7 +50,7 @@ class SwarmFile:
     tables: Mapping[str, Any]  # the file's content, with `$` escaped
     notes: tuple[str, ...]  # warnings about everything that was omitted or has another meaning in Docker
     project: str  # the project's name
-    omitted_services: frozenset[str]  # those that are not in `tables`: processes, and those of inactive profiles
+    omitted_services: frozenset[str]  # those that are not in `tables`, such as processes and inactive services
     built_services: frozenset[str]  # those that have a `build`
     awaited_services: frozenset[str]  # those that another needs to complete, without optional dependencies
     sources: tuple[ValueSource, ...]  # the secrets and configs that a deploy must store
@@ -148,6 +149,9 @@ def _translate_tables(
     for name, service in _section(root, "services").items():
         if not is_in_active_profile(service, profiles):
             translation.notes.append(f"{name} is left out: its profile is not active")
+            continue
+        if is_only_provided(service):
+            translation.notes.append(f"{name} is left out: Docker Swarm does not call its provider")
             continue
         container = _as_container(service, default_image(project, name))
         if container is None:

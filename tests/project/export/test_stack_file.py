@@ -167,6 +167,12 @@ def test_no_secret_is_printed():
     assert "hunter2" not in repr(exported)
 
 
+def test_a_provider_service_is_not_called_a_process():
+    exported = translated("services: {web: {image: box}, db: {provider: {type: cloud}}}")
+    assert list(exported.tables["services"]) == ["web"]
+    assert exported.notes == ("db is left out: Docker Swarm does not call its provider",)
+
+
 def test_a_cluster_toml_exports_only_its_containers_and_declares_their_volumes():
     text = (
         '[services]\na = {command = "x", image = "v1"}\nb = {runtime = "container", image = "box", volumes = ["d:/d"]}'
