@@ -289,6 +289,12 @@ def _task_count_text(tasks: int) -> str:
     return "1 task" if tasks == 1 else f"{tasks} tasks"
 
 
+def without_replaced_slots(tasks: Sequence[TaskRow], moment: float) -> list[TaskRow]:
+    """Leave out the lost tasks that had a successor before this moment, which an earlier fault has taken."""
+    replaced = {task.name for task in tasks if not task.past and not task.is_lost and 0 < task.since < moment}
+    return [task for task in tasks if not (task.past and task.name in replaced)]
+
+
 def slots_and_global_tasks_on(tasks: Sequence[TaskRow], nodes: Sequence[str]) -> tuple[dict[str, str], tuple[str, ...]]:
     """Return the tasks on these nodes as a pair: replicated tasks' IDs by slot name, and global tasks' names."""
     affected = [task for task in tasks if task.node in nodes and (task.is_lost or not task.past)]

@@ -219,7 +219,8 @@ class IncidentTracker:
         current = self.current
         assessment = state.assessment
         if opened.loses_tasks:
-            opened.slots, opened.global_tasks = incident.slots_and_global_tasks_on(state.tasks, opened.nodes)
+            tasks = incident.without_replaced_slots(state.tasks, opened.began - HEARD_LATE_S)
+            opened.slots, opened.global_tasks = incident.slots_and_global_tasks_on(tasks, opened.nodes)
         are_all_dead = assessment.dead_nodes.union(opened.nodes).issuperset(assessment.nodes)
         if opened.is_fatal and len(assessment.nodes) > 1 and are_all_dead:
             opened.subject = "all nodes"  # naming only the last node to die would mislead
