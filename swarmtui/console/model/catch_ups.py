@@ -5,6 +5,7 @@ from __future__ import annotations
 import attrs
 
 from swarmtui.console.model.cluster_assessment import ClusterAssessment
+from swarmtui.console.model.cluster_snapshot import CaughtUp
 from swarmtui.console.model.task_places import first_few
 from swarmtui.objects.events import Event
 from swarmtui.objects.events.data import EventName, RaftNote, Truncation
@@ -103,10 +104,13 @@ class CatchUps:
         behind = (name for name in assessment.voters if self._unfinished(name) and name in assessment.nodes)
         return [name for name in behind if name not in _absent_nodes(assessment)]
 
-    def steps_since(self, moment: float) -> dict[str, list[str]]:
-        """Describe, by node, the catching up that has ended since `moment`."""
-        latest = sorted(self._latest.items())
-        return {name: catch_up.steps(name) for name, catch_up in latest if (catch_up.done_at or 0.0) >= moment}
+    def ended_since(self, moment: float) -> tuple[CaughtUp, ...]:
+        """Return the managers that have caught up since `moment`, except those that had missed nothing."""
+        ended = []
+        for name, catch_up in sorted(self._latest.items()):
+            if catch_up.done_at is not None and catch_up.done_at >= moment and (steps := catch_up.steps(name)):
+                ended.append(CaughtUp(name, catch_up.done_at, tuple(steps)))
+        return tuple(ended)
 
 
 def _absent_nodes(assessment: ClusterAssessment) -> frozenset[str]:

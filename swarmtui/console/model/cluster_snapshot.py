@@ -89,6 +89,15 @@ class ConnectionState(enum.Enum):
 
 
 @attrs.frozen
+class CaughtUp:
+    """A manager that was away has the leader's entries again. `steps` say how it got them."""
+
+    node: str
+    time: float
+    steps: tuple[str, ...]
+
+
+@attrs.frozen
 class Banner:
     """A row of "What happened": a fault or change, and its consequences.
 
@@ -108,6 +117,7 @@ class Banner:
     task: str = attrs.field(default="", eq=False)  # the name of the task, if it reports a signal to one
     paused_service: str = attrs.field(default="", eq=False)  # the service's ID, if it reports a paused update
     bad_news: tuple[str, ...] = attrs.field(default=(), eq=False)  # the steps that are left out last for lack of room
+    caught_up: tuple[CaughtUp, ...] = attrs.field(default=(), eq=False)  # if it reports the end of a fault
 
     @property
     def cause(self) -> str:

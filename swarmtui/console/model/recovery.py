@@ -99,10 +99,10 @@ class Recovery:
             )
         if self.outage_s is not None:
             parts.append(f"writes stopped for {format_duration(self.outage_s)}")
-        for node, steps in catch_ups.steps_since(self.began).items():
-            if steps:
-                nodes.append(node)
-                parts += steps
+        caught_up = catch_ups.ended_since(self.began)
+        for manager in caught_up:
+            nodes.append(manager.node)
+            parts += manager.steps
         health = quorum.health
         if health.stops_writes:
             parts.append("no writes yet")
@@ -115,7 +115,13 @@ class Recovery:
         is_settled = bool(self.has_taken_effect and is_back and quorum.held and not awaits_writes)
         is_settled &= not catch_ups.under_way(assessment)
         return Banner(
-            tuple(parts), settled=is_settled, ink=ink, since=self.began, term=self.term_after, nodes=tuple(nodes)
+            tuple(parts),
+            settled=is_settled,
+            ink=ink,
+            since=self.began,
+            term=self.term_after,
+            nodes=tuple(nodes),
+            caught_up=caught_up,
         )
 
     def _heading(self) -> str:

@@ -12,13 +12,21 @@ from swarmtui.console.model.cluster_snapshot import Banner
 from swarmtui.console.model.exchange import Arrow, event_at, messages
 from swarmtui.console.stories.election_steps import ElectionSummary, summarise_election
 from swarmtui.console.stories.entry_facts import EntryFacts, entry_facts
-from swarmtui.console.stories.fault_steps import ends_fault, fault_step, same_command
+from swarmtui.console.stories.fault_steps import (
+    catch_up_steps,
+    ends_fault,
+    fault_step,
+    next_command_time,
+    no_quorum_steps,
+    same_command,
+    votes_needed,
+)
 from swarmtui.console.stories.member_steps import describe_change, member_steps, voters_before
 from swarmtui.console.stories.members import member_changes
 from swarmtui.console.stories.own_changes import EntryKey, OwnChange
 from swarmtui.console.stories.reports import Reports
 from swarmtui.console.stories.story import EntryCopies, FollowedTask, Phase, Scene, Step, Story
-from swarmtui.console.stories.task_steps import SHUTDOWN, NewTask, follow_one, new_tasks, stop_step
+from swarmtui.console.stories.task_steps import FAILED, SHUTDOWN, NewTask, follow_one, new_tasks, stop_step
 from swarmtui.console.stories.update_steps import follow_update
 from swarmtui.console.stories.write_steps import APPEND_ENTRIES, STORED, write_steps
 from swarmtui.explain.entries import truncations_in
@@ -171,7 +179,7 @@ def _with_drained_note(steps: Sequence[Step], node: str) -> list[Step]:
         noted[position] = attrs.evolve(steps[position], scene=scene)
     if applying:
         first = applying[0]
-        why = f"A drained node may run no tasks, so those on {node} must be replaced elsewhere."
+        why = f"A drained node may run no tasks, so any on {node} must be replaced elsewhere."
         noted[first] = attrs.evolve(noted[first], why=why)
     return noted
 
@@ -278,8 +286,9 @@ def fault_story(fault: Event, reports: Reports, own_write: EntryKey | None = Non
     faults = same_command(fault, reports.events)
     first = fault_step(faults, faults[-1].time)
     task, sequel = _after_faults(faults, reports)
-    sequel = sequel or [_without_consequence(reports)]
-    return _story(f"A fault: {first.text}", [first, *sequel], task)
+    of_managers = [*catch_up_steps(faults, reports), *no_quorum_steps(reports.snapshot)]
+    steps = [*of_managers, *sequel] or [_without_consequence(reports)]
+    return _story(f"A fault: {first.text}", [first, *steps], task)
 
 
 def _takeover(election: ElectionSummary, reports: Reports) -> Story:
@@ -344,14 +353,20 @@ def _next_fault_time(node: str, after: Event, reports: Reports) -> float:
 
 
 def _detection(task: NewTask, since: float, reports: Reports) -> list[Step]:
-    """Return a step with the leader's last report on the state of the node that lost the task."""
+    """Return the step in which the leader learns of the loss: from the node itself, or from its silence."""
     node_id = _old_node(task) or ""
+    name = reports.snapshot.facts.node_name(node_id)
+    old_id = task.replacement.object if task.replacement else ""
+    for event in reports.events:
+        if event.object == old_id and recorded_state(event) == FAILED and event.index <= task.created.index:
+            text = f"{name} started again, and reported that its tasks had ended"
+            why = "A node's tasks die with it. It was back before a leader had given them up."
+            return [Step(Phase.DETECT, text, event.time, (event_at(name, "tasks ended", "bad", glyph="!"),), why)]
     of_node = [event for event in reports.events if event.object == node_id and event.time > since]
     changes = [event for event in of_node if RecordChange.from_event(event) and not new_availability(event)]
     change = next((event for event in reversed(changes) if event.index <= task.created.index), None)
     if change is None:
         return []
-    name = reports.snapshot.facts.node_name(node_id)
     text = f"the leader {change.node} concluded that the tasks on {name} are lost"
     why = f"Nodes also send heartbeats to the leader, which waits in case one is only slow: “{change.text}”."
     lost = event_at(change.node, f"{name}'s tasks lost", "bad", glyph="!")
@@ -364,7 +379,7 @@ def _repair_story(fault: Event, reports: Reports, own_write: EntryKey | None) ->
         return None
     ends = same_command(fault, reports.events)
     later = [event for event in reports.events if event.time > ends[0].time - REPORT_DELAY_S and event not in ends]
-    until = next((event.time for event in later if event.time > fault.time and is_fault_or_repair(event)), math.inf)
+    until = next_command_time(ends, reports.events)
     truncations = truncations_in(event for event in later if event.time < until)
     discarded = [(index, term) for _, truncation in truncations for index, term, _ in truncation.entries]
     if not discarded:
@@ -382,6 +397,6 @@ def _repair_story(fault: Event, reports: Reports, own_write: EntryKey | None) ->
 def _without_consequence(reports: Reports) -> Step:
     snapshot = reports.snapshot
     if snapshot.leadership.name:
-        return Step(Phase.END, "it has led to no election and no new task", snapshot.now, is_timed=False)
-    why = f"A leader needs the votes of {snapshot.quorum.needed} of the {len(snapshot.voters)} managers."
+        return Step(Phase.END, "it has led to no election, and no task has moved", snapshot.now, is_timed=False)
+    why = votes_needed(snapshot)
     return Step(Phase.WAITING, "the cluster is waiting for a leader", snapshot.now, why=why, is_timed=False)

@@ -6,6 +6,7 @@ are those of `election_messages`.
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterable, Mapping, Sequence
 from itertools import groupby
 
@@ -20,7 +21,7 @@ from swarmtui.console.stories.election_messages import (
     elections_in,
     notices_closed_port,
 )
-from swarmtui.console.stories.fault_steps import fault_step, same_command
+from swarmtui.console.stories.fault_steps import ends_fault, fault_step, same_command
 from swarmtui.console.stories.story import Phase, Scene, Step
 from swarmtui.console.stories.write_steps import share
 from swarmtui.explain.campaigns import pre_vote_asker, without_earlier_attempts
@@ -137,13 +138,21 @@ def _campaign_steps(campaign: Sequence[Event], win: Event, events: Sequence[Even
         steps = _merge_into_steps([event for event in described if _is_decisive(event, win)], exchanges, win)
         redundant_askers = {event.node for event in campaign if starts_pre_vote(event)} - {win.node}
     position = next((position for position, step in enumerate(steps) if step.phase is Phase.PRE_VOTE), None)
-    if redundant_askers and position is not None:
-        text = f"{steps[position].text}; {join_names(redundant_askers)} asked too"
-        why = f"{steps[position].why} The other rounds led to no win."
-        steps[position] = attrs.evolve(steps[position], text=text, why=why)
+    if position is not None:
+        steps[position] = _with_other_askers(steps[position], redundant_askers, campaign, events)
     # An election with many split votes would take too long to watch.
     del steps[1 : 1 - STEPS_MAX]  # keep the first step and the last ones
     return steps
+
+
+def _with_other_askers(step: Step, askers: set[str], campaign: Sequence[Event], events: Sequence[Event]) -> Step:
+    """Name those of the askers that asked before the next repair, as the others may have been dead until then."""
+    until = next((event.time for event in events if event.time > step.moment and ends_fault(event)), math.inf)
+    names = askers.intersection(event.node for event in campaign if starts_pre_vote(event) and event.time < until)
+    if not names:
+        return step
+    why = f"{step.why} The other rounds led to no win.".lstrip()
+    return attrs.evolve(step, text=f"{step.text}; {join_names(names)} asked too", why=why)
 
 
 def _is_decisive(event: Event, win: Event) -> bool:
@@ -263,7 +272,9 @@ def _merge_into_steps(events: Sequence[Event], exchanges: TimedExchanges, win: E
             by_action.setdefault(_describe_action(event), []).append(event)
         for action, same_events in by_action.items():
             first = same_events[0]
-            text = f"{join_names(event.node for event in same_events)} {action}"
+            names = {event.node for event in same_events}
+            are_rivals = len(names) > 1 and (starts_pre_vote(first) or new_role(first) == RaftRole.CANDIDATE)
+            text = f"{join_names(names)} each {action}" if are_rivals else f"{join_names(names)} {action}"
             time = max([event.time for event in same_events] + [step.moment for step in steps[-1:]])
             drawn = _step_exchanges(same_events, exchanges)
             steps.append(Step(_phase(first), text, time, drawn, _rule(same_events, win), _scene(same_events, win)))

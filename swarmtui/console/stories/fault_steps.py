@@ -1,12 +1,17 @@
-"""Makes a step of the faults or repairs of one command."""
+"""Makes steps of the faults or repairs of one command, and of what they did to the managers."""
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterable, Sequence
 
-from swarmtui.console.model.exchange import Exchange
+from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
+from swarmtui.console.model.exchange import Exchange, event_at
 from swarmtui.console.model.node_condition import NodeCondition
+from swarmtui.console.stories.reports import Reports
 from swarmtui.console.stories.story import Phase, Scene, Step
+from swarmtui.explain.faults import REPORT_DELAY_S, is_fault_or_repair
+from swarmtui.health.quorum import QuorumHealth
 from swarmtui.objects.events import Event
 from swarmtui.objects.events.data import FaultAction, HostFault
 from swarmtui.objects.fault_kinds import traits_of
@@ -24,6 +29,12 @@ def same_command(fault: Event, events: Iterable[Event]) -> list[Event]:
     return same or [fault]
 
 
+def next_command_time(faults: Sequence[Event], events: Iterable[Event]) -> float:
+    """Return the time of the first fault or repair after these."""
+    later = (event for event in events if event.time > faults[0].time and event not in faults)
+    return next((event.time for event in later if is_fault_or_repair(event)), math.inf)
+
+
 def fault_step(faults: Sequence[Event], moment: float) -> Step:
     text = ", ".join(fault.text for fault in faults)
     marks = tuple(map(_fault_mark, faults))
@@ -32,6 +43,36 @@ def fault_step(faults: Sequence[Event], moment: float) -> Step:
         conditions |= _halted_nodes(event)
     why = "Nobody tells the other nodes. They have to find out." if conditions else ""
     return Step(Phase.FAULT, text, moment, marks, why, Scene(conditions=conditions))
+
+
+def catch_up_steps(faults: Sequence[Event], reports: Reports) -> list[Step]:
+    """Return a step for each manager that has caught up because these faults ended."""
+    if not any(map(ends_fault, faults)):
+        return []
+    since = faults[0].time - REPORT_DELAY_S
+    until = next_command_time(faults, reports.events)
+    banners = filter(None, (*reports.snapshot.earlier_banners, reports.snapshot.banner))
+    managers = {manager for banner in banners if since < banner.since < until for manager in banner.caught_up}
+    why = "The leader sends a manager the entries that it has missed, or a snapshot if it no longer keeps them."
+    steps = []
+    for manager in sorted(managers, key=lambda manager: (manager.time, manager.node)):
+        row = event_at(manager.node, "caught up", "good", glyph="✓")
+        steps.append(Step(Phase.REPAIR, manager.steps[-1], manager.time, (row,), why, is_timed=False))
+    return steps
+
+
+def no_quorum_steps(snapshot: ClusterSnapshot) -> list[Step]:
+    """Return a step that says why no leader can be elected, if that is so."""
+    quorum = snapshot.quorum
+    if quorum.health is not QuorumHealth.NO_QUORUM:
+        return []
+    text = f"there is no quorum: the largest connected group has {quorum.up} of {quorum.voters} managers"
+    why = f"{votes_needed(snapshot)} Without one, nothing is written or scheduled, but running tasks keep running."
+    return [Step(Phase.WAITING, text, snapshot.now, why=why, is_timed=False)]
+
+
+def votes_needed(snapshot: ClusterSnapshot) -> str:
+    return f"A leader needs the votes of {snapshot.quorum.needed} of the {len(snapshot.voters)} managers."
 
 
 def _fault_mark(event: Event) -> Exchange:

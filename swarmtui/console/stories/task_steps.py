@@ -27,12 +27,14 @@ from swarmtui.objects.events.data import (
     reported_state,
 )
 from swarmtui.objects.records import Task
+from swarmtui.objects.specs import replicas_of
 from swarmtui.objects.states import TaskCause, TaskState
 from swarmtui.placement.choice import spread_keys
 
 PENDING = TaskState.PENDING.name.lower()
 ASSIGNED = TaskState.ASSIGNED.name.lower()
 RUNNING = TaskState.RUNNING.name.lower()
+FAILED = TaskState.FAILED.name.lower()
 SHUTDOWN = TaskState.SHUTDOWN.name.lower()
 ENDS = frozenset(state.name.lower() for state in TaskState if state.is_terminal)
 SAME_DECISION_S = 1.0  # the leader reports a replacement and its new task separately, within this time
@@ -83,10 +85,10 @@ def _decision_behind(created: Event, decisions: Sequence[Event]) -> Event | None
 
 
 def follow_one(tasks: Sequence[NewTask], reports: Reports) -> tuple[FollowedTask, list[Step]]:
-    """Return the steps of the first task of the largest service, and count the other tasks."""
-    sizes = {service.name: service.wanted for service in reports.snapshot.services}
-    task = max(tasks, key=lambda task: sizes.get(task.service, 0))
+    """Return the steps of the first task of the largest replicated service, and count the other tasks."""
     facts = reports.snapshot.facts
+    sizes = {service.name: replicas_of(service.spec.mode) or 0 for service in facts.services.values()}
+    task = max(tasks, key=lambda task: sizes.get(task.service, 0))
     record = facts.tasks.get(task.id)
     if record is not None:
         task = attrs.evolve(task, name=facts.task_name(record))

@@ -167,6 +167,8 @@ def _old_end_step(slot: _Slot, end: Event) -> Step:
     why = "The old task ends first, so the slot runs no task until the new one has started."
     if slot.order == STARTED_FIRST:
         why = "The new task started first, so both ran for a while and the slot was never empty."
+    elif slot.order == NOT_STARTED and slot.new_end is not None:
+        why = "The new task never started, so the slot is left without a running task."
     row = event_at(end.node, f"{'stopped' if is_stop else 'ended:'} old {slot.name}", "warn", glyph="■")
     return Step(Phase.STOP, text, end.time, (row,), why)
 

@@ -182,6 +182,14 @@ async def test_a_failed_update_ends_with_its_outcome_and_the_reason(world: World
 
 
 @simulated
+async def test_a_new_task_that_ended_before_the_old_one_is_not_awaited(world: World):
+    async with story_console(world) as console:
+        await console.run("service update -d --args no-such-program web", 15)
+        (stop,) = (step for step in console.own_story.steps if step.phase == "stop")
+        assert stop.why == "The new task never started, so the slot is left without a running task."
+
+
+@simulated
 async def test_a_restart_is_told_as_an_update(world: World):
     async with story_console(world) as console:
         await console.run("restart web")
@@ -319,6 +327,48 @@ async def test_a_takeover_goes_on_to_the_restored_task(world: World):
         assert (
             story == election_story(console.reports) == banner_story(console.reports.snapshot.banner, console.reports)
         )
+
+
+@simulated
+async def test_a_lost_quorum_is_explained_and_so_is_its_return(world: World):
+    async with story_console(world, 5) as console:
+        await world.must("service create --name agent --mode global -- sleep infinity")
+        await world.must("service scale web=5")
+        await console.run("kill --yes n1 n2 n3", 10)
+        _, no_quorum, task = console.own_story.steps
+        assert no_quorum.text == "there is no quorum: the largest connected group has 2 of 5 managers"
+        assert no_quorum.why.startswith("A leader needs the votes of 3 of the 5 managers.")
+        assert task.text.endswith("is not replaced yet: there is no leader")
+
+        await console.run("heal", 10)
+        story = console.own_story
+        first_pre_vote = next(step for step in story.steps if step.phase == "pre-vote")
+        assert set(re.findall(r"n\d", first_pre_vote.text)) <= {"n4", "n5"}
+        (detection,) = (step for step in story.steps if step.phase == "detect")
+        assert detection.text.endswith("started again, and reported that its tasks had ended")
+        assert story.task.service == "web"
+
+
+@pytest.mark.parametrize("fault", ["kill n2", "pause n2", "partition n2"])
+@simulated
+async def test_the_end_of_a_fault_shows_the_manager_catching_up(world: World, fault):
+    async with story_console(world) as console:
+        await console.run(fault)
+        await console.run("kv put colour red")
+        await console.run("heal", 3)
+        caught_up = console.own_story.steps[1]
+        assert caught_up.text.startswith("n2 caught up by ")
+        assert caught_up.text in console.reports.snapshot.banner.parts
+
+
+@pytest.mark.parametrize(("first", "second"), [("kill n4", "partition n4"), ("partition n4", "kill n4")])
+@simulated
+async def test_a_second_fault_does_not_claim_the_moves_of_the_first(world: World, first, second):
+    async with story_console(world) as console:
+        await console.run(first, 10)
+        assert "1 task replaced" in " ".join(console.reports.snapshot.banner.parts)
+        await console.run(second, 3)
+        assert not re.search("task|moved", " ".join(console.reports.snapshot.banner.parts))
 
 
 @simulated
