@@ -21,9 +21,9 @@ from swarmtui.console.stories.fault_steps import (
     same_command,
     votes_needed,
 )
-from swarmtui.console.stories.member_steps import describe_change, member_steps, voters_before
+from swarmtui.console.stories.member_steps import describe_change, member_steps, voters_before, waiting_for_members
 from swarmtui.console.stories.members import member_changes
-from swarmtui.console.stories.own_changes import EntryKey, OwnChange
+from swarmtui.console.stories.own_changes import ROLE_VERBS, EntryKey, OwnChange
 from swarmtui.console.stories.reports import Reports
 from swarmtui.console.stories.story import EntryCopies, FollowedTask, Phase, Scene, Step, Story
 from swarmtui.console.stories.task_steps import FAILED, SHUTDOWN, NewTask, follow_one, new_tasks, stop_step
@@ -81,6 +81,8 @@ def own_story(own: OwnChange, reports: Reports) -> Story:
         return election_story(reports, own.win.term)
     if own.last_member_change:
         return _members_story(own.index, own.last_member_change, reports)
+    if own.index and own.verb in ROLE_VERBS:
+        return _role_story(own, reports)
     if own.index:
         return entry_story(own.index, reports, own.term, own.text)
     if own.is_running:
@@ -122,6 +124,14 @@ def entry_story(index: int, reports: Reports, term: int = 0, own_write: str = ""
         where = "is part of a snapshot now" if index < reports.log.first_index else "has not been reported"
         raise NoStory(f"entry {index} {where}, so its messages are not known")
     return _change_story(change, entry, reports)
+
+
+def _role_story(own: OwnChange, reports: Reports) -> Story:
+    """Return the story of a promotion or a demotion whose command has seen only the node's record change."""
+    if later := [change.index for change in member_changes(reports) if change.index > own.index]:
+        return _members_story(later[0], later[0], reports)
+    story = entry_story(own.index, reports, own.term, own.text)
+    return attrs.evolve(story, steps=(*story.steps, *waiting_for_members(reports)))
 
 
 def _members_story(first_index: int, last_index: int, reports: Reports) -> Story:

@@ -14,6 +14,7 @@ from swarmtui.console.stories.story import Phase, Scene, Step
 from swarmtui.console.stories.write_steps import share, write_steps
 from swarmtui.explain.explanation import join_names, natural_order
 from swarmtui.objects.membership import majority
+from swarmtui.objects.states import NodeRole
 
 ROLE_REPORT_S = 0.5  # a node reports its new role within this time of the commit
 
@@ -50,6 +51,18 @@ def member_steps(changes: Sequence[Members], reports: Reports) -> list[Step]:
     if entry is not None and not entry.is_committed:
         return steps
     return [*steps, _result(voters_before(changes[0], reports), last, steps, reports)]
+
+
+def waiting_for_members(reports: Reports) -> list[Step]:
+    """Return a step that names the nodes whose promotion or demotion has not changed the voters yet, if any."""
+    snapshot = reports.snapshot
+    nodes = snapshot.facts.nodes.values()
+    names = [node.name for node in nodes if (node.spec.role is NodeRole.MANAGER) != (node.name in snapshot.voters)]
+    if not names:
+        return []
+    text = f"the voters have not changed yet for {join_names(names)}"
+    why = "This entry only asks for the new role. The leader changes the members with further entries."
+    return [Step(Phase.WAITING, text, snapshot.now, why=why, is_timed=False)]
 
 
 def _earlier_change(change: Members, reports: Reports) -> Step:

@@ -29,6 +29,7 @@ _END_OF_CHANGE = r"($|[,;]| if version )"  # in a log line
 FAULT_VERBS = frozenset({"kill", "pause", "unpause", "resume", "partition", "cut", "link", "heal", "undo"})
 FAULT_OR_RECORD_VERBS = frozenset({"stop", "start", "restart"})
 ELECTION_VERBS = frozenset({"transfer", "timeout"})
+ROLE_VERBS = frozenset({"promote", "demote"})
 REMOVAL_VERBS = frozenset({"rm", "leave"})
 VERBS_WITHOUT_STORY = frozenset(
     {"attach", "build", "cp", "exec", "fill", "lock", "pace", "pull", "push", "save", "snapshot"}
@@ -204,7 +205,9 @@ def _find_node_change(command: OwnCommand, model: Model) -> OwnChange | None:
     """Find the entry that changed a node's spec, such as its labels. No event reports that."""
     if not _changes_nodes(command):
         return None
+    log_end = max(command.log_ends.values(), default=0)
     for node in model.records.records_of(Node):
-        if node.updated_at >= command.began_at and node.spec_version == node.version:
-            return attrs.evolve(command.change(), index=node.version)
+        is_spec_new = node.spec_version == node.version or node.spec_version > log_end
+        if node.updated_at >= command.began_at and is_spec_new:
+            return attrs.evolve(command.change(), index=node.spec_version)
     return None

@@ -226,6 +226,17 @@ async def test_a_change_of_the_members_says_what_the_majority_is(world: World):
 
 
 @simulated
+async def test_a_slow_promotion_ends_with_what_it_waits_for_until_it_is_done(world: World):
+    async with story_console(world) as console:
+        await world.must("pause n4")
+        await console.run("node promote --timeout 0 n4", 3)
+        assert console.own_story.steps[-1].text == "the voters have not changed yet for n4"
+        await world.must("resume n4")
+        await trio.sleep(5)
+        assert console.own_story.steps[-1].text.endswith("so a majority is 3 of 4")
+
+
+@simulated
 async def test_a_command_that_cannot_be_replayed_says_why(world: World):
     async with story_console(world) as console:
         await console.run("kv put colour red")
