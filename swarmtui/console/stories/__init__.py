@@ -10,7 +10,7 @@ entry_facts        who wrote, stored and committed a log entry
 write_steps        those facts as steps, up to the entry's commit or its replacement
 members            the managers at an index of the log
 member_steps       a promotion or a demotion
-fault_steps        the faults of one command as a step
+fault_steps        the faults of one command, a lost quorum, and a manager that catches up
 election_messages  every reported message of an election
 election_steps     an election's summary
 task_steps         one task, from its creation until it runs

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import heapq
 import math
 from collections.abc import Collection, Iterable, Sequence
 
@@ -296,8 +297,8 @@ def fault_story(fault: Event, reports: Reports, own_write: EntryKey | None = Non
     faults = same_command(fault, reports.events)
     first = fault_step(faults, faults[-1].time)
     task, sequel = _after_faults(faults, reports)
-    of_managers = [*catch_up_steps(faults, reports), *no_quorum_steps(reports.snapshot)]
-    steps = [*of_managers, *sequel] or [_without_consequence(reports)]
+    of_managers = [*catch_up_steps(faults, reports), *no_quorum_steps(faults, reports)]
+    steps = list(heapq.merge(of_managers, sequel, key=lambda step: step.moment)) or [_without_consequence(reports)]
     return _story(f"A fault: {first.text}", [first, *steps], task)
 
 

@@ -61,10 +61,11 @@ def catch_up_steps(faults: Sequence[Event], reports: Reports) -> list[Step]:
     return steps
 
 
-def no_quorum_steps(snapshot: ClusterSnapshot) -> list[Step]:
-    """Return a step that says why no leader can be elected, if that is so."""
+def no_quorum_steps(faults: Sequence[Event], reports: Reports) -> list[Step]:
+    """Return a step that says why no leader can be elected, if that is so and these faults are the latest."""
+    snapshot = reports.snapshot
     quorum = snapshot.quorum
-    if quorum.health is not QuorumHealth.NO_QUORUM:
+    if quorum.health is not QuorumHealth.NO_QUORUM or next_command_time(faults, reports.events) < math.inf:
         return []
     text = f"there is no quorum: the largest connected group has {quorum.up} of {quorum.voters} managers"
     why = f"{votes_needed(snapshot)} Without one, nothing is written or scheduled, but running tasks keep running."
