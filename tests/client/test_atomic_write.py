@@ -60,10 +60,12 @@ async def test_every_use_of_two_keys_has_the_documented_result(world, cluster):
 
 
 async def test_a_conflict_names_a_key_that_is_deleted_again_before_it_is_read(cluster, monkeypatch):
+    get = cluster.kv.get
+
     async def delete_and_get(key):
-        monkeypatch.undo()
-        await cluster.kv.delete("b")
-        return await cluster.kv.get(key)
+        if key == "b":
+            await cluster.kv.delete("b")
+        return await get(key)
 
     await cluster.kv.put("b", "1")
     monkeypatch.setattr(cluster.kv, "get", delete_and_get)
