@@ -11,7 +11,7 @@ from swarmtui.console.model.task_places import describe_moves, nodes_of_moves
 
 # An update has its own row, and a program that keeps crashing would push all other rows out.
 HEADINGS = {
-    MoveReason.NODE_DOWN: "tasks of a down node replaced",
+    MoveReason.NODE_DOWN: "tasks of a failed node replaced",
     MoveReason.DRAINED: "tasks of a drained node replaced",
     MoveReason.KILLED: "killed tasks replaced",
     MoveReason.REBALANCED: "tasks rebalanced",

@@ -62,7 +62,7 @@ async def test_each_move_is_reported_once_with_its_cause(world: World):
             (["drain n2"], r"n2 drained.* (web.\d) moved from n2 to (n\d)"),
             (["activate n2", "service rebalance web"], r"tasks rebalanced; (web.\d) moved from n\d to (n2)"),
             (["kill n4"], r"n4 killed.* (web.\d) moved from n4 to (n\d)"),
-            (["kill n3", "start n4"], r"tasks of a down node replaced; (web.\d) moved from n3 to (n\d)"),
+            (["kill n3", "start n4"], r"tasks of a failed node replaced; (web.\d) moved from n3 to (n\d)"),
         ):
             for command in commands:
                 await world.must(command)
