@@ -299,7 +299,8 @@ def fault_story(fault: Event, reports: Reports, own_write: EntryKey | None = Non
     task, sequel = _after_faults(faults, reports)
     of_managers = [*catch_up_steps(faults, reports), *no_quorum_steps(faults, reports)]
     steps = list(heapq.merge(of_managers, sequel, key=lambda step: step.moment)) or [_without_consequence(reports)]
-    return _story(f"A fault: {first.text}", [first, *steps], task)
+    kind = "repair" if ends_fault(fault) else "fault"
+    return _story(f"A {kind}: {first.text}", [first, *steps], task)
 
 
 def _takeover(election: ElectionSummary, reports: Reports) -> Story:

@@ -16,6 +16,8 @@ from swarmtui.objects.events import Event
 from swarmtui.objects.events.data import FaultAction, HostFault
 from swarmtui.objects.fault_kinds import traits_of
 
+SAME_HEAL_S = 0.1  # the host reports the ends of one command's faults within this time
+
 
 def ends_fault(event: Event) -> bool:
     fault = HostFault.from_event(event)
@@ -24,8 +26,11 @@ def ends_fault(event: Event) -> bool:
 
 def same_command(fault: Event, events: Iterable[Event]) -> list[Event]:
     """Return the events of all faults that one command began or ended together with this one."""
-    order = _order(fault)
-    same = [event for event in events if _order(event) == order] if order else []
+    if ends_fault(fault):  # `heal` ends the faults of several commands, so only the time connects these events
+        same = [event for event in events if abs(event.time - fault.time) < SAME_HEAL_S and ends_fault(event)]
+    else:
+        order = _order(fault)
+        same = [event for event in events if _order(event) == order] if order else []
     return same or [fault]
 
 

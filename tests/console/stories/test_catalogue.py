@@ -360,14 +360,17 @@ async def test_a_lost_quorum_is_explained_and_so_is_its_return(world: World):
         assert story.task.service == "web"
 
 
-@pytest.mark.parametrize("fault", ["kill n2", "pause n2", "partition n2"])
+@pytest.mark.parametrize("faults", [["kill n2"], ["pause n2"], ["partition n2"], ["kill n2", "partition n2"]])
 @simulated
-async def test_the_end_of_a_fault_shows_the_manager_catching_up(world: World, fault):
+async def test_the_end_of_a_fault_shows_the_manager_catching_up(world: World, faults):
     async with story_console(world) as console:
-        await console.run(fault)
+        for fault in faults:
+            await console.run(fault)
         await console.run("kv put colour red")
         await console.run("heal", 3)
-        caught_up = console.own_story.steps[1]
+        healed, caught_up = console.own_story.steps
+        assert console.own_story.title.startswith("A repair: healed ")
+        assert all(fault in healed.text for fault in faults)
         assert caught_up.text.startswith("n2 caught up by ")
         assert caught_up.text in console.reports.snapshot.banner.parts
 
