@@ -334,7 +334,9 @@ class _Narrator:
             self._moment = max(self._moment, *(replacement.stored_by[name] for name in names))
             text = f"{join_names(names)} replaced “{entry.text}” with the leader's entry"
             verb = "replaced"
-        self._mark(names, EntryState.MISSING, verb, "warn")
+        # The leader's entry may have come with the same message, before the follower's log was fetched again.
+        may_have_rival = replacement is None and (bool(self._rivals) or index == entry.index)
+        self._mark(names, EntryState.UNKNOWN if may_have_rival else EntryState.MISSING, verb, "warn")
         why = f"{self._why_lost('It')} The write is lost, but no client was told that it had succeeded."
         self._add(Phase.REPAIR, text, why, Exchange(verb, ink="warn", nodes=names, glyph="✗"))
 
