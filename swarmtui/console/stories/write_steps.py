@@ -133,9 +133,11 @@ class _Narrator:
     def _append(self) -> None:
         entry = self._entry
         self._mark([self._leader], EntryState.UNCOMMITTED, "appended")
+        managers = {node.name for node in self._reports.snapshot.managers}
         for name in self._absent_followers():
             log = self._reports.log.nodes.get(name)
-            if log is not None and log.first <= entry.index <= log.last and entry.index not in log.lines:
+            is_unfetched = log is not None and log.first <= entry.index <= log.last and entry.index not in log.lines
+            if is_unfetched or name not in managers:
                 self._mark([name], EntryState.UNKNOWN)  # it may have had a rival that has not been fetched
         text = f"the leader {self._leader} appended entry {entry.index} to its log: {entry.text}"
         why = "The leader and its followers, the managers, each keep a log of changes. This one is not safe yet."

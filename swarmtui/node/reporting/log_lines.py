@@ -52,7 +52,10 @@ def _commit_holders_index_and_term(core: RaftCore, index: int) -> tuple[tuple[st
     commit_index, holders = core.commits.find_commit(index)
     if not commit_index:
         return (), 0, 0
-    return tuple(map(core.name, holders)), commit_index, core.log.term_at(commit_index) or 0
+    # A member that has left since is named only in the configuration of that time.
+    earlier_names = {member.id: member.name for member in core.members.configuration_at(index).members}
+    names = tuple(earlier_names.get(id) or core.name(id) for id in holders)
+    return names, commit_index, core.log.term_at(commit_index) or 0
 
 
 def entry_text(entry: Entry, store: Store) -> str:

@@ -226,6 +226,17 @@ async def test_a_change_of_the_members_says_what_the_majority_is(world: World):
 
 
 @simulated
+async def test_a_demoted_manager_still_counts_for_the_entries_before(world: World):
+    async with story_console(world) as console:
+        await world.must("pause n3")
+        await world.must("kv put colour red")
+        index = world.store.index
+        await world.must("resume n3")
+        await console.run("node demote n2")
+        assert "n1 and n2" in await world.must(f"explain entry {index}")
+
+
+@simulated
 async def test_a_slow_promotion_ends_with_what_it_waits_for_until_it_is_done(world: World):
     async with story_console(world) as console:
         await world.must("pause n4")
