@@ -98,8 +98,8 @@ class RoleChange:
         is_voter = name in assessment.voters
         if is_voter == (self.node.spec.role is NodeRole.MANAGER):
             quorum = f"the quorum is now {assessment.quorum.needed} of {assessment.quorum.voters}"
-            own = (manager for manager in catch_ups.ended_since(self.began) if manager.node == name)
-            steps = [quorum, *(step for manager in own for step in manager.steps)]
+            steps_by_node = {manager.node: manager.steps for manager in catch_ups.ended_since(self.began)}
+            steps = [quorum, *steps_by_node.get(name, ())]
             return _row(
                 heading, steps, self.began, nodes=(name,), is_settled=name not in catch_ups.under_way(assessment)
             )

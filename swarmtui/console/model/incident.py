@@ -290,7 +290,7 @@ def _task_count_text(tasks: int) -> str:
 
 
 def without_replaced_slots(tasks: Sequence[TaskRow], moment: float) -> list[TaskRow]:
-    """Leave out the lost tasks that had a successor before this moment, which an earlier fault has taken."""
+    """Leave out the old tasks that were replaced before this moment, as their moves belong to an earlier fault."""
     replaced = {task.name for task in tasks if not task.past and not task.is_lost and 0 < task.since < moment}
     return [task for task in tasks if not (task.past and task.name in replaced)]
 

@@ -207,6 +207,7 @@ def _find_node_change(command: OwnCommand, model: Model) -> OwnChange | None:
         return None
     log_end = max(command.log_ends.values(), default=0)
     for node in model.records.records_of(Node):
+        # A later change of the node's status raises its version, but not that of its spec.
         is_spec_new = node.spec_version == node.version or node.spec_version > log_end
         if node.updated_at >= command.began_at and is_spec_new:
             return attrs.evolve(command.change(), index=node.spec_version)

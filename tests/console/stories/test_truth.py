@@ -160,7 +160,8 @@ async def check_keys_after(command: str, console: StoryConsole, tap: Wiretap, di
     world = console.console.world
     snapshot = console.reports.snapshot
     names = [node.name for node in snapshot.nodes]
-    one, other = dice.sample(names[:-1] if len(names) > 2 else names * 2, 2)  # nodes may have been removed
+    candidates = names[:-1] if len(names) > 2 else names * 2  # earlier commands may have removed nodes
+    one, other = dice.sample(candidates, 2)
     worker = next((node.name for node in snapshot.nodes if not node.is_manager), one)
     words = {"one": one, "other": other, "leader": world.leader or one, "worker": worker, "last": names[-1]}
     words |= {"number": dice.randrange(1000), "replicas": dice.randrange(2, 6)}
