@@ -1,4 +1,4 @@
-"""Checks whether a port is in use, and claims one."""
+"""Checks whether a port is in use, and claims or locks one."""
 
 from __future__ import annotations
 
@@ -52,6 +52,23 @@ def is_unclaimed(host: str, port: int, *, claim: bool = False) -> bool:
     except OSError:
         return False
     return True
+
+
+def try_lock_port(port: int) -> socket.socket | None:
+    """Lock a port's number until the returned socket is closed. Return None if it is locked already.
+
+    Unlike a claim, the lock keeps no program from binding the port. It is a name in Linux's abstract socket namespace,
+    which all users share and which leaves no file behind. Other systems have no such names, so there it locks nothing.
+    """
+    lock = socket.socket(socket.AF_UNIX)
+    if sys.platform == "linux":
+        try:
+            lock.bind(f"\0swarmtui/port/{port}")
+        except OSError as error:
+            if error.errno == errno.EADDRINUSE:  # a sandbox may forbid the name, which says nothing about the port
+                lock.close()
+                return None
+    return lock
 
 
 def has_listener(port: int, hosts: Collection[str] = ("127.0.0.1", "::1")) -> bool:

@@ -16,7 +16,7 @@ from swarmtui.agent.agent import Agent
 from swarmtui.agent.task.executor import Exit, Workload
 from swarmtui.datadir.certificates import read_authority
 from swarmtui.datadir.layout import Layout, NodeLayout
-from swarmtui.host.provision.create import free_node_port, write_node
+from swarmtui.host.provision.create import free_port, write_node
 from swarmtui.node.agent_session import AgentConnector
 from swarmtui.node.node import RunningNode
 from swarmtui.node.power_pipe import Handover, die_when_pipe_closes
@@ -84,7 +84,7 @@ async def main(directory: Path, count: int) -> None:
     async with trio.open_nursery() as nursery, swarmtui.connect(directory) as cluster:
         nursery.start_soon(die_when_pipe_closes, 0)
         for number in range(1, count + 1):
-            port = free_node_port(excluded=lambda port: False)
+            port = free_port(excluded=lambda port: False)
             entry = NodeEntry(id=new_id(), name=f"light{number}", role=NodeRole.WORKER, address=f"127.0.0.1:{port}")
             own = NodeLayout(directory.parent / entry.name)
             write_node(own, entry, cluster.manifest.with_node(entry), authority, joins=True)

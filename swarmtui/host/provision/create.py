@@ -43,7 +43,7 @@ from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.manifest import Manifest, NodeBirth, NodeEntry
 from swarmtui.objects.states import NodeRole
 from swarmtui.objects.templates import VOLUMES_DIRECTORY
-from swarmtui.platforms.ports import is_unclaimed
+from swarmtui.platforms.ports import is_unclaimed, try_lock_port
 from swarmtui.raft.configuration import Configuration, Member
 from swarmtui.storage.errors import SALVAGE_ADVICE, DiskFailure
 from swarmtui.storage.files import REAL
@@ -346,22 +346,33 @@ def _choose_addresses(definition: ClusterFile) -> dict[str, str]:
     first, last = definition.task_ports
     for node in definition.nodes:
         if node.name not in addresses:
-            port = free_node_port(lambda port: port in taken_ports or first <= port <= last)
+            port = free_port(lambda port: port in taken_ports or first <= port <= last)
             taken_ports.add(port)
             addresses[node.name] = f"127.0.0.1:{port}"
     return addresses
 
 
-def free_node_port(excluded: Callable[[int], bool]) -> int:
-    """Like `free_port`, but claim the port, so that no other cluster chooses it before the node listens."""
-    return free_port(excluded, claim=True)
+def free_port(excluded: Callable[[int], bool]) -> int:
+    """Return a free port for a node or the host, which is not `excluded`. Raises CreationFailed.
+
+    The port is claimed, so that no other cluster chooses it before they listen.
+    """
+    return draw_port(lambda port: not excluded(port) and _try_claim(port))
 
 
-def free_port(excluded: Callable[[int], bool], *, claim: bool = False) -> int:
-    """Return a random free port that is not `excluded`. Raises CreationFailed. See `free_node_port` for `claim`."""
+def _try_claim(port: int) -> bool:
+    lock = try_lock_port(port)
+    if lock is None:
+        return False
+    with lock:
+        return is_free(port) and is_unclaimed("127.0.0.1", port, claim=True)
+
+
+def draw_port(try_take: Callable[[int], bool]) -> int:
+    """Return the first random port for which `try_take` succeeds. Raises CreationFailed."""
     for _ in range(PORT_DRAWS_MAX):
         port = random.choice(NODE_PORTS)
-        if not excluded(port) and is_free(port) and is_unclaimed("127.0.0.1", port, claim=claim):
+        if try_take(port):
             return port
     raise CreationFailed(
         f"no free port found between {NODE_PORTS[0]} and {NODE_PORTS[-1]}; set `address` for each node"

@@ -29,7 +29,7 @@ from swarmtui.datadir.markers.home import record_home
 from swarmtui.datadir.output_directory import remove_output
 from swarmtui.datadir.secrets_keys import share_key
 from swarmtui.datadir.task_copies import refresh_copies
-from swarmtui.host.provision.create import CreationFailed, free_node_port, write_node
+from swarmtui.host.provision.create import CreationFailed, free_port, write_node
 from swarmtui.objects.codec import MalformedObject, decode_json, encode_json
 from swarmtui.objects.manifest import Manifest, NodeBirth, NodeEntry
 from swarmtui.objects.notations import check_address
@@ -198,12 +198,12 @@ def _choose_address(others: Manifest, requested_address: str) -> str:
         return requested_address
     ports = {int(address.rpartition(":")[2]) for address in taken_addresses}
     first_task_port, last_task_port = others.task_ports
-    free_port = _free_port(lambda port: port in ports or first_task_port <= port <= last_task_port)
-    return f"127.0.0.1:{free_port}"
+    port = _free_port(lambda port: port in ports or first_task_port <= port <= last_task_port)
+    return f"127.0.0.1:{port}"
 
 
 def _free_port(excluded: Callable[[int], bool]) -> int:
     try:
-        return free_node_port(excluded)
+        return free_port(excluded)
     except CreationFailed as error:
         raise NodeChangeRefused(str(error)) from None

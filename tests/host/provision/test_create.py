@@ -22,7 +22,6 @@ from swarmtui.host.provision.create import (
     ClusterExists,
     CreationFailed,
     create_cluster,
-    free_node_port,
     free_port,
     repair_node,
 )
@@ -280,10 +279,9 @@ def test_certificates_past_half_their_life_are_renewed_with_the_same_identity(tm
         assert stat.S_IMODE(path.stat().st_mode) == 0o600
 
 
-@pytest.mark.parametrize("choose", [free_node_port, free_port])
-def test_a_nodes_port_is_not_chosen_again_before_the_node_listens(choose, monkeypatch: pytest.MonkeyPatch) -> None:
-    first = free_node_port(lambda _: False)
+def test_a_nodes_port_is_not_chosen_again_before_the_node_listens(monkeypatch: pytest.MonkeyPatch) -> None:
+    first = free_port(lambda _: False)
     draws, draw = [first], random.choice
     monkeypatch.setattr(random, "choice", lambda ports: draws.pop() if draws else draw(ports))
-    assert choose(lambda _: False) != first
+    assert free_port(lambda _: False) != first
     assert is_free(first)

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from swarmtui.host.provision.create import free_port
+from tests.support.ports import free_port
 from tests.system.cluster.real_cluster import RealCluster, ended
 
 pytestmark = pytest.mark.cluster
@@ -63,7 +63,7 @@ depends_on = ["db"]
 @pytest.mark.slow
 def test_the_tasks_of_a_copy_never_call_the_database_of_the_original(others: Path) -> None:
     shop, copy = RealCluster(others / "my shop"), RealCluster(others / "copy")
-    first = free_port(lambda port: False)
+    first = free_port()
     shop.directory.mkdir()
     (shop.directory / "cluster.toml").write_text(SHOP)
     (shop.directory / ".env").write_text(f"DB_PORT={first}")
@@ -73,7 +73,7 @@ def test_the_tasks_of_a_copy_never_call_the_database_of_the_original(others: Pat
     shutil.copytree(shop.directory, copy.directory)
     assert f"port {first} of db is taken by the cluster in {shop.directory}" in copy.run("up", "-d", expect=1).stderr
 
-    second = free_port(lambda port: False)
+    second = free_port()
     (copy.directory / ".env").write_text(f"DB_PORT={second}")
     copy.run("up", "-d")
     assert (copy.directory / "called").read_text() == f"127.0.0.1:{second}\n"
