@@ -11,7 +11,7 @@ import trio
 
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.framework.output import Note, Output, cluster_line
+from swarmtui.commands.framework.output import Line, Note, Output, cluster_line
 from swarmtui.commands.machine.last_run import read_run, save_run
 from swarmtui.commands.progress.stopping import DownProgress
 from swarmtui.datadir.host_info import running_host
@@ -27,19 +27,26 @@ FIRST_TO_KEEP_VOLUMES = "0.6.0"
 
 
 async def shut_down(
-    context: Context,
-    directory: Path,
-    name: str,
-    *,
-    out: Output | None = None,
-    with_progress: bool = False,
-    keep_run: bool = False,
+    context: Context, directory: Path, name: str, *, out: Output | None = None, with_progress: bool = False
+) -> None:
+    """Run `stop_cluster`, and report that the cluster is down."""
+    out = context.out if out is None else out
+    await stop_cluster(context, directory, name, out, with_progress=with_progress)
+    out.show(down_line(name))
+
+
+def down_line(name: str) -> Line:
+    return cluster_line(f"{name} is down", name, "down")
+
+
+async def stop_cluster(
+    context: Context, directory: Path, name: str, out: Output, *, with_progress: bool, keep_run: bool = False
 ) -> None:
     """Shut the cluster down and wait until it has exited. `keep_run` keeps containers and data for `logs` and `ps`.
 
     Pass the command's own context, because it gets the message for a Ctrl-C. `out` replaces its output.
     """
-    stopping = context if out is None else attrs.evolve(context, out=out)
+    stopping = attrs.evolve(context, out=out)
     progress = DownProgress(stopping.out, directory, name)
     earlier_note = context.interrupted
     try:
@@ -57,7 +64,6 @@ async def shut_down(
     context.interrupted = earlier_note
     if with_progress:
         progress.finish()
-    stopping.out.show(cluster_line(f"{name} is down", name, "down"))
 
 
 def _describe_unfinished_stop(name: str, services: Sequence[str]) -> str:

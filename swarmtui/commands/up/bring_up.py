@@ -107,9 +107,11 @@ async def _up_with_console(context: Context, deployment: Deployment, plan: UpPla
             )
 
     async def stop(context: Context) -> None:
+        from swarmtui.commands.machine.shutdown import down_line
         from swarmtui.commands.up.foreground import stop_project
 
         await stop_project(context, context.out, deployment)
+        context.out.show(down_line(deployment.manifest.name))
 
     rest_of_up = RestOfUp(context, deployment.options.selection_arguments, start_and_apply, stop)
     return OpenConsole(directory, rest_of_up=rest_of_up)

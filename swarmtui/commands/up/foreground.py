@@ -11,10 +11,10 @@ import trio
 
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.errors import CommandFailed, SomeFailed
-from swarmtui.commands.framework.output import Document, Failure, Item, Note, Output, cluster_line
+from swarmtui.commands.framework.output import Document, Failure, Item, Note, Output
 from swarmtui.commands.interactive.local_terminal import SIGNALED
 from swarmtui.commands.logs.task_output import LOG_OPTIONS, show_logs
-from swarmtui.commands.machine.shutdown import shut_down
+from swarmtui.commands.machine.shutdown import down_line, stop_cluster
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.query.targets import TargetKind
 from swarmtui.commands.up.create import Deployment
@@ -153,33 +153,35 @@ async def stay_in_foreground(context: Context, deployment: Deployment, start: St
                     await stopping.wait()
                     signals.cancel_scope.cancel()
             if host is not None and host.state() is not HostState.RUNNING:
-                await _report_shutdown(fail_safe.out, deployment, host)
+                keeps_running = False
+                await _wait_for_shutdown(deployment, host)
             elif keeps_running:
                 await trio.sleep(LAST_OUTPUT_S)
             else:
                 await stop_project(context, fail_safe.out, deployment)
             nursery.cancel_scope.cancel()
+        if not keeps_running:  # only now, because the cancelled nursery prints the lines that it has held back
+            fail_safe.out.show(down_line(deployment.manifest.name))
     if exit_code:
         raise SomeFailed(exit_code)
 
 
 async def stop_project(context: Context, out: Output, deployment: Deployment) -> None:
-    """Stop the cluster and keep its containers, as Ctrl-C does in Docker Compose."""
+    """Stop the cluster and keep its containers, as Ctrl-C does in Docker Compose. The caller shows the result."""
     directory = deployment.project.directory
     name = deployment.manifest.name
     await context.machine.ensure_host(directory)  # a host that is still starting would miss the shutdown
     out.show(Note(f"stopping {name} …"))
-    await shut_down(context, directory, name, out=out, with_progress=True, keep_run=True)
+    await stop_cluster(context, directory, name, out, with_progress=True, keep_run=True)
 
 
-async def _report_shutdown(out: Output, deployment: Deployment, host: FollowedHost) -> None:
+async def _wait_for_shutdown(deployment: Deployment, host: FollowedHost) -> None:
     """Wait for the end of a host that this command has not stopped. Raises CommandFailed if it has died."""
     name = deployment.manifest.name
     await host.wait_for_exit()
     if host.state() is HostState.DIED:
         log = Layout(deployment.project.directory).host_log
         raise CommandFailed(f"{name} stopped unexpectedly; see {log}, or start it with: swarmtui up")
-    out.show(cluster_line(f"{name} is down", name, "down"))
 
 
 async def _run_until_stopping(stopping: trio.Event, step: Step, context: Context) -> object:

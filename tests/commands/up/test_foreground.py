@@ -11,6 +11,7 @@ import trio
 from swarmtui.client.errors import NoHost
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.commands.framework.output import Document, Failure, Line, Note
+from swarmtui.commands.logs import merging, task_output
 from swarmtui.objects.operations import Advance, Remove
 from swarmtui.objects.records import Task
 from swarmtui.objects.states import TaskState
@@ -176,6 +177,31 @@ async def test_task_output_is_shown_during_shutdown(run_command, project, monkey
     name = project.cluster.manifest.name
     stopping_line, *last_words, down = shown_texts(run_command)[-4:]
     assert (stopping_line, down) == (f"stopping {name} …", f"{name} is down")
+    assert sorted(last_words) == ["db.1@n1    | saved", "tests.1@n1    | saved"]
+
+
+@pytest.mark.parametrize("stopped_by", ["Ctrl-C", "down"])
+async def test_lines_that_wait_for_their_order_come_before_the_result(
+    run_command, project, monkeypatch, autojump_clock, stopped_by
+):
+    async def stream(self, node, call):
+        yield OutputLines(call.task_id, (), caught_up=True)
+        await trio.sleep(5)
+        yield OutputLines(call.task_id, (OutputLine(NOW, "stdout", "saved"),))
+        await trio.sleep_forever()
+
+    monkeypatch.setattr(FakeCluster, "stream", stream)
+    monkeypatch.setattr(merging, "REORDER_WINDOW_S", 1000)
+    monkeypatch.setattr(task_output, "NEW_TASKS_POLL_S", 1000)  # a poll that finds the cluster gone ends the wait
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(run_command, "up --foreground")
+        await trio.sleep(20)
+        if stopped_by == "down":
+            project.cluster.running = False
+        else:
+            signal.raise_signal(signal.SIGINT)
+    *last_words, result = shown_texts(run_command)[-3:]
+    assert result == f"{project.cluster.manifest.name} is down"
     assert sorted(last_words) == ["db.1@n1    | saved", "tests.1@n1    | saved"]
 
 
