@@ -17,7 +17,8 @@ client, writes to an `Output`, and fails by raising an error with an exit code. 
     up/, run/, down/ the plans of these commands, their facts and their steps
     recovery/        recovers an only manager whose log is damaged
     loading/         reads and validates a project's files
-    resources/       the secrets, configs, volumes, networks and ports that services use
+    resources/       the secrets, configs, volumes and networks that services use
+    ports/           chooses the numbers of ports, and reports those that are taken
     apply/           the one plan by which `up`, `run` and `stack deploy` apply it to the cluster
     stack/           `stack deploy` and `stack rm`
     services/        changes, restarts and removes existing services

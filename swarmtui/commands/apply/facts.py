@@ -14,10 +14,10 @@ from swarmtui.commands.apply.orphan_writers import find_orphan_writers
 from swarmtui.commands.apply.port_moves import find_orphan_ports
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.images.newer_images import newer_images
+from swarmtui.commands.ports.ranges import plan_ports
+from swarmtui.commands.ports.taken_ports import dependencies_among, find_taken_ports
 from swarmtui.commands.query.views import TableSnapshot, fetch
-from swarmtui.commands.resources.port_choice import plan_ports
 from swarmtui.commands.resources.secrets import collect_rejection, non_external_sources, plan_value
-from swarmtui.commands.resources.taken_ports import dependencies_among, find_taken_ports
 from swarmtui.datadir.markers.left_out import removed_services
 from swarmtui.objects.image_pins import built_image
 from swarmtui.objects.records import Service

@@ -1,6 +1,6 @@
 """Finds the processes that would start on another cluster's database, because that holds their dependency's port.
 
-`up` refuses to start a cluster in that state (`commands.up.port_facts`). On a running one, it applies the rest.
+`up` refuses to start a cluster in that state (`commands.ports.facts`). On a running one, it applies the rest.
 """
 
 from __future__ import annotations
@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 
 from swarmtui.commands.apply.steps import Action, ServiceDecision
-from swarmtui.commands.resources.taken_ports import TakenPort, dependents_of
+from swarmtui.commands.ports.taken_ports import TakenPort, dependents_of
 
 
 def find_held_back(decisions: Sequence[ServiceDecision], taken_ports: Sequence[TakenPort]) -> Mapping[str, str]:

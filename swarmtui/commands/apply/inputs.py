@@ -7,8 +7,8 @@ from collections.abc import Collection, Mapping, Sequence
 
 from msgspec import Struct
 
+from swarmtui.commands.ports.taken_ports import TakenPort
 from swarmtui.commands.query.views import TableSnapshot
-from swarmtui.commands.resources.taken_ports import TakenPort
 from swarmtui.objects.operations import Create, Update
 from swarmtui.objects.records import Config, Secret, Service, Task
 from swarmtui.objects.renewal import NO_RENEWAL, Renewal

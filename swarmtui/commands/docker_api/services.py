@@ -17,10 +17,10 @@ from swarmtui.commands.docker_api.service_json import idle_reason, service_json,
 from swarmtui.commands.docker_api.spec_patch import patch_spec
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Note
+from swarmtui.commands.ports.ranges import with_chosen_ports
 from swarmtui.commands.query.filters import SERVICE_FILTERS, apply_filters
 from swarmtui.commands.query.inspect_json import with_defaults
 from swarmtui.commands.query.views import TableSnapshot
-from swarmtui.commands.resources.port_choice import with_chosen_ports
 from swarmtui.commands.services.renew import change_and_renew
 from swarmtui.docker_swarm.validation import service_refusals
 from swarmtui.objects.counting import down_nodes

@@ -5,7 +5,6 @@ loaded_project   the result: where its services and its data come from
 cluster_files    the selected files with their variables
 file_choice      which files a cluster uses
 inherited        the variables that processes get from the shell and `.env`
-ports            `up --free-ports`
 timing           `up --timing`
 temporary_rules  refuses files that would lead a test to the development cluster's data
 project_config   `config`, which prints the project

@@ -1,9 +1,8 @@
-"""The secrets, configs, volumes, networks and ports that services use.
+"""The secrets, configs, volumes and networks that services use.
 
 secrets                          reads secrets and configs, and compares them with the stored ones
 piped_env                        passes a `.env` that is a pipe on to the processes
 declared_volumes, volume_check   compare the declared volumes with the container engine's
 data_rules                       records what the files say about their data
 cluster_networks, network_check  list the cluster's networks, and check the declared ones
-port_choice                      chooses a free port from a range
 """

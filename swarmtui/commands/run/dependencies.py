@@ -29,9 +29,9 @@ from swarmtui.commands.loading.loaded_project import LoadedProject
 from swarmtui.commands.machine.last_run import read_run, save_run
 from swarmtui.commands.machine.shutdown import shut_down
 from swarmtui.commands.options.up import UpOptions
+from swarmtui.commands.ports.report import taken_port_advice
 from swarmtui.commands.query.views import TableSnapshot, fetch
 from swarmtui.commands.up.bring_up import bring_up
-from swarmtui.commands.up.port_report import taken_port_advice
 from swarmtui.commands.waiting.confirmed_tables import fetch_confirmed
 from swarmtui.commands.waiting.polling import POLL_S, STALL_TIMEOUT_S, Poller
 from swarmtui.commands.waiting.stop_start import report_stopped

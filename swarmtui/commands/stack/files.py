@@ -18,10 +18,10 @@ from swarmtui.commands.framework.output import Document, Note
 from swarmtui.commands.images.build import with_built_images
 from swarmtui.commands.loading.cluster_files import Choice, ProjectTexts, read_project_files, read_project_texts
 from swarmtui.commands.loading.inherited import inherited_variables
-from swarmtui.commands.loading.ports.apply import with_moved_ports
-from swarmtui.commands.loading.ports.choose import movable_ports
 from swarmtui.commands.loading.temporary_rules import refuse_project_files, refuse_shared_names
-from swarmtui.commands.resources.port_choice import refuse_port_conflicts
+from swarmtui.commands.ports.apply import with_moved_ports
+from swarmtui.commands.ports.choose import movable_ports
+from swarmtui.commands.ports.ranges import refuse_port_conflicts
 from swarmtui.commands.selection.files import COMPOSE_FILE, NO_PROJECT, OVERRIDE_FILES
 from swarmtui.commands.selection.links import entered_path, entered_project
 from swarmtui.commands.selection.project import select

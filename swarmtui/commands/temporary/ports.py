@@ -10,8 +10,8 @@ from collections.abc import Mapping
 
 import attrs
 
-from swarmtui.commands.loading.ports.apply import with_moved_ports
-from swarmtui.commands.loading.ports.choose import Reserver
+from swarmtui.commands.ports.apply import with_moved_ports
+from swarmtui.commands.ports.choose import Reserver
 from swarmtui.objects.addresses import LOOPBACK
 from swarmtui.objects.image_label import with_container
 from swarmtui.objects.moved_ports.table import PortTable

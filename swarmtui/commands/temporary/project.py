@@ -22,13 +22,13 @@ from swarmtui.commands.framework.output import CollectedOutput, Failure, Note
 from swarmtui.commands.loading.cluster_files import Choice, read_project_files, read_unselected_services
 from swarmtui.commands.loading.inherited import without_hidden_variables
 from swarmtui.commands.loading.loaded_project import BorrowedFiles, LoadedProject
-from swarmtui.commands.loading.ports.apply import describe_old_ports_left
-from swarmtui.commands.loading.ports.choose import choose_ports, declared_ports, fixed_ports
-from swarmtui.commands.loading.ports.reservations import Reservations
 from swarmtui.commands.options.up import UpOptions
+from swarmtui.commands.ports.apply import describe_old_ports_left
+from swarmtui.commands.ports.choose import choose_table, declared_ports, fixed_ports
+from swarmtui.commands.ports.ranges import refuse_port_conflicts
+from swarmtui.commands.ports.reservations import Reservations
 from swarmtui.commands.query.views import fetch
 from swarmtui.commands.resources.declared_volumes import ask_engine
-from swarmtui.commands.resources.port_choice import refuse_port_conflicts
 from swarmtui.commands.selection.files import NO_PROJECT
 from swarmtui.commands.selection.project import select
 from swarmtui.commands.selection.resolved import resolve_project
@@ -107,7 +107,7 @@ async def start_project(
     await _reserve_fixed_ports(context, request, file, reservations)
     dot_env = read_dot_env(directory, context.place.environment)[0]
     inherited = without_hidden_variables(file, {**context.place.environment, **dot_env})
-    table = choose_ports(file.services.values(), reservations.reserve_range, free_ports=request.free_ports)
+    table = choose_table(file.services.values(), reservations.reserve_range, free_ports=request.free_ports)
     moved_file = with_own_ports(file, table, reservations.reserve_range, inherited)
     sharing = TemporaryPlan(
         file=moved_file,

@@ -9,10 +9,6 @@ result                 the problems and the last line that `up` prints
 upgrade                restarts a cluster that runs an older version
 take_back, taken_names,
 demo_port              the longer of those steps
-port_facts             refuses or warns if a port would lead to another cluster or program
-other_checkouts        finds the settings that lead to another checkout of the repository
-stored_ports           gives the stored services the numbers of --free-ports
-port_report            prints the addresses, and the advice on a port that is taken
 foreground, hints      `up --foreground`, and advice about the user's shell
 followed_host          tells `up --foreground` that its cluster has stopped
 differences            reports the settings and nodes in the file that `up` does not apply

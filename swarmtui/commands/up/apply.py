@@ -16,6 +16,8 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Failure, Note
 from swarmtui.commands.loading.loaded_project import LoadedProject
+from swarmtui.commands.ports.report import describe_addresses, explain_taken_ports
+from swarmtui.commands.ports.stored import move_stored_ports
 from swarmtui.commands.progress.starting import UpProgress
 from swarmtui.commands.query.quorum_advice import quorum_advice
 from swarmtui.commands.query.views import TableSnapshot, fetch
@@ -27,9 +29,7 @@ from swarmtui.commands.up.differences import (
     describe_tuning_differences,
 )
 from swarmtui.commands.up.plan import DirectoryState, UpPlan
-from swarmtui.commands.up.port_report import describe_addresses, explain_taken_ports
 from swarmtui.commands.up.result import show_result
-from swarmtui.commands.up.stored_ports import move_stored_ports
 from swarmtui.commands.waiting.cluster import HealthWait
 from swarmtui.commands.waiting.startup import StartupWait, fail_if_cluster_stopped
 from swarmtui.commands.waiting.stop_start import release_held_services

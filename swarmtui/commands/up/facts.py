@@ -11,6 +11,7 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.loading.loaded_project import LoadedProject
 from swarmtui.commands.machine.deleted_cluster import wait_until_ended
 from swarmtui.commands.machine.machine import permission_advice
+from swarmtui.commands.ports.facts import read_port_facts
 from swarmtui.commands.resources.data_rules import find_changed_volume_names, shared_volumes_of
 from swarmtui.commands.resources.network_check import find_network_problem
 from swarmtui.commands.resources.volume_check import find_declared_volume_problems
@@ -20,7 +21,6 @@ from swarmtui.commands.selection.project import Selection
 from swarmtui.commands.up.checkouts import Checkout, gets_compose_volumes
 from swarmtui.commands.up.hints import hosts_hint, inactive_venv_note
 from swarmtui.commands.up.plan import DataFacts, DirectoryState, UpFacts
-from swarmtui.commands.up.port_facts import read_port_facts
 from swarmtui.commands.up.shell_changes import changed_shell_note
 from swarmtui.commands.waiting.polling import POLL_S
 from swarmtui.datadir.cluster_records import former_clusters

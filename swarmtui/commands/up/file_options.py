@@ -10,7 +10,7 @@ from swarmtui.commands.loading.loaded_project import LoadedProject
 from swarmtui.commands.loading.timing import with_timing_profile
 from swarmtui.commands.options.service import scaled_spec
 from swarmtui.commands.options.up import UpOptions
-from swarmtui.commands.resources.port_choice import refuse_port_conflicts
+from swarmtui.commands.ports.ranges import refuse_port_conflicts
 from swarmtui.parsing.tables import typo_hint
 
 

@@ -142,7 +142,7 @@ async def _run_one_off(context: Context, arguments: Arguments, project: LoadedPr
 async def _warn_of_other_checkouts(
     context: Context, project: LoadedProject, service: ServiceSpec, command: Sequence[str], overrides: Mapping[str, str]
 ) -> None:
-    from swarmtui.commands.up.other_checkouts import describe_shared_ports, find_shared_ports  # slow to import
+    from swarmtui.commands.ports.other_checkouts import describe_shared_ports, find_shared_ports  # slow to import
 
     container = service.task_template.container_spec
     variables = (*container.env, *(f"{name}={value}" for name, value in overrides.items()))

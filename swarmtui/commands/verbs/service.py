@@ -33,6 +33,7 @@ from swarmtui.commands.options.service import (
     updated_spec,
 )
 from swarmtui.commands.options.update import refuse_changes_with_rollback
+from swarmtui.commands.ports.ranges import choose_publishers, with_chosen_ports
 from swarmtui.commands.query.inspect_json import to_api_json, with_defaults
 from swarmtui.commands.query.listing_options import (
     CONSISTENT,
@@ -45,7 +46,6 @@ from swarmtui.commands.query.pretty import pretty_service
 from swarmtui.commands.query.target_effects import removal_effect, rollback_effect, scale_effect, update_effect
 from swarmtui.commands.query.targets import TargetKind, find_service
 from swarmtui.commands.query.views import fetch, fetch_for_listing
-from swarmtui.commands.resources.port_choice import choose_publishers, with_chosen_ports
 from swarmtui.commands.services.renew import change_and_renew
 from swarmtui.commands.services.spec_change import change_spec
 from swarmtui.commands.verbs.service_listings import SERVICES

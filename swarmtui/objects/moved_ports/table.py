@@ -1,6 +1,6 @@
 """The table of a cluster's moved ports, and how the addresses in a service's settings follow it.
 
-`up --free-ports` and temporary clusters give a project's ports new numbers (`commands.loading.ports`). An address that
+`up --free-ports` and temporary clusters give a project's ports new numbers (`commands.ports`). An address that
 still had the old number would lead to another run of the project, and to its data.
 """
 
@@ -42,7 +42,7 @@ class PortChange:
 class PortTable:
     """The new numbers of a project's ports.
 
-    `numbers` has those of each port that the project has ever had, under a key from `commands.loading.ports.choose`.
+    `numbers` has those of each port that the project has ever had, under a key from `commands.ports.choose`.
     They are consecutive, and only a Procfile's line has more than one.
     """
 

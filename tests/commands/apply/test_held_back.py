@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from swarmtui.commands.apply.steps import Action
-from swarmtui.commands.resources.taken_ports import TakenPort
+from swarmtui.commands.ports.taken_ports import TakenPort
 from swarmtui.objects.records import Service
 from swarmtui.objects.run_state import RunState
 from tests.commands.apply.planning import plan

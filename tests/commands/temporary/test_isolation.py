@@ -8,8 +8,8 @@ import pytest
 
 from swarmtui.client.temporary import without_volume_paths
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.loading.ports.apply import describe_old_ports_left
-from swarmtui.commands.loading.ports.choose import choose_ports, fixed_ports
+from swarmtui.commands.ports.apply import describe_old_ports_left
+from swarmtui.commands.ports.choose import choose_table, fixed_ports
 from swarmtui.commands.temporary.isolation import isolate_project
 from swarmtui.commands.temporary.ports import with_own_ports
 from swarmtui.objects.addresses import published_address
@@ -21,7 +21,7 @@ from tests.commands.temporary.projects import container, read
 def moved(file: ClusterFile, inherited: Mapping[str, str] = {}, *, free_ports: bool = True) -> ClusterFile:
     """Replace the file's ports with 100, 200 and so on."""
     ports = itertools.count(100, 100)
-    table = choose_ports(file.services.values(), lambda count: next(ports), free_ports=free_ports)
+    table = choose_table(file.services.values(), lambda count: next(ports), free_ports=free_ports)
     return with_own_ports(file, table, lambda count: next(ports), inherited)
 
 
@@ -253,7 +253,7 @@ def test_variables_that_lead_to_the_callers_volumes_are_not_inherited() -> None:
 )
 def test_an_old_port_that_is_left_in_a_variable_is_reported(kind: str, variables: str, ports: list[int]) -> None:
     file = read(PORTS + f"  app: {{{kind}: x, environment: {{{variables}}}}}")
-    warnings = describe_old_ports_left(moved(file), choose_ports(file.services.values(), lambda count: 100), {})
+    warnings = describe_old_ports_left(moved(file), choose_table(file.services.values(), lambda count: 100), {})
     assert list(warnings.values()) == ports
     assert all("app still has 5432 in DB;" in text and "sesame" not in text for text in warnings)
 

@@ -7,9 +7,9 @@ from collections.abc import Collection, Iterator, Mapping
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.loading.loaded_project import LoadedProject
-from swarmtui.commands.loading.ports.choose import declared_ports
+from swarmtui.commands.ports.choose import declared_ports
+from swarmtui.commands.ports.taken_ports import dependents_of, find_taken_ports, free_ports_advice, other_cluster_at
 from swarmtui.commands.query.listings import format_number_range
-from swarmtui.commands.resources.taken_ports import dependents_of, find_taken_ports, free_ports_advice, other_cluster_at
 from swarmtui.objects.addresses import LOOPBACK, join_address, slot_ports
 from swarmtui.objects.moved_ports.table import PortTable
 from swarmtui.objects.specs import ServiceSpec

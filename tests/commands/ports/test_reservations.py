@@ -10,7 +10,7 @@ from pathlib import Path
 import psutil
 import pytest
 
-from swarmtui.commands.loading.ports.reservations import Reservations, open_reservations
+from swarmtui.commands.ports.reservations import Reservations, open_reservations
 from swarmtui.host.provision.create import free_port
 from swarmtui.project.compose.ports import RANGE_PORTS_MAX
 from tests.support import ports as test_ports

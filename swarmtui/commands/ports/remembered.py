@@ -17,16 +17,16 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.loading.cluster_files import read_unselected_services
 from swarmtui.commands.loading.inherited import inherited_variables
 from swarmtui.commands.loading.loaded_project import ChosenPorts, LoadedProject, SelectedFiles
-from swarmtui.commands.loading.ports.apply import with_moved_ports
-from swarmtui.commands.loading.ports.choose import choose_ports, declared_ports, fixed_ports, movable_ports
-from swarmtui.commands.loading.ports.reservations import Reservations, is_unused
+from swarmtui.commands.ports.apply import with_moved_ports
+from swarmtui.commands.ports.choose import choose_table, declared_ports, fixed_ports, movable_ports
+from swarmtui.commands.ports.reservations import Reservations, is_unused
 from swarmtui.datadir.markers.moved_ports import has_port_table, read_port_table
 from swarmtui.objects.moved_ports.table import NO_MOVED_PORTS, PortTable
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.project.cluster_file import ClusterFile
 
 
-def with_chosen_ports(
+def with_free_ports(
     context: Context, project: LoadedProject, reservations: Reservations, *, starts_cluster: bool
 ) -> LoadedProject:
     """Return the project with its remembered ports, and with free ones where it has none. Raises CommandFailed."""
@@ -48,7 +48,7 @@ def with_chosen_ports(
     reservations.avoid({*declared_ports(services), *fixed_ports(services)})
     reservations.avoid({number for numbers in earlier.numbers.values() for number in numbers})
     kept_numbers = {key: numbers for key, numbers in earlier.numbers.items() if key not in lost_keys}
-    table = choose_ports(services, reservations.reserve_range, kept_numbers)
+    table = choose_table(services, reservations.reserve_range, kept_numbers)
     # An orphan may still run, and a service of the file that cannot be read may have been started before.
     is_cold_start = starts_cluster and not is_running
     unread_names = set(file.inactive_services).difference(unselected)

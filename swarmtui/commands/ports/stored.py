@@ -16,8 +16,8 @@ from swarmtui.client.errors import Conflict
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import TryLater
 from swarmtui.commands.loading.loaded_project import ChosenPorts
-from swarmtui.commands.loading.ports.apply import with_first_slot_port
-from swarmtui.commands.loading.ports.choose import slot_ports_key
+from swarmtui.commands.ports.apply import with_first_slot_port
+from swarmtui.commands.ports.choose import slot_ports_key
 from swarmtui.commands.query.views import fetch
 from swarmtui.objects.addresses import slot_port, slot_ports
 from swarmtui.objects.moved_ports.table import PortChange, with_new_addresses

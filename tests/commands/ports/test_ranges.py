@@ -8,7 +8,7 @@ import pytest
 
 from swarmtui.commands.framework.docker_text import format_ports
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.resources.port_choice import choose_ports, refuse_port_conflicts
+from swarmtui.commands.ports.ranges import choose_ports, refuse_port_conflicts
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.states import PublishMode

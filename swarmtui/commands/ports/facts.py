@@ -10,15 +10,15 @@ from msgspec import Struct
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.loading.inherited import inherited_variables
 from swarmtui.commands.loading.loaded_project import LoadedProject
-from swarmtui.commands.loading.ports.apply import describe_old_ports_left
-from swarmtui.commands.loading.ports.choose import fixed_ports
-from swarmtui.commands.resources.taken_ports import (
+from swarmtui.commands.ports.apply import describe_old_ports_left
+from swarmtui.commands.ports.choose import fixed_ports
+from swarmtui.commands.ports.other_checkouts import describe_shared_ports, describe_unmovable_service, find_shared_ports
+from swarmtui.commands.ports.taken_ports import (
     dependencies_among,
     dependents_of,
     find_taken_ports,
     other_cluster_at,
 )
-from swarmtui.commands.up.other_checkouts import describe_shared_ports, describe_unmovable_service, find_shared_ports
 from swarmtui.objects.fixed_ports import auto_port_hint, fixed_target_port
 from swarmtui.objects.moved_ports.table import PortTable, variables_with_local_url
 from swarmtui.objects.specs import PortConfig

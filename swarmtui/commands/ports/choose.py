@@ -33,7 +33,7 @@ class MovablePort(Struct, frozen=True):
     protocol: str = "tcp"
 
 
-def choose_ports(
+def choose_table(
     services: Collection[ServiceSpec],
     reserve: Reserver,
     earlier: Mapping[str, tuple[int, ...]] = {},

@@ -37,12 +37,12 @@ async def choosing_ports(
     if not uses_free_ports(context, options, project):
         yield project
         return
-    from swarmtui.commands.loading.ports.remembered import with_chosen_ports
-    from swarmtui.commands.loading.ports.reservations import open_reservations
+    from swarmtui.commands.ports.remembered import with_free_ports
+    from swarmtui.commands.ports.reservations import open_reservations
 
     with open_reservations() as reservations:
         await reservations.reserve_project(project.base)
-        yield with_chosen_ports(context, project, reservations, starts_cluster=starts_cluster)
+        yield with_free_ports(context, project, reservations, starts_cluster=starts_cluster)
 
 
 def record_port_table(context: Context, project: LoadedProject) -> None:

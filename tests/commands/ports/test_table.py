@@ -8,11 +8,11 @@ import pytest
 
 from swarmtui.client.discovery import register_cluster
 from swarmtui.commands.framework.errors import WrongUsage
-from swarmtui.commands.loading.ports.apply import describe_old_ports_left, with_moved_ports
-from swarmtui.commands.loading.ports.choose import choose_ports
-from swarmtui.commands.loading.ports.remembered import find_lost_numbers
-from swarmtui.commands.loading.ports.reservations import open_reservations
 from swarmtui.commands.options.service import scaled_spec
+from swarmtui.commands.ports.apply import describe_old_ports_left, with_moved_ports
+from swarmtui.commands.ports.choose import choose_table
+from swarmtui.commands.ports.remembered import find_lost_numbers
+from swarmtui.commands.ports.reservations import open_reservations
 from swarmtui.datadir.markers.moved_ports import remembered_ports, write_port_table
 from swarmtui.host.provision import create
 from swarmtui.objects.addresses import slot_ports
@@ -23,7 +23,7 @@ from tests.commands.temporary.projects import container, read
 
 def choose(file, earlier=None, first=100):
     numbers = itertools.count(first, 100)
-    return choose_ports(file.services.values(), lambda count: next(numbers), earlier.numbers if earlier else {})
+    return choose_table(file.services.values(), lambda count: next(numbers), earlier.numbers if earlier else {})
 
 
 def published(file, table):
@@ -48,7 +48,7 @@ def test_ports_that_the_file_leaves_open_each_get_a_number() -> None:
 def test_a_line_of_a_procfile_has_room_to_be_scaled_also_from_zero() -> None:
     file = read("web: serve\n", "Procfile")
     stopped = [scaled_spec(file.services["web"], 0)]
-    table = choose_ports(stopped, lambda count: 100)
+    table = choose_table(stopped, lambda count: 100)
     assert table.numbers == {"PORT=5000": tuple(range(100, 110))}
     assert slot_ports(scaled_spec(with_moved_ports(file, table, {}).services["web"], 3)) == [100, 101, 102]
 
