@@ -3,6 +3,7 @@
 Each node is the `dockerd` on PATH in its own network, PID, UTS and mount namespaces. A bridge in one more network
 namespace connects them. Nothing has a default route, so a pull fails at once and Docker uses the node's own copy of
 `IMAGE`. With `ssh`, the contexts lead through an sshd on each node, behind the rule of `ufw limit ssh`.
+With `two_addresses`, each node also has a public address, as a rented server does, so Docker cannot choose one.
 
 Every namespace is held by a shell that reads its standard input. If the test is killed, the pipes close, the kernel
 ends all processes of the nodes, and the bridge's shell removes the files and control groups. The shells stay in the
@@ -14,6 +15,7 @@ from __future__ import annotations
 import argparse
 import json
 import os
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -42,6 +44,7 @@ from tests.support.waiting import wait_for
 
 SUBNET = "10.77.0"
 BRIDGE_ADDRESS = f"{SUBNET}.254"
+PUBLIC_SUBNET = "198.51.100"  # reserved for documentation; it leads nowhere
 
 # Each node holds a shared lock on the directory until its last process has ended.
 _BRIDGE = f"""
@@ -62,6 +65,10 @@ nsenter --net --target "$bridge" ip link set "$LINK" master br0 up
 ip address add "$address/24" dev eth0
 ip link set eth0 up
 ip link set lo up
+if [ -n "$PUBLIC_ADDRESS" ]; then
+    ip link add eth1 up type bridge
+    ip address add "$PUBLIC_ADDRESS/24" dev eth1
+fi
 echo "$name" > /proc/sys/kernel/hostname
 mount -t tmpfs tmpfs /run
 exec unshare --pid --fork --kill-child --mount-proc sh -c '"$@" & head -n 1; exit' sh "$@"
@@ -99,6 +106,8 @@ class SwarmNode:
             *("--iptables=false", "--ip6tables=false", "--ip-forward=false", "--bridge=none", *storage_flags()),
         ]
         environment = {"PATH": os.environ["PATH"], "LINK": self._link}
+        if self._swarm.has_two_addresses:
+            environment["PUBLIC_ADDRESS"] = f"{PUBLIC_SUBNET}.{self._number}"
         with self.log.open("ab") as log:
             self._process = subprocess.Popen(
                 command, stdin=subprocess.PIPE, stdout=log, stderr=log, env=environment, process_group=0
@@ -113,6 +122,13 @@ class SwarmNode:
         if self._process is not None:
             self._process.communicate(b"\n", STOP_TIMEOUT_S)
             self._process = None
+
+    def reinstall(self) -> None:
+        """Boot the machine with an empty disk. It has `IMAGE`, and is in no swarm."""
+        self.kill()
+        shutil.rmtree(self._swarm.directory / self.name, ignore_errors=True)
+        self.start()
+        self.docker("import", "-", IMAGE, stdin=busybox_archive())
 
     def unplug(self) -> None:
         """Drop all packets from and to the machine, until `plug`."""
@@ -161,6 +177,7 @@ class RealSwarm:
         self.directory, self.bridge_pid, self.config = directory, bridge_pid, directory / "config"
         self.environment = {"DOCKER_CONFIG": str(self.config)}
         self.ssh: SshFiles | None = None
+        self.has_two_addresses = False
         self.nodes = [SwarmNode(self, number, prefix) for number in range(1, size + 1)]
         self.context, self.docker, self.inspect = self.nodes[0].name, self.nodes[0].docker, self.nodes[0].inspect
 
@@ -185,16 +202,15 @@ class RealSwarm:
             assert process.stdout.readline()
             yield
 
-    def start(self, managers: int) -> None:
+    def start(self, managers: int, workers: int) -> None:
         (self.directory / "daemon.json").write_text("{}")
         for index, node in enumerate(self.nodes):
             host = f"ssh://{node.name}" if self.ssh else node.address
             node.docker("context", "create", node.name, "--docker", f"host={host}")
-            node.start()
-            node.docker("import", "-", IMAGE, stdin=busybox_archive())
+            node.reinstall()
             if managers and index == 0:
                 node.docker("swarm", "init", "--advertise-addr", node.ip)
-            elif managers:
+            elif managers and index < managers + workers:
                 token = self.docker("swarm", "join-token", "--quiet", "manager" if index < managers else "worker")
                 node.docker("swarm", "join", "--token", token, self.nodes[0].ip)
 
@@ -237,18 +253,27 @@ class RealSwarm:
 
 
 @contextmanager
-def real_swarm(managers: int = 1, workers: int = 0, *, ssh: bool = False, prefix: str = "n") -> Iterator[RealSwarm]:
-    """Start a swarm. With no managers, the nodes are engines that have not joined one."""
+def real_swarm(
+    managers: int = 1,
+    workers: int = 0,
+    *,
+    spares: int = 0,
+    ssh: bool = False,
+    two_addresses: bool = False,
+    prefix: str = "n",
+) -> Iterator[RealSwarm]:
+    """Start a swarm. The `spares` come last, and do not join it. With no managers, no node does."""
     directory = Path(tempfile.mkdtemp(prefix="swarm-", dir="/var/tmp"))  # short, because socket paths are limited
     command = ["unshare", "--net", "sh", "-c", _BRIDGE, "sh", str(directory), directory.name]
     bridge = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, process_group=0)
-    swarm = RealSwarm(directory, bridge.pid, managers + workers, prefix)
+    swarm = RealSwarm(directory, bridge.pid, managers + workers + spares, prefix)
+    swarm.has_two_addresses = two_addresses
     try:
         assert bridge.stdout is not None
         assert bridge.stdout.readline(), "cannot create a bridge in a new network namespace"
         if ssh:
             swarm.use_ssh()
-        swarm.start(managers)
+        swarm.start(managers, workers)
         yield swarm
     finally:
         for node in swarm.nodes:
@@ -277,12 +302,22 @@ def main() -> None:
     parser = argparse.ArgumentParser(description="Run a private Docker swarm for a limited time.")
     parser.add_argument("--managers", type=int, default=1)
     parser.add_argument("--workers", type=int, default=0)
+    parser.add_argument("--spares", type=int, default=0, help="further machines, which have not joined the swarm")
+    parser.add_argument("--two-addresses", action="store_true", help="give each machine a public address too")
     parser.add_argument("--seconds", type=float, default=600)
     parser.add_argument("--ssh", action="store_true", help="reach the nodes through sshd, behind `ufw limit ssh`")
     parser.add_argument("--round-trip", type=float, default=0, metavar="SECONDS", help="of the ssh connections")
     options = parser.parse_args()
     with suppress(KeyboardInterrupt), ExitStack() as stack:
-        swarm = stack.enter_context(real_swarm(options.managers, options.workers, ssh=options.ssh))
+        swarm = stack.enter_context(
+            real_swarm(
+                options.managers,
+                options.workers,
+                spares=options.spares,
+                ssh=options.ssh,
+                two_addresses=options.two_addresses,
+            )
+        )
         if options.round_trip:
             stack.enter_context(swarm.delayed(options.round_trip))
         if swarm.ssh:
@@ -290,12 +325,14 @@ def main() -> None:
         print(f"export DOCKER_CONFIG={swarm.config} SWARM_DIR={swarm.directory} SWARM_PID={os.getpid()}")
         print(f"# Contexts: {', '.join(node.name for node in swarm.nodes)}. Image: {IMAGE}. To stop: kill $SWARM_PID")
         print("# To drop a node's packets, and to stop that: touch $SWARM_DIR/n1.unplug or $SWARM_DIR/n1.plug")
-        print("# To kill or restart a node: touch $SWARM_DIR/n1.kill or $SWARM_DIR/n1.start", flush=True)
+        print("# To kill or restart a node: touch $SWARM_DIR/n1.kill or $SWARM_DIR/n1.start")
+        print("# To boot it with an empty disk: touch $SWARM_DIR/n1.reinstall. Each file is removed once that is done.")
+        print(f"# To reach a node: docker --context n1 info. Its private address is {swarm.nodes[0].ip}.", flush=True)
         deadline = time.monotonic() + options.seconds
         while time.monotonic() < deadline:
             time.sleep(0.2)
             for node in swarm.nodes:
-                for action in ("kill", "start", "unplug", "plug"):
+                for action in ("kill", "start", "reinstall", "unplug", "plug"):
                     if (request := swarm.directory / f"{node.name}.{action}").exists():
                         if action == "start":
                             node.kill()
