@@ -7,6 +7,7 @@
    birth_time     when a directory was created
    file_events    the cost of watching directories
    ports          whether a TCP port is in use
+   free_ports     choosing a free port
    ip_addresses   the IPv4 address of an IPv6 socket
    listeners      which process listens on a port
    connections    which process has a TCP connection, read with `sock_diag` or with psutil

@@ -7,6 +7,7 @@ import os
 import socket
 import sys
 from collections.abc import Collection
+from contextlib import ExitStack
 
 CONNECT_TIMEOUT_S = 0.05  # a local port accepts or refuses at once
 
@@ -54,16 +55,17 @@ def is_unclaimed(host: str, port: int, *, claim: bool = False) -> bool:
     return True
 
 
-def try_lock_port(port: int) -> socket.socket | None:
-    """Lock a port's number until the returned socket is closed. Return None if it is locked already.
+def try_lock_port(port: int) -> ExitStack | None:
+    """Lock a port's number until the result is closed. Return None if it is locked already.
 
     Unlike a claim, the lock keeps no program from binding the port. It is a name in Linux's abstract socket namespace,
     which all users share and which leaves no file behind. Other systems have no such names, so there it locks nothing.
     """
-    lock = socket.socket(socket.AF_UNIX)
+    lock = ExitStack()
     if sys.platform == "linux":
+        holder = lock.enter_context(socket.socket(socket.AF_UNIX))
         try:
-            lock.bind(f"\0swarmtui/port/{port}")
+            holder.bind(f"\0swarmtui/port/{port}")
         except OSError as error:
             if error.errno == errno.EADDRINUSE:  # a sandbox may forbid the name, which says nothing about the port
                 lock.close()

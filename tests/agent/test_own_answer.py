@@ -14,9 +14,9 @@ import pytest
 from swarmtui.agent.containers.probe import make_container_probe
 from swarmtui.agent.containers.request import ContainerPlan
 from swarmtui.agent.task.executor import TaskAction, Workload
-from swarmtui.agent.task.ports import is_free
 from swarmtui.objects.specs import HealthConfig, PortConfig
 from swarmtui.objects.states import PublishMode
+from swarmtui.platforms.free_ports import is_free
 from tests.agent.fakes import make_task
 from tests.agent.health_checks import server, wait_until_healthy, with_check
 from tests.agent.processes.helpers import executor, shell

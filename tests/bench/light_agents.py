@@ -16,7 +16,7 @@ from swarmtui.agent.agent import Agent
 from swarmtui.agent.task.executor import Exit, Workload
 from swarmtui.datadir.certificates import read_authority
 from swarmtui.datadir.layout import Layout, NodeLayout
-from swarmtui.host.provision.create import free_port, write_node
+from swarmtui.host.provision.create import write_node
 from swarmtui.node.agent_session import AgentConnector
 from swarmtui.node.node import RunningNode
 from swarmtui.node.power_pipe import Handover, die_when_pipe_closes
@@ -25,6 +25,7 @@ from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.manifest import NodeEntry, node_record
 from swarmtui.objects.operations import Create, Transaction
 from swarmtui.objects.states import NodeRole
+from swarmtui.platforms.free_ports import free_port
 from swarmtui.storage.directory import open_node_directory
 from swarmtui.util.descriptors import raise_limit
 

@@ -21,7 +21,6 @@ from swarmtui.agent.containers.naming import rename_container
 from swarmtui.agent.containers.request import ContainerPlan
 from swarmtui.agent.containers.sharing import has_outdated_mounts
 from swarmtui.agent.task.environment import TaskEnvironment
-from swarmtui.agent.task.ports import is_free
 from swarmtui.agent.task.secret_files import SECRETS_NAME, refill_files, set_aside_emptied
 from swarmtui.datadir.markers.recreate import container_token
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused
@@ -31,6 +30,7 @@ from swarmtui.engine.virtual_machine import wait_for_release
 from swarmtui.objects.compose_containers import may_reuse_container
 from swarmtui.objects.records import Task
 from swarmtui.objects.secret_references import without_values
+from swarmtui.platforms.free_ports import is_free
 
 LINKS_NAME = "containers"  # in the node's directory
 _SHARED_NAMESPACES = ("NetworkMode", "PidMode", "IpcMode")

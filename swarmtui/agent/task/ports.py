@@ -6,15 +6,12 @@ search starts at a hash of the task ID, which makes collisions unlikely.
 
 from __future__ import annotations
 
-import errno
-import os
 import zlib
 from collections.abc import Sequence
 
 from swarmtui.agent.task.executor import TaskRejected
 from swarmtui.objects.specs import PortConfig
-from swarmtui.platforms.ports import bind_error
-from swarmtui.util import loopback
+from swarmtui.platforms.free_ports import is_free
 
 ATTEMPTS_MAX = 500
 
@@ -49,11 +46,3 @@ def fixed_task_port(ports: Sequence[PortConfig]) -> int:
     Such a task gets that port as its $PORT, instead of an allocated one.
     """
     return ports[0].target_port if ports and all(port.target_port for port in ports) else 0
-
-
-def is_free(port: int) -> bool:
-    """Whether a server could bind the port now. Connections in TIME_WAIT do not count, as with SO_REUSEADDR."""
-    error = bind_error(loopback.IPV4, port)
-    if error in (errno.EMFILE, errno.ENFILE):
-        raise OSError(error, os.strerror(error))  # We are out of descriptors, so the port's state is unknown.
-    return not error and bind_error(loopback.IPV6, port) != errno.EADDRINUSE  # The machine may have no IPv6.

@@ -20,7 +20,7 @@ from swarmtui.agent.task.directory import PRIVATE_NAME
 from swarmtui.agent.task.environment import Program, TaskEnvironment, make_program
 from swarmtui.agent.task.executor import TaskRejected
 from swarmtui.agent.task.other_user import run_as, task_account
-from swarmtui.agent.task.ports import Ports, fixed_task_port, is_free
+from swarmtui.agent.task.ports import Ports, fixed_task_port
 from swarmtui.agent.task.secret_files import SECRETS_NAME, write_files
 from swarmtui.agent.task.sweep import MARK
 from swarmtui.datadir.layout import DIRECTORY_NAME, Layout
@@ -32,6 +32,7 @@ from swarmtui.objects.secret_references import TaskFile
 from swarmtui.objects.specs import ServiceSpec, replicas_of
 from swarmtui.objects.states import NodeRole
 from swarmtui.objects.templates import labels_for_templates
+from swarmtui.platforms.free_ports import is_free
 
 __all__ = ["CannotRun", "Program", "Project", "command_as_user", "one_off_task", "prepare_one_off"]
 

@@ -41,7 +41,7 @@ async def choosing_ports(
     from swarmtui.commands.ports.reservations import open_reservations
 
     with open_reservations() as reservations:
-        await reservations.reserve_project(project.base)
+        await reservations.reserve_project(project.base, context.out)
         yield with_free_ports(context, project, reservations, starts_cluster=starts_cluster)
 
 

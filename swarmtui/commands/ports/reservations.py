@@ -1,49 +1,59 @@
-"""Finds free ports, and reserves them, because another command could choose the same before they are bound."""
+"""Finds free ports, and reserves them, because another command could choose the same before they are bound.
+
+There are three kinds of reservation, and none can replace another:
+
+    Kind       Is                             Systems  Seen by               Needed because
+    claim      a socket in TIME_WAIT          all      all users             it outlives its command, by a minute
+    byte lock  a locked byte of `ports.lock`  all      this user's commands  it can be waited for, also on macOS
+    name lock  an abstract socket's name      Linux    all users             new nodes and other users see it
+
+The port of a node or a lesson gets a claim (`platforms.free_ports`). A moved port gets both locks, but no claim,
+because a task's program may bind without SO_REUSEADDR.
+"""
 
 from __future__ import annotations
 
 import fcntl
 import math
 import os
-import socket
 import time
 import zlib
 from collections.abc import Collection, Iterator
-from contextlib import closing, contextmanager
+from contextlib import ExitStack, closing, contextmanager
 from pathlib import Path
 from typing import IO
 
 import trio
 
-from swarmtui.agent.task.ports import is_free
 from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.output import Note, Output
 from swarmtui.datadir.markers.moved_ports import remembered_ports
 from swarmtui.datadir.temporary_clusters import temporary_root
-from swarmtui.host.provision.create import NODE_PORTS, CreationFailed, draw_port
 from swarmtui.objects.addresses import LOOPBACK
 from swarmtui.objects.specs import PORT_MAX
+from swarmtui.platforms.free_ports import NoFreePort, draw_port, is_free
 from swarmtui.platforms.ports import bind_error, is_unclaimed, try_lock_port
+from swarmtui.util.descriptors import connection_budget
 
 LOCK_NAME = "ports.lock"
 RETRY_S = 0.1
-PORT_LOCKS_MAX = 256  # each is a descriptor, and a command may have only 1,024
+SILENT_WAIT_S = 1.0  # a command that builds nothing is done by then
+NAME_LOCKS_MAX = 256
+NAME_LOCKS_SHARE = 3  # each is a descriptor, so they get at most a third of those that a command may use
 
 
 class Reservations:
-    """Reserves ports by locking one byte for each in a file that the user's commands share, until it is closed.
-
-    New nodes and other users' commands do not see that file, so the latest ports also get a lock from `try_lock_port`.
-    The ports are not claimed, because a task's program may bind without SO_REUSEADDR.
-    """
+    """Holds byte locks and name locks until it is closed. Only the latest ports keep their name locks."""
 
     def __init__(self, file: IO[bytes]) -> None:
         self._file = file
         self._locked_bytes: set[int] = set()
-        self._port_locks: list[socket.socket] = []
+        self._name_locks: list[ExitStack] = []
+        self._name_locks_max = min(NAME_LOCKS_MAX, connection_budget() // NAME_LOCKS_SHARE)
         self._avoided_ports = remembered_ports()
 
     def close(self) -> None:
-        for lock in self._port_locks:
+        for lock in self._name_locks:
             lock.close()
 
     def avoid(self, ports: Collection[int]) -> None:
@@ -57,8 +67,8 @@ class Reservations:
 
         try:
             return draw_port(try_reserve_range)
-        except CreationFailed:
-            raise CommandFailed(f"no free port found between {NODE_PORTS[0]} and {NODE_PORTS[-1]}") from None
+        except NoFreePort as error:
+            raise CommandFailed(str(error)) from None
 
     async def reserve_when_free(self, port: int, deadline: float) -> bool:
         """Wait until the port can be reserved. Return False at `deadline`, which is on the monotonic clock."""
@@ -68,10 +78,12 @@ class Reservations:
             await trio.sleep(RETRY_S)
         return True
 
-    async def reserve_project(self, base: Path) -> None:
+    async def reserve_project(self, base: Path, out: Output) -> None:
         """Wait until no other command chooses ports for this directory, or each would start it with its own."""
         byte_after_ports = PORT_MAX + 1 + zlib.crc32(os.fsencode(base))
-        await self.reserve_when_free(byte_after_ports, math.inf)
+        if not await self.reserve_when_free(byte_after_ports, time.monotonic() + SILENT_WAIT_S):
+            out.show(Note("waiting for another command that starts this project"))
+            await self.reserve_when_free(byte_after_ports, math.inf)
 
     def _try_reserve(self, port: int) -> bool:
         if port in self._avoided_ports:
@@ -83,9 +95,9 @@ class Reservations:
         if not (is_unused(port) and is_unclaimed(LOOPBACK, port) and self._try_lock(port)):
             lock.close()
             return False
-        self._port_locks.append(lock)
-        if len(self._port_locks) > PORT_LOCKS_MAX:
-            self._port_locks.pop(0).close()
+        self._name_locks.append(lock)
+        if len(self._name_locks) > self._name_locks_max:
+            self._name_locks.pop(0).close()
         return True
 
     def _try_lock(self, byte: int) -> bool:

@@ -15,6 +15,7 @@ from swarmtui.objects.specs import ServiceSpec
 from swarmtui.parsing.tables import InvalidClusterFile, typo_hint
 from swarmtui.parsing.text_files import decode_text
 from swarmtui.parsing.user_files import read_user_file
+from swarmtui.platforms.free_ports import free_port
 
 
 def packaged_lessons() -> dict[str, Path]:
@@ -26,8 +27,6 @@ def packaged_lessons() -> dict[str, Path]:
 
 def load_tour(check_command: CheckCommand) -> Lesson:
     """Return the demo tour, with its web service on a port that is free now."""
-    from swarmtui.host.provision.create import free_port  # slow to import, and `lesson ls` does not need it
-
     text = Path(lessons.__file__).with_name("tour.toml").read_text(encoding="utf-8")
     text = text.replace("WEB_PORT", str(free_port(excluded=lambda port: False)))
     return attrs.evolve(parse_lesson(text, "tour", check_command), noun="tour", next_command=FIRST_COMMAND)

@@ -22,10 +22,10 @@ from swarmtui.commands.teaching.visitor import Visitor
 from swarmtui.commands.temporary.directory import temporary_directory
 from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.user_state import state_directory
-from swarmtui.host.provision.create import free_port
 from swarmtui.lessons.lesson import WITHIN_S, Lesson, LessonStep
 from swarmtui.lessons.variables import LessonCondition
 from swarmtui.objects.specs import ReplicatedMode
+from swarmtui.platforms.free_ports import free_port
 from swarmtui.project.cluster_file import ClusterFile
 
 

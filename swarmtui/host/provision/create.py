@@ -18,7 +18,6 @@ from __future__ import annotations
 
 import fcntl
 import os
-import random
 import shlex
 import shutil
 from collections.abc import Callable, Iterator, Sequence
@@ -27,7 +26,6 @@ from pathlib import Path
 from time import time as wall_time
 from typing import TYPE_CHECKING
 
-from swarmtui.agent.task.ports import is_free
 from swarmtui.datadir.certificates import certificate_role, read_authority
 from swarmtui.datadir.cluster_records import ClusterRecord, is_remainder
 from swarmtui.datadir.directory_identity import is_writable_only_by_us
@@ -43,7 +41,7 @@ from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.manifest import Manifest, NodeBirth, NodeEntry
 from swarmtui.objects.states import NodeRole
 from swarmtui.objects.templates import VOLUMES_DIRECTORY
-from swarmtui.platforms.ports import is_unclaimed, try_lock_port
+from swarmtui.platforms.free_ports import NoFreePort, free_port
 from swarmtui.raft.configuration import Configuration, Member
 from swarmtui.storage.errors import SALVAGE_ADVICE, DiskFailure
 from swarmtui.storage.files import REAL
@@ -56,9 +54,6 @@ from swarmtui.wire.roles import CLIENT_ROLES, PeerRole
 
 if TYPE_CHECKING:  # importing this at run time would slow down the start of the host
     from swarmtui.project.cluster_file import ClusterFile
-
-NODE_PORTS = range(10_000, 20_000)  # below the tasks' ports and the system's ephemeral ports
-PORT_DRAWS_MAX = 2_000
 
 WriteState = Callable[["NodeLayout", "NodeEntry", "Manifest"], None]
 """A callback that writes the initial state into a new manager's directory (see `restore`)."""
@@ -346,37 +341,13 @@ def _choose_addresses(definition: ClusterFile) -> dict[str, str]:
     first, last = definition.task_ports
     for node in definition.nodes:
         if node.name not in addresses:
-            port = free_port(lambda port: port in taken_ports or first <= port <= last)
+            try:
+                port = free_port(lambda port: port in taken_ports or first <= port <= last)
+            except NoFreePort as error:
+                raise CreationFailed(f"{error}; set `address` for each node") from None
             taken_ports.add(port)
             addresses[node.name] = f"127.0.0.1:{port}"
     return addresses
-
-
-def free_port(excluded: Callable[[int], bool]) -> int:
-    """Return a free port for a node or the host, which is not `excluded`. Raises CreationFailed.
-
-    The port is claimed, so that no other cluster chooses it before they listen.
-    """
-    return draw_port(lambda port: not excluded(port) and _try_claim(port))
-
-
-def _try_claim(port: int) -> bool:
-    lock = try_lock_port(port)
-    if lock is None:
-        return False
-    with lock:
-        return is_free(port) and is_unclaimed("127.0.0.1", port, claim=True)
-
-
-def draw_port(try_take: Callable[[int], bool]) -> int:
-    """Return the first random port for which `try_take` succeeds. Raises CreationFailed."""
-    for _ in range(PORT_DRAWS_MAX):
-        port = random.choice(NODE_PORTS)
-        if try_take(port):
-            return port
-    raise CreationFailed(
-        f"no free port found between {NODE_PORTS[0]} and {NODE_PORTS[-1]}; set `address` for each node"
-    )
 
 
 @contextmanager

@@ -29,11 +29,12 @@ from swarmtui.datadir.markers.home import record_home
 from swarmtui.datadir.output_directory import remove_output
 from swarmtui.datadir.secrets_keys import share_key
 from swarmtui.datadir.task_copies import refresh_copies
-from swarmtui.host.provision.create import CreationFailed, free_port, write_node
+from swarmtui.host.provision.create import write_node
 from swarmtui.objects.codec import MalformedObject, decode_json, encode_json
 from swarmtui.objects.manifest import Manifest, NodeBirth, NodeEntry
 from swarmtui.objects.notations import check_address
 from swarmtui.objects.states import NodeRole
+from swarmtui.platforms.free_ports import NoFreePort, free_port
 from swarmtui.storage.errors import StorageError
 from swarmtui.storage.files import REAL, replace_file
 from swarmtui.storage.log import RaftStorage
@@ -205,5 +206,5 @@ def _choose_address(others: Manifest, requested_address: str) -> str:
 def _free_port(excluded: Callable[[int], bool]) -> int:
     try:
         return free_port(excluded)
-    except CreationFailed as error:
+    except NoFreePort as error:
         raise NodeChangeRefused(str(error)) from None

@@ -13,12 +13,13 @@ import pytest
 
 from swarmtui.agent.task.environment import Program, TaskEnvironment, expand_templates, make_program
 from swarmtui.agent.task.executor import TaskRejected
-from swarmtui.agent.task.ports import Ports, is_free
+from swarmtui.agent.task.ports import Ports
 from swarmtui.manager.tasks import new_task
 from swarmtui.objects.health import needs_task_port
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.specs import HOSTNAME_LABEL, ContainerSpec, HealthConfig, Mount, PortConfig, ServiceSpec, TaskSpec
 from swarmtui.objects.states import MountType, TaskState
+from swarmtui.platforms.free_ports import is_free
 from tests.agent.fakes import NODE, make_task
 from tests.agent.task.environments import task_environment
 from tests.support.ports import free_ports

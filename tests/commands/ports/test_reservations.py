@@ -3,18 +3,28 @@
 from __future__ import annotations
 
 import random
+import resource
 import socket
+import subprocess
+import sys
 from contextlib import ExitStack
+from functools import partial
 from pathlib import Path
+from types import SimpleNamespace
 
 import psutil
 import pytest
+import trio
 
+from swarmtui.commands.framework.output import CollectedOutput, Note
+from swarmtui.commands.ports import reservations as reservations_module
 from swarmtui.commands.ports.reservations import Reservations, open_reservations
-from swarmtui.host.provision.create import free_port
+from swarmtui.platforms import ports
+from swarmtui.platforms.free_ports import free_port
 from swarmtui.project.compose.ports import RANGE_PORTS_MAX
 from tests.support import ports as test_ports
 from tests.support.tiers import linux_only
+from tests.support.waiting import until
 
 pytestmark = linux_only("reservations that all users see")
 
@@ -80,3 +90,43 @@ def test_the_largest_range_of_a_compose_file_does_not_use_up_the_descriptors(com
     reservations = commands.open_reservations("ann")
     assert len({reservations.reserve_range(1) for _ in range(RANGE_PORTS_MAX)}) == RANGE_PORTS_MAX
     assert psutil.Process().num_fds() - before < 512
+
+
+def test_a_long_procfile_leaves_most_of_256_descriptors_free(commands: Commands, monkeypatch) -> None:
+    monkeypatch.setattr(resource, "getrlimit", lambda _: (256, resource.RLIM_INFINITY))
+    before = psutil.Process().num_fds()
+    reservations = commands.open_reservations("ann")
+    assert len({reservations.reserve_range(10) for _ in range(26)}) == 26
+    assert psutil.Process().num_fds() - before < 128
+
+
+def test_no_socket_is_opened_where_it_would_lock_nothing(monkeypatch) -> None:
+    monkeypatch.setattr(ports, "sys", SimpleNamespace(platform="darwin"))
+    before = psutil.Process().num_fds()
+    with ports.try_lock_port(10_000):
+        assert psutil.Process().num_fds() == before
+
+
+OTHER_COMMAND = """
+import fcntl, sys
+file = open(sys.argv[1], "ab")
+fcntl.lockf(file, fcntl.LOCK_EX)
+print(flush=True)
+sys.stdin.read()
+"""
+
+
+async def test_a_command_says_that_it_waits_for_another_in_its_project(commands: Commands, tmp_path, monkeypatch):
+    monkeypatch.setattr(reservations_module, "SILENT_WAIT_S", 0)
+    reservations = commands.open_reservations("ann")
+    (lock_file,) = tmp_path.rglob(reservations_module.LOCK_NAME)
+    out = CollectedOutput()
+    async with trio.open_nursery() as nursery:
+        argv = [sys.executable, "-c", OTHER_COMMAND, str(lock_file)]
+        other = await nursery.start(partial(trio.run_process, argv, stdin=subprocess.PIPE, stdout=subprocess.PIPE))
+        await other.stdout.receive_some()
+        nursery.start_soon(reservations.reserve_project, tmp_path, out)
+        await until(lambda: out.items, "the note")
+        await other.stdin.aclose()
+    await reservations.reserve_project(tmp_path / "alone", out)
+    assert out.items == [Note("waiting for another command that starts this project")]

@@ -18,6 +18,7 @@ from swarmtui.host.provision import create
 from swarmtui.objects.addresses import slot_ports
 from swarmtui.objects.image_label import without_image_label
 from swarmtui.objects.moved_ports.table import PortTable
+from swarmtui.platforms import free_ports
 from tests.commands.temporary.projects import container, read
 
 
@@ -97,11 +98,11 @@ def test_the_numbers_of_a_stopped_cluster_are_avoided(tmp_path, monkeypatch) -> 
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
     file = read("web: serve\n", "Procfile")
     manifest = create.create_cluster(file, tmp_path)
-    table = PortTable({"all but a few": tuple(port for port in create.NODE_PORTS if port % 10)})
+    table = PortTable({"all but a few": tuple(port for port in free_ports.DRAWN_PORTS if port % 10)})
     write_port_table(tmp_path / ".swarmtui", manifest.id, table)
     register_cluster(tmp_path / ".swarmtui")
     assert int(manifest.nodes[0].address.rpartition(":")[2]) in remembered_ports()
-    monkeypatch.setattr(create, "PORT_DRAWS_MAX", 10_000)
+    monkeypatch.setattr(free_ports, "PORT_DRAWS_MAX", 10_000)
     with open_reservations() as reservations:
         assert reservations.reserve_range(1) % 10 == 0
     (tmp_path / "other").mkdir()

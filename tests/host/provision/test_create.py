@@ -14,7 +14,6 @@ from pathlib import Path
 import attrs
 import pytest
 
-from swarmtui.agent.task.ports import is_free
 from swarmtui.datadir.certificates import renew_certificates
 from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.manifest_file import UnreadableCluster, read_manifest
@@ -22,13 +21,13 @@ from swarmtui.host.provision.create import (
     ClusterExists,
     CreationFailed,
     create_cluster,
-    free_port,
     repair_node,
 )
 from swarmtui.host.provision.node_directories import forget_node, make_node, reconcile_manifest
 from swarmtui.objects.codec import decode_json
 from swarmtui.objects.manifest import Manifest, NodeBirth, NodeEntry
 from swarmtui.objects.states import NodeRole
+from swarmtui.platforms.free_ports import free_port, is_free
 from swarmtui.project.cluster_file import parse_cluster_file
 from swarmtui.storage.errors import DiskFailure
 from swarmtui.wire.authority import CERTIFICATE_VALIDITY_DAYS

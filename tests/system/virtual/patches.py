@@ -12,7 +12,6 @@ import os
 import pkgutil
 import random
 import secrets
-import socket
 import sys
 import time
 from collections import defaultdict, deque
@@ -133,7 +132,7 @@ def _patch_scans(patch: pytest.MonkeyPatch) -> None:
     _replace(patch, bypasses, "scan_task_sockets", lambda *_, **__: bypasses.SocketScan())
     _replace(patch, ports, "bind_error", lambda *_: 0)
     _replace(patch, ports, "is_unclaimed", lambda host, port, **_: not DIALLER.get().is_listening(f"{host}:{port}"))
-    _replace(patch, ports, "try_lock_port", lambda port: socket.socket())
+    _replace(patch, ports, "try_lock_port", lambda port: contextlib.ExitStack())
     _replace(patch, sock_diag, "is_available", lambda: True)
     _replace(patch, sock_diag, "listeners", _listeners)
     _replace(patch, frozen_tasks, "is_stopped", lambda pid, **_: False)

@@ -6,7 +6,7 @@ import socket
 
 import pytest
 
-from swarmtui.agent.task.ports import is_free
+from swarmtui.platforms.free_ports import is_free
 from tests.support.ports import free_port
 from tests.support.real_engine.container_engine import OwnEngine, why_unavailable
 from tests.support.waiting import wait_for
