@@ -4,8 +4,9 @@
       err.stack: TypeError: card is undefined
           at charge (/app/shop.js:3:25)
 
-The names of the fields are those of pino, structlog, zap and slog. No field is left out. Decoding may turn an escape
-such as `\\u001b` into a control character, so all decoded text is made harmless again.
+The names of the fields are those of pino, structlog, zap, slog, python-json-logger, Google Cloud Logging and the
+Elastic Common Schema. No field is left out. Decoding may turn an escape such as `\\u001b` into a control character, so
+all decoded text is made harmless again.
 """
 
 from __future__ import annotations
@@ -21,15 +22,17 @@ import attrs
 from swarmtui.commands.framework.docker_text import counted
 from swarmtui.console.drawing.ink import PLAIN, Line, Span, one_line
 
-LEVEL_FIELDS = ("level", "L")  # the single letters are those of zap's development configuration
-MESSAGE_FIELDS = ("msg", "message", "event", "M")
+# `levelname` comes first, because Python's level 40 is an error, and pino's a warning.
+LEVEL_FIELDS = ("levelname", "level", "L", "log.level", "severity")
+MESSAGE_FIELDS = ("msg", "message", "M")  # the single letters are those of zap's development configuration
+EVENT_FIELDS = ("event",)  # structlog's message; beside another message, it names what happened
 ROUTINE_FIELDS = frozenset(("time", "timestamp", "ts", "T", "pid", "hostname"))  # on every line, so they come last
 PINO_LEVELS = {"10": "TRACE", "20": "DEBUG", "30": "INFO", "40": "WARN", "50": "ERROR", "60": "FATAL"}
 LEVEL_INKS = {
     **dict.fromkeys(("TRACE", "DEBUG"), "quiet"),
-    "INFO": "good",
+    **dict.fromkeys(("INFO", "NOTICE"), "good"),
     **dict.fromkeys(("WARN", "WARNING"), "warn"),
-    **dict.fromkeys(("ERROR", "CRITICAL", "DPANIC", "PANIC", "FATAL"), "bad"),
+    **dict.fromkeys(("ERROR", "CRITICAL", "ALERT", "EMERGENCY", "DPANIC", "PANIC", "FATAL"), "bad"),
 }
 LEVEL_WIDTH = len("ERROR")
 FIELD_INK = "quiet"
@@ -68,7 +71,7 @@ def format_json_line(text: str) -> tuple[Line, ...]:
         record = json.loads(
             text, object_pairs_hook=_Object, parse_int=_Number, parse_float=_Number, parse_constant=_Number
         )
-        lines = _format_record(record.fields)
+        lines = _format_record(_with_flat_log_level(record.fields))
     except (ValueError, RecursionError):
         return ()
     if len(lines) > LINES_MAX:
@@ -77,20 +80,32 @@ def format_json_line(text: str) -> tuple[Line, ...]:
     return tuple(lines)
 
 
+def _with_flat_log_level(fields: Sequence[_Field]) -> list[_Field]:
+    """Turn `"log": {"level": ...}` into `"log.level"`. The Elastic Common Schema allows both."""
+    flat: list[_Field] = []
+    for name, value in fields:
+        if name == "log" and isinstance(value, _Object) and _find(value.fields, ("level",)):
+            flat += [(f"log.{inner_name}", inner_value) for inner_name, inner_value in value.fields]
+        else:
+            flat.append((name, value))
+    return flat
+
+
 def _format_record(fields: Sequence[_Field]) -> list[Line]:
     level_field = _find(fields, LEVEL_FIELDS, numbers=PINO_LEVELS)
+    event_field = _find(fields, EVENT_FIELDS)
     message_field = _find(fields, MESSAGE_FIELDS)
-    if level_field is None and message_field is None:
+    main_fields = [field for field in (level_field, event_field, message_field) if field is not None]
+    if not main_fields:
         return []
-    others = [field for field in fields if field is not level_field and field is not message_field]
+    others = [field for field in fields if not any(field is main for main in main_fields)]
     others.sort(key=lambda field: field[0] in ROUTINE_FIELDS)
-    message, *more_message = _split_lines(str(message_field[1]) if message_field else "")
+    messages = [_split_lines(str(field[1])) for field in (event_field, message_field) if field is not None]
     heading = [] if level_field is None else [_level_span(level_field[1])]
-    if message:
-        heading.append((f"{message}  ", PLAIN))
+    heading += [(f"{message[0]}  ", PLAIN) for message in messages if message[0]]
     heading.append((_fields_text(others), FIELD_INK))
     lines = [_without_trailing_space(heading)]
-    lines += [((INDENT + line, PLAIN),) for line in more_message]
+    lines += [((INDENT + line, PLAIN),) for message in messages for line in message[1:]]
     for path, text in _multiline_texts(_Object(others)):
         first, *rest = _split_lines(text)
         lines.append(((f"{INDENT}{one_line(path)}: {first}", FIELD_INK),))

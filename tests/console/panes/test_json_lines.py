@@ -54,6 +54,19 @@ SAMPLES = {
         '{"msg":"a","msg":"b","price":1.10,"tags":["x y",null,true],"level":35}',
         'a  msg=b price=1.10 tags=["x y" null true] level=35',
     ),
+    "an event and a message": (
+        r'{"message":"card declined\ntwice","order":17,"event":"payment_failed"}',
+        "payment_failed  card declined  order=17",
+        "  twice",
+    ),
+    "a level inside an object": (
+        '{"log":{"level":"warn","logger":"shop"},"event":{"kind":"alert"},"message":"slow"}',
+        "WARN  slow  log.logger=shop event={kind=alert}",
+    ),
+    "a severity that is not the level": (
+        '{"level":30,"severity":"high","msg":"ticket"}',
+        "INFO  ticket  severity=high",
+    ),
     "a message of several lines": (r'{"msg":"first\r\nsecond\n"}', "first", "  second"),
 }
 
@@ -72,6 +85,22 @@ def test_the_level_has_its_colour_and_the_other_fields_are_dimmed():
     heading, *trace = format_json_line(PINO_ERROR)
     assert [ink for _, ink in heading] == ["bad", "", "quiet"]
     assert {ink for line in trace for _, ink in line} == {"quiet"}
+
+
+@pytest.mark.parametrize(
+    "level",
+    [
+        '"levelname":"ERROR"',
+        '"level":40,"levelname":"ERROR"',
+        '"severity":"ERROR"',
+        '"severity":"EMERGENCY"',
+        '"log.level":"error"',
+        '"log":{"level":"error"}',
+    ],
+)
+def test_an_error_stands_out_and_neither_its_event_nor_its_message_is_dimmed(level):
+    (heading,) = format_json_line(f'{{{level},"event":"payment_failed","message":"card declined","order":17}}')
+    assert [ink for _, ink in heading] == ["bad", "", "", "quiet"]
 
 
 @pytest.mark.parametrize(
