@@ -212,12 +212,11 @@ class ConsoleApp(ShareableApp):
     def paint(self) -> None:
         self._painter.paint()
 
-    async def on_event(self, event: events.Event) -> None:
-        if isinstance(event, events.InputEvent | events.Paste):
-            self._painter.on_input()
+    def intercept_input(self, event: events.Event) -> bool:
+        self._painter.on_input()
         if isinstance(event, events.Paste) and not event.is_forwarded:
             self._open_line_for_paste(event)
-        await super().on_event(event)
+        return False
 
     def _open_line_for_paste(self, paste: events.Paste) -> None:
         """Hints show a command with its `:`. A pasted `:` opens the input line, as a typed one does."""

@@ -86,15 +86,21 @@ class TourApp(LessonApp):
                 self.action_restart()
         self.panel.is_automatic = self.autoplay.is_playing
 
-    async def on_event(self, event: events.Event) -> None:
-        """Detect the user taking over. A key handler would be too late, because bindings run first."""
-        if isinstance(event, events.Key | events.MouseDown) and not event.is_forwarded:
+    def intercept_input(self, event: events.Event) -> bool:
+        """Detect the user taking over. The first key only stops the tour; otherwise K would also kill a node."""
+        if isinstance(event, events.Key | events.MouseDown | events.Paste) and not event.is_forwarded:
             was_playing = self.autoplay.is_playing
             self.autoplay.stop_for_user(self.state.now())
             self.panel.is_automatic = False
-            passed_on = ["q", "ctrl+c", HIDE_KEY] if self.share else ["q", "ctrl+c"]
-            if self.state.story_player.frame is not None:
-                passed_on += ["pagedown", "pageup", "space"]  # the keys that the story offers
-            if was_playing and isinstance(event, events.Key) and event.key not in passed_on:
-                return  # this key only stops the tour; otherwise K would also kill a node
-        await super().on_event(event)
+            if was_playing and isinstance(event, events.Key) and event.key not in self._offered_keys():
+                return True
+        return super().intercept_input(event)
+
+    def _offered_keys(self) -> list[str]:
+        """Return the keys that the screen offers while the tour plays. They act at once."""
+        keys = ["q", "ctrl+c"]
+        if self.share:
+            keys.append(HIDE_KEY)
+        if self.state.story_player.frame is not None:
+            keys += ["pagedown", "pageup", "space"]
+        return keys

@@ -17,12 +17,14 @@ from swarmtui.console.arrangement import NODES, WHAT_HAPPENED, WRITES, PaneNeeds
 from swarmtui.console.layouts import EVENTS, PANES, ScreenLayout
 from swarmtui.console.lesson_app import LessonApp, Sequel
 from swarmtui.console.lesson_view import arrange_lesson
+from swarmtui.console.panes.lesson_panel import ANSWER_LETTERS_MAX
 from swarmtui.console.terminal.screen_files import screen_text
 from swarmtui.interpreter.answer import Answer
 from swarmtui.lessons.lesson import MessageTopic
 from swarmtui.lessons.progress import finished_lessons
 from tests.console.support.driver import press
 from tests.console.support.fake_cluster import ScriptedCluster
+from tests.console.support.raw_input import type_burst
 from tests.console.support.scenes import run_for
 
 pytestmark = pytest.mark.slow
@@ -204,3 +206,23 @@ def test_messages_get_lanes_and_page_down_belongs_to_a_replay_only_while_it_is_o
             assert app.course.page is not page
 
     asyncio.run(teach())
+
+
+def test_letters_that_arrive_together_fill_the_answer_as_if_typed_one_by_one():
+    cluster, lesson = ScriptedCluster(), find_lesson("kill-leader", Path())
+    player = Player(AsyncMock())
+    app = LessonApp(
+        cluster.manifest, cluster, lesson, player, AsyncMock(), now=lambda: cluster.now, paint_interval_s=None
+    )
+    too_long = "a" * ANSWER_LETTERS_MAX + "b"
+
+    async def answer():
+        async with app.run_test(size=(80, 24)) as pilot:
+            await pilot.press("pagedown")
+            await app.workers.wait_for_complete()
+            for typed in (too_long, f"\x1b[200~{too_long}\x1b[201~"):
+                await type_burst(app, typed)
+                assert app.panel.typed_answer == too_long[:-1]
+                await pilot.press("ctrl+u")
+
+    asyncio.run(answer())

@@ -11,6 +11,7 @@ from swarmtui.commands.teaching.player import Player
 from swarmtui.console.share.presenter import Share
 from swarmtui.console.tour_app import TourApp
 from tests.console.support.fake_cluster import ScriptedCluster
+from tests.console.support.raw_input import MODIFIERS_ALONE, SHIFT_K, type_burst
 
 pytestmark = pytest.mark.slow
 
@@ -53,17 +54,56 @@ def test_the_tour_loops_until_a_key_takes_over():
     asyncio.run(watch())
 
 
-def test_the_first_ctrl_o_hides_a_shared_tour():
-    cluster, tour = ScriptedCluster(), load_tour(check_command)
-    app = TourApp(
+def playing_tour() -> TourApp:
+    cluster = ScriptedCluster()
+    return TourApp(
         cluster.manifest,
         cluster,
-        tour,
+        load_tour(check_command),
         Player(AsyncMock()),
         AsyncMock(),
         now=lambda: cluster.now,
         paint_interval_s=None,
     )
+
+
+@pytest.mark.parametrize(
+    "bursts",
+    [["x", ":", *"status"], ["x:status"], ["K", "\x1b[200~:status\x1b[201~"], ["\x1b[200~:stat\x1b[201~", "us"]],
+)
+def test_the_key_that_stops_the_tour_is_not_typed(bursts):
+    app = playing_tour()
+
+    async def take_over():
+        async with app.run_test(size=(80, 24)):
+            for burst in bursts:
+                await type_burst(app, burst)
+            assert app.focused.value == "status"
+            assert not app.autoplay.is_playing
+
+    asyncio.run(take_over())
+
+
+def test_a_modifier_alone_does_not_stop_the_tour():
+    app = playing_tour()
+    submitted = []
+    app.action_submit = submitted.append
+
+    async def take_over():
+        async with app.run_test(size=(80, 24)):
+            await type_burst(app, "".join(MODIFIERS_ALONE))
+            assert app.autoplay.is_playing
+            await type_burst(app, SHIFT_K)
+            assert not app.autoplay.is_playing
+            assert not submitted
+            await type_burst(app, SHIFT_K)
+            assert submitted == ["kill"]
+
+    asyncio.run(take_over())
+
+
+def test_the_first_ctrl_o_hides_a_shared_tour():
+    app = playing_tour()
     app.share = Share("http://127.0.0.1:1/path", Mock(viewers=0), Mock())
 
     async def hide():

@@ -59,6 +59,13 @@ class _Keys(_Lines):
             self.app.simulate_key(key)
 
 
+class _AnswerField(Input):
+    def on_paste(self, event: events.Paste) -> None:
+        """Paste as much as fits. Textual would refuse all of it."""
+        room = ANSWER_LETTERS_MAX - len(self.value) + len(self.selected_text)
+        event.text = event.text[:room]
+
+
 class LessonPanel(Vertical):
     """The lesson's current page. The application mounts its `client` and `keys` widgets below the cluster.
 
@@ -75,7 +82,7 @@ class LessonPanel(Vertical):
         self.keys = _Keys(id="lesson-keys")
         for part in (self, self.client, self.keys):
             part.add_class("lesson")
-        self.answer = Input(compact=True, max_length=ANSWER_LETTERS_MAX)
+        self.answer = _AnswerField(compact=True, max_length=ANSWER_LETTERS_MAX)
         self.answer.display = False
         self.answer.cursor_blink = False
         self._course = course

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections import deque
 from collections.abc import Callable
-from typing import Any, TypeVar
+from typing import Any, TypeVar, final
 
 from rich.console import RenderableType
 from textual import events
@@ -23,6 +23,7 @@ from textual.widget import AwaitMount, Widget
 from textual.widgets import Input
 
 from swarmtui.console.terminal.input_backlog import FrameDelay, InputBacklog, typed_character
+from swarmtui.console.terminal.modifier_keys import is_modifier_alone
 from swarmtui.util.window import window_size
 
 __all__ = ["ChopsUpdate", "CompositorUpdate"]
@@ -39,7 +40,7 @@ class BaseApp(App[int]):
 
     Textual passes a key through the queues of several widgets. Its effects, such as a field's binding for Enter, then
     return to the end of the application's queue, behind any later keys. This class handles those effects first.
-    It draws once no more input waits.
+    It draws once no more input waits. A subclass that needs to see all input overrides `intercept_input`.
     """
 
     def __init__(self) -> None:
@@ -50,6 +51,8 @@ class BaseApp(App[int]):
         super().__init__()
 
     def post_message(self, message: Message) -> bool:
+        if is_modifier_alone(message):
+            return False
         is_effect = isinstance(message, Notify) or isinstance(active_message_pump.get(None), Widget)
         if self._input_effects is not None and is_effect:
             self._input_effects.append(message)
@@ -59,6 +62,11 @@ class BaseApp(App[int]):
             self._backlog.add(message)
         return is_posted
 
+    def intercept_input(self, event: events.Event) -> bool:
+        """See a key, paste or mouse event before any binding or widget does. Return True to keep it from them."""
+        return False
+
+    @final  # an override that returned early would leave its key in the backlog, to be typed with a later one
     async def on_event(self, event: events.Event) -> None:
         if not _is_input(event):
             await super().on_event(event)
@@ -68,7 +76,7 @@ class BaseApp(App[int]):
         elif self._backlog.take(event):
             if self._backlog:
                 self._frame_delay.begin()
-            if await self._admit(event):
+            if not self.intercept_input(event) and await self._admit(event):
                 await self._handle_input(event)
             if not self._backlog:
                 self._frame_delay.end()
@@ -79,7 +87,7 @@ class BaseApp(App[int]):
             return
         if isinstance(event, events.MouseUp) and self._is_on_notification(event):
             self.clear_notifications()
-        if isinstance(event, events.Key) and isinstance(self.focused, Input) and (text := typed_character(event)):
+        if isinstance(event, events.Key) and _takes_any_text(self.focused) and (text := typed_character(event)):
             event.character = text + self._backlog.take_text()  # so the field completes or filters only once
         steps = [event]
         if isinstance(event, events.MouseScrollUp | events.MouseScrollDown):
@@ -163,6 +171,11 @@ class BaseApp(App[int]):
 
 def _is_input(message: Message) -> bool:
     return isinstance(message, events.InputEvent | events.Paste)
+
+
+def _takes_any_text(widget: Widget | None) -> bool:
+    """Whether this is a field without a limit. One with a limit would refuse all letters if the last did not fit."""
+    return isinstance(widget, Input) and not widget.max_length
 
 
 class WindowSizeDriver(LinuxDriver):

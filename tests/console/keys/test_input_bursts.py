@@ -2,6 +2,7 @@
 
 import asyncio
 import random
+from unittest.mock import Mock
 
 import pytest
 from textual import events
@@ -14,6 +15,7 @@ from swarmtui.console.modals.partition import Partition
 from swarmtui.console.modals.stop_or_leave import StopOrLeave
 from swarmtui.console.modals.text import TextPage
 from tests.console.support.driver import until, wait_for_text
+from tests.console.support.raw_input import MODIFIERS_ALONE, type_burst, wait_until_read
 
 # These keys quit, write files or start other programs.
 LEFT_OUT = {"q", "o", "c", "A", "E", "U", "ctrl+x", "ctrl+s", "ctrl+r", "ctrl+z"}
@@ -22,7 +24,6 @@ ALL_KEYS = sorted({key for keys in BINDINGS for key in keys.split(",")} - LEFT_O
 DIALOG_KEYS = ["K", "X", "e", "d", "question_mark", "enter", "y", "escape", "escape", "escape"]
 SIZES = [(80, 24), (80, 24), (120, 36), (60, 16), (50, 12), (3, 2)]
 BURST_LENGTH = 25
-PATIENCE_S = 20
 
 
 def send_key(app, key: str) -> None:
@@ -59,13 +60,6 @@ async def pass_turns(turns: int) -> None:
     """Let the event loop run this many times. Opening a dialog takes several turns."""
     for _ in range(turns):
         await asyncio.sleep(0)
-
-
-async def wait_until_read(app) -> None:
-    """Wait until the application has read all input."""
-    is_read = asyncio.Event()
-    assert app.call_later(is_read.set), "the console has ended"
-    await asyncio.wait_for(is_read.wait(), PATIENCE_S)
 
 
 @pytest.mark.parametrize(
@@ -147,3 +141,16 @@ def test_a_click_on_a_notification_that_has_just_gone_is_ignored(ui) -> None:
         assert app.main_screen.current_pane is app.main_screen.nodes
 
     ui(scene, toasts=True)
+
+
+@pytest.mark.slow
+def test_a_modifier_alone_does_not_keep_a_question_from_being_declined(ui) -> None:
+    async def scene(app, cluster, pilot):
+        cluster.apply_command("kill", "n1", "n2")
+        cluster.step(2)
+        app.push_screen = Mock(wraps=app.push_screen)
+        await type_burst(app, ":kill n3\r" + "".join(MODIFIERS_ALONE) + "n")
+        app.push_screen.assert_called_once()
+        assert app.screen is app.main_screen
+
+    ui(scene)

@@ -9,6 +9,7 @@ from textual._xterm_parser import XTermParser
 from swarmtui.console.terminal import input_backlog
 from swarmtui.console.terminal.input_backlog import InputBacklog
 from tests.console.support.driver import shown, until, wait_for_text
+from tests.console.support.raw_input import send
 
 WHEEL_UP = "\x1b[<64;40;10M"
 UP = "\x1b[A"
@@ -34,11 +35,6 @@ def test_steps_of_the_wheel_are_taken_together_only_in_one_direction_and_at_one_
     for step in steps:
         backlog.add(step)
     assert [backlog.take_wheel_steps(step) for step in steps if backlog.take(step)] == [[steps[1]], [], []]
-
-
-def send(app, typed: str) -> None:
-    for event in XTermParser().feed(typed):
-        app.post_message(event)
 
 
 def watch_frames(app, on_frame) -> None:
