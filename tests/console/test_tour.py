@@ -87,7 +87,7 @@ def test_the_key_that_stops_the_tour_is_not_typed(bursts):
 def test_a_modifier_alone_does_not_stop_the_tour():
     app = playing_tour()
     submitted = []
-    app.action_submit = submitted.append
+    app.action_submit = lambda command_name: submitted.append(command_name)
 
     async def take_over():
         async with app.run_test(size=(80, 24)):
