@@ -2,6 +2,7 @@
 
     client       reads, writes, the read-only guard and the hand-over to the docker command
     failover     chooses one of the contexts, and moves to another when it fails
+    split_check  asks the contexts' managers whether they follow the same leader
     engine       the requests to one context; `engine_info` reads its `docker info`
     transport    connections through `docker system dial-stdio`, which `stdio_process` runs
     ssh/         one login for all the connections of an ssh context

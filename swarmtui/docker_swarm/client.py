@@ -25,6 +25,7 @@ from swarmtui.docker_swarm.errors import (
     SwarmError,
     SwarmLocked,
     SwarmRefused,
+    SwarmSplit,
     SwarmUnreachable,
 )
 from swarmtui.docker_swarm.failover import Failover
@@ -32,9 +33,10 @@ from swarmtui.docker_swarm.fields import JsonFields
 from swarmtui.docker_swarm.private_socket import find_parent_for_docker
 from swarmtui.docker_swarm.redaction import redacted
 from swarmtui.docker_swarm.relay import Relay
-from swarmtui.docker_swarm.snapshot import Listing, Snapshot, SnapshotBuilder, network_ids
+from swarmtui.docker_swarm.snapshot import RAW_LISTING, Listing, Snapshot, SnapshotBuilder, network_ids
 from swarmtui.docker_swarm.transport import docker_environment
 from swarmtui.engine.responses import parse_json_object
+from swarmtui.health.split import SwarmSide, describe_split, split_advice
 from swarmtui.objects.records import Cluster, Node, Service
 
 NO_ENGINE = "unix:///dev/null"  # for a docker command that must not connect to anything
@@ -117,6 +119,11 @@ class DockerSwarm:
         return [engine.context for engine in unreachable if not engine.info.node_id]
 
     @property
+    def sides(self) -> tuple[SwarmSide, ...]:
+        """The sides of a swarm that has split, or (). `open` and `check_for_split` find them."""
+        return self._failover.split_check.sides
+
+    @property
     def cluster(self) -> Cluster:
         return self._failover.cluster
 
@@ -157,6 +164,10 @@ class DockerSwarm:
     @property
     def is_verified(self) -> bool:
         return self._failover.is_verified
+
+    async def check_for_split(self, *, is_routine: bool = False) -> None:
+        """Refresh `sides`. A routine check rarely logs in to an ssh server."""
+        await self._failover.check_for_split(is_routine=is_routine)
 
     async def wait_for_move(self) -> bool:
         """Wait until another context is in use, and return whether its manager has a leader."""
@@ -280,6 +291,12 @@ class DockerSwarm:
         if not self.write:
             raise ReadOnly(f"{self.name} is open read-only; to change it, use: swarmtui --docker {self.name} --write")
 
+    def require_one_side(self) -> None:
+        if self.sides:
+            raise SwarmSplit(
+                f"nothing was changed, because {describe_split(self.sides)}", advice=split_advice(self.sides)
+            )
+
     async def get_for_update(self, path: str) -> Any:
         """Return unredacted JSON, to be changed and posted. It must never be displayed."""
         self.require_write_access()
@@ -351,7 +368,7 @@ class DockerSwarm:
         return next(engine for engine in self._failover.engines if engine.context == context)
 
     async def _get_listing(self, path: str, query: Query = None) -> Listing:
-        return await self._read(path, query, shape=list[msgspec.Raw] | None) or []
+        return await self._read(path, query, shape=RAW_LISTING) or []
 
     async def _read(self, path: str, query: Query = None, headers: Query = None, shape: Any = Any) -> Any:
         return await self._failover.read(

@@ -47,6 +47,10 @@ class WrongSwarm(SwarmError):
     """The context leads to a different swarm than it did at first, or than another context does."""
 
 
+class SwarmSplit(SwarmError):
+    """The contexts lead to two sides of a swarm that has split, so a change was refused. Nothing was sent."""
+
+
 class ChangeUnconfirmed(SwarmError):
     """A change was sent but not confirmed. It must not be repeated automatically."""
 

@@ -32,6 +32,7 @@ from swarmtui.docker_swarm.errors import (
 )
 from swarmtui.docker_swarm.fields import JsonFields
 from swarmtui.docker_swarm.records import read_cluster
+from swarmtui.docker_swarm.split_check import SplitCheck
 from swarmtui.objects.records import Cluster
 from swarmtui.util.exception_groups import open_unwrapping_nursery
 
@@ -54,6 +55,7 @@ class Failover:
         self.current = engines[0]
         self.cluster = Cluster(id="", name=name)
         self.open_errors: dict[SwarmEngine, SwarmError] = {}  # why `open` could not use an engine
+        self.split_check = SplitCheck(engines)
         self._moved = trio.Event()  # set and replaced at each move
         self._verified_dials: int | None = None  # the current engine's `dials` when it was last verified
         self._search_ended: trio.Event | None = None  # None unless a search is running
@@ -82,6 +84,7 @@ class Failover:
         if not with_leader and not leaderless:
             raise _no_manager_error(list(self.open_errors.values()))
         self.current = (with_leader or leaderless)[0]
+        await self.split_check.run(with_leader)
         await self._close_unused_connections()
         if not with_leader:
             causes = [self.open_errors[self.current], *self.lock_errors]
@@ -91,7 +94,15 @@ class Failover:
     async def verify(self, engine: SwarmEngine) -> None:
         """Check that the engine is a manager of the same swarm as before, and that it has a leader."""
         await engine.ping()
-        self._accept_cluster(engine, await engine.fetch_cluster())
+        await self._verify_swarm(engine)
+
+    async def check_for_split(self, *, is_routine: bool) -> None:
+        """Repeat the check that `open` has made, with the contexts that have returned since."""
+        engines = self.split_check.choose_for_routine() if is_routine else self.engines
+        try:
+            await self.split_check.run(engines, self._verify_swarm)
+        finally:
+            await self._close_unused_connections()
 
     async def read(self, request: Callable[[SwarmEngine], Awaitable[T]], *, verifies: bool = True) -> T:
         """Run a request that is safe to repeat. With `verifies`, a new manager or connection is verified first."""
@@ -175,6 +186,9 @@ class Failover:
             for engine in self.engines:
                 nursery.start_soon(connect, engine)
         return clusters
+
+    async def _verify_swarm(self, engine: SwarmEngine) -> None:
+        self._accept_cluster(engine, await engine.fetch_cluster())
 
     def _accept_cluster(self, engine: SwarmEngine, fields: JsonFields) -> None:
         cluster = read_cluster(fields, self.cluster.name)

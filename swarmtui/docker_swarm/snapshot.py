@@ -34,6 +34,7 @@ TASKS_PER_CHECKPOINT = 100
 _NETWORK_ID = re.compile(rb'"Target":"([a-z0-9]{25})"')
 
 Listing = Sequence[msgspec.Raw]
+RAW_LISTING = list[msgspec.Raw] | None  # the shape of a response that is a listing
 
 
 @attrs.frozen
@@ -54,7 +55,7 @@ class SnapshotBuilder:
     def __init__(self) -> None:
         self._node_keys: set[int] = set()  # here and below, an integer key is the `_content_hash` of an object's JSON
         self._nodes: tuple[Node, ...] = ()
-        self._quorum = SwarmQuorum()
+        self.quorum = SwarmQuorum()
         self._services: dict[int, Service] = {}
         self._tasks: dict[str, dict[int, Task]] = {}  # by service ID
         self._has_same_previous_spec: dict[str, bool] = {}  # by service ID
@@ -71,7 +72,7 @@ class SnapshotBuilder:
         managers = [(node, fields["ManagerStatus"]) for node, fields in pairs if "ManagerStatus" in fields]
         self._node_keys = keys
         self._nodes = tuple(node for node, _ in pairs)
-        self._quorum = read_quorum(managers)
+        self.quorum = read_quorum(managers)
         return True
 
     def set_services(self, listing: Listing, network_names: Mapping[str, str] = {}) -> set[str]:
@@ -135,7 +136,7 @@ class SnapshotBuilder:
             nodes=self._nodes,
             services=tuple(self._with_results(service, now) for service in services),
             tasks=tuple(task for service in services for task in self._tasks[service.id].values()),
-            quorum=self._quorum,
+            quorum=self.quorum,
         )
 
     def _with_results(self, service: Service, now: float) -> Service:

@@ -93,6 +93,11 @@ class Dialer(httpcore.AsyncNetworkBackend):
         """The logins, if they are shared."""
         return self.logins if isinstance(self.logins, SharedLogins) else None
 
+    @property
+    def needs_login(self) -> bool:
+        """Whether a new connection would log in to an ssh server."""
+        return self.uses_ssh and not (self.shared_logins and self.shared_logins.is_logged_in)
+
     def drop_logins(self) -> None:
         """Give up the shared logins and their sessions, because the engine has not answered through them."""
         if self.shared_logins:

@@ -21,6 +21,7 @@ Callers bring the facts, which they get by polling, from event streams or from a
     faults         the injected faults that are in force
     partitions     which managers can reach each other, now or after a partition
     connectivity   whether writes go on, and how many failures they survive, while links are cut
+    split          whether a Docker swarm has split into sides with leaders of their own
     problems       all of that as one list, which is empty if the cluster is healthy
     polled_facts   the facts for that list, from a poll
     notes          facts about ports that stand beside that list

@@ -13,6 +13,7 @@ from msgspec import Struct
 
 from swarmtui.health.faults import ActiveFault
 from swarmtui.health.quorum import QuorumHealth, QuorumState
+from swarmtui.health.split import SwarmSide, describe_split, split_advice
 from swarmtui.health.troubles import Trouble, TroubleKind, worst_first
 from swarmtui.objects.fault_kinds import traits_of
 from swarmtui.objects.records import Node
@@ -27,6 +28,7 @@ class ProblemKind(enum.StrEnum):
     """The kinds of problem, worst first. Scripts read the values."""
 
     STOPPING = "stopping"
+    SPLIT = "split"  # the contexts of a Docker swarm follow different leaders
     QUORUM = "quorum"  # there is no leader, or that is not known
     WRITES_REFUSED = "writes-refused"
     SERVICE = "service"
@@ -86,6 +88,7 @@ class HealthFacts(Struct, frozen=True, kw_only=True):
     quorum_advice: str = ""  # how to restore a lost quorum
     is_stale: bool = False  # the services and tasks could not be read, or may be out of date
     swarm: SwarmFacts | None = None
+    sides: Sequence[SwarmSide] = ()  # of a Docker swarm that has split
 
 
 def find_problems(facts: HealthFacts) -> tuple[Problem, ...]:
@@ -94,6 +97,7 @@ def find_problems(facts: HealthFacts) -> tuple[Problem, ...]:
         next_step = "once it is down, start it with: swarmtui up"
         return (Problem(ProblemKind.STOPPING, "", "STOPPING", "the cluster is stopping", next_step),)
     problems = [
+        *_split(facts),
         *_quorum_problems(facts),
         *map(_trouble_problem, worst_first(facts.troubles)),
         *_missing_tasks(facts),
@@ -113,6 +117,11 @@ def worst_problems_first(problems: Sequence[Problem]) -> tuple[Problem, ...]:
 def leaderless_swarm_problem(cause: str, next_step: str) -> Problem:
     """Return the only known problem of a Docker swarm without a leader, which supplies no facts."""
     return Problem(ProblemKind.QUORUM, "", QuorumHealth.NO_LEADER.value, cause, next_step)
+
+
+def _split(facts: HealthFacts) -> Iterator[Problem]:
+    if facts.sides:
+        yield Problem(ProblemKind.SPLIT, "", "SPLIT", describe_split(facts.sides), split_advice(facts.sides))
 
 
 def _quorum_problems(facts: HealthFacts) -> Iterator[Problem]:

@@ -14,6 +14,7 @@ import pytest
 import trio
 
 from swarmtui.console.keys.table import ALIASES, KEYS
+from swarmtui.console.live import swarm_link
 from swarmtui.console.live.swarm_link import SwarmLink
 from swarmtui.console.model.swarm_assessment import SwarmAssessment
 from swarmtui.console.swarm_app import SwarmApp
@@ -25,6 +26,7 @@ from swarmtui.objects.specs import NodeSpec
 from swarmtui.objects.states import NodeState
 from tests.commands.docker_swarm.shell import writes
 from tests.console.support.real_terminal import on_terminal
+from tests.docker_swarm.fake_engine import force_new_cluster
 from tests.docker_swarm.real_swarm import real_swarm
 from tests.support.real_engine.container_engine import why_unavailable
 from tests.support.waiting import wait_for
@@ -119,6 +121,20 @@ def test_a_migrations_paused_update_is_shown_only_if_it_failed(console, fake_swa
         assert ("update paused" in text) is (end == "failed")
 
     console(scene)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("size", [(80, 24), (160, 48)])
+def test_a_split_is_shown_for_as_long_as_both_sides_answer(console, fake_nodes, monkeypatch, size):
+    monkeypatch.setattr(swarm_link, "SPLIT_CHECK_INTERVAL_S", 0.5)
+
+    async def scene(screen):
+        force_new_cluster(fake_nodes[2])
+        await screen.shows("✗ SPLIT", "at n1,n2 the leader is n1", "(managers: n3)")
+        fake_nodes[2].disconnect()
+        await screen.shows("HEALTHY")
+
+    console(scene, size=size, contexts="n1,n2,n3")
 
 
 @pytest.mark.slow

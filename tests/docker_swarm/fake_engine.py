@@ -6,6 +6,7 @@ command.
 
 from __future__ import annotations
 
+import copy
 import hashlib
 import json
 import re
@@ -342,3 +343,14 @@ def fake_nodes(fake_swarm: FakeSwarmEngine) -> Iterator[list[FakeSwarmEngine]]:
             write_context(fake_swarm.config, engine.context, engine.address)
             engines.append(engine)
         yield engines
+
+
+def force_new_cluster(engine: FakeSwarmEngine) -> None:
+    """Make one of the `fake_nodes` the only manager of its own copy of the nodes. The others carry on without it."""
+    nodes = copy.deepcopy(engine.nodes)
+    for id, node in nodes.items():
+        if id == engine.swarm_info["NodeID"]:
+            node["ManagerStatus"]["Leader"] = True
+        else:
+            node.pop("ManagerStatus", None)
+    engine.nodes = nodes

@@ -12,7 +12,7 @@ import psutil
 import pytest
 import trio
 
-from swarmtui.docker_swarm import engine, logs, transport
+from swarmtui.docker_swarm import engine, logs, split_check, transport
 from swarmtui.docker_swarm.client import DockerSwarm, connect
 from swarmtui.docker_swarm.errors import SwarmUnreachable
 from swarmtui.docker_swarm.poller import PollState
@@ -129,6 +129,22 @@ async def test_the_logins_are_kept_while_their_engines_fail(fake_swarm, fake_nod
             failing.disconnect()
             await seen.next(lambda update, name=working.context: (update.context, update.reason) == (name, ""))
     assert sshd.attempts == 2
+
+
+async def test_routine_checks_for_a_split_rarely_log_in(fake_swarm, fake_nodes, monkeypatch):
+    monkeypatch.setattr(sharing, "RETRY_S", 0)
+    with ssh_server(fake_swarm) as sshd:
+        async with connect("n1,remote") as swarm:
+            fake_swarm.requests.clear()
+            await swarm.check_for_split(is_routine=True)
+            assert fake_swarm.requests, "an open login is used"
+            swarm._engine_of("remote").dialer.drop_logins()
+            await swarm.check_for_split(is_routine=True)
+            assert sshd.attempts == 1
+            monkeypatch.setattr(split_check, "LOGIN_INTERVAL_S", 0)
+            monkeypatch.setattr(split_check, "SPLIT_CHECK_LIMIT_S", 60)
+            await swarm.check_for_split(is_routine=True)
+            assert sshd.attempts == 2
 
 
 async def test_all_streams_share_the_paced_attempts_at_a_server_that_refuses(fake_swarm, sshd, monkeypatch):

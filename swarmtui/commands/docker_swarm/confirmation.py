@@ -53,6 +53,9 @@ async def confirm(
 
     if needs_confirmation(context, arguments):
         await _ask_until_unchanged(context, make_question)
+        if not context.stays_connected:  # the console has checked just now, when it ran the command again
+            await context.swarm.check_for_split()
+            context.swarm.require_one_side()
     else:
         lines = list(warnings)
         if effects is not None:

@@ -13,7 +13,8 @@ from swarmtui.commands.docker_swarm.reader import SwarmReader
 from swarmtui.commands.framework.command import Arguments, Command, Context, Needs, Risk
 from swarmtui.commands.framework.errors import CommandFailed, Reworded
 from swarmtui.commands.framework.output import Failure, Item, Note, Output
-from swarmtui.docker_swarm.client import connect
+from swarmtui.docker_swarm.client import DockerSwarm, connect
+from swarmtui.health.split import describe_split
 from swarmtui.util.errors import ExpectedError
 from swarmtui.util.exception_groups import primary_error
 
@@ -56,7 +57,8 @@ async def run_on_docker(command: Command, context: Context, arguments: Arguments
         if command.on_docker is None:
             raise CommandFailed(await _unavailable_message(command, context, arguments, target.context))
         is_dry_run = bool(arguments.if_declared("dry_run"))
-        if command.risk is not Risk.READ and not target.may_write and not is_dry_run:
+        is_change = command.risk is not Risk.READ and not is_dry_run
+        if is_change and not target.may_write:
             raise CommandFailed(
                 f"{target.context} is read-only: {command.words} needs --write after --docker {target.context}"
             )
@@ -70,6 +72,12 @@ async def run_on_docker(command: Command, context: Context, arguments: Arguments
                 if context.connected_swarm is None:
                     for connection_error in swarm.connection_errors:
                         context.out.show(Note(f"{connection_error}; using {swarm.context}"))
+                elif is_change:
+                    await swarm.check_for_split()
+                if is_change:
+                    swarm.require_one_side()
+                elif command.name != ("status",):  # that lists the split as a problem
+                    _warn_of_split(swarm, context.out)
                 docker_context = attrs.evolve(
                     docker_context,
                     connected_swarm=swarm,
@@ -86,6 +94,11 @@ async def run_on_docker(command: Command, context: Context, arguments: Arguments
     finally:
         context.follow_up = docker_context.follow_up
         context.interrupted = add_docker_flags(docker_context.interrupted, target.context)
+
+
+def _warn_of_split(swarm: DockerSwarm, out: Output) -> None:
+    if swarm.sides:
+        out.show(Note(f"{describe_split(swarm.sides)}; using {swarm.context}"))
 
 
 def add_docker_flags(text: str, name: str) -> str:

@@ -29,6 +29,8 @@ from swarmtui.util.natural_order import natural_sort_key
 
 
 async def show(context: Context, arguments: Arguments) -> None:
+    if context.stays_connected:
+        await context.swarm.check_for_split()
     try:
         if not context.swarm.info.is_manager:  # it is still joining, and Docker would advise promoting it
             await context.swarm.verify()
@@ -45,7 +47,7 @@ def _status_with_leader(swarm: DockerSwarm, snapshot: Snapshot) -> Document:
     status, problems = judge_swarm(swarm, snapshot, verdicts)
     notes = list_notes(swarm, snapshot, verdicts)
     updates = list(_describe_updates(verdicts, notes))
-    advice = "" if snapshot.quorum.is_held else _quorum_advice(swarm)
+    advice = "" if snapshot.quorum.is_held or swarm.sides else _quorum_advice(swarm)
     text = format_status(status, problems, advice, waiting=updates, notes=notes, is_local=False)
     values = status_json(status, problems, notes)
     values["term"] = None
@@ -117,12 +119,14 @@ def judge_swarm(
     facts = polled_facts(status, snapshot.nodes, verdicts, None, snapshot.time, swarm_facts)
     seen_names = {trouble.service for trouble in seen}
     other_troubles = (trouble for trouble in facts.troubles if trouble.service not in seen_names)
-    problems = find_problems(replace(facts, troubles=[*seen, *other_troubles]))
+    problems = find_problems(replace(facts, troubles=[*seen, *other_troubles], sides=swarm.sides))
     return status, [replace(problem, next_step=_next_step(swarm, snapshot, problem)) for problem in problems]
 
 
 def _next_step(swarm: DockerSwarm, snapshot: Snapshot, problem: Problem) -> str:
     """A leader that has lost its quorum still answers reads until it steps down, but no change can succeed."""
+    if swarm.sides:  # the side in use may be the abandoned one, which must not be repaired
+        return problem.next_step if problem.kind is ProblemKind.SPLIT else "choose a side first"
     if snapshot.quorum.is_held:
         return add_docker_flags(problem.next_step, swarm.name)
     if problem.kind is ProblemKind.QUORUM:
@@ -131,8 +135,8 @@ def _next_step(swarm: DockerSwarm, snapshot: Snapshot, problem: Problem) -> str:
 
 
 def list_notes(swarm: DockerSwarm, snapshot: Snapshot, verdicts: Sequence[ServiceVerdict]) -> list[HealthNote]:
-    """Return the notes on the services. There are none without a quorum, because their advice needs one."""
-    if not snapshot.quorum.is_held:
+    """Return the notes on the services. There are none while their advice would be refused."""
+    if swarm.sides or not snapshot.quorum.is_held:
         return []
     notes = find_swarm_notes(verdicts, snapshot.time)
     return [replace(note, text=add_docker_flags(note.text, swarm.name)) for note in notes]

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 HEADINGS = ("NODE", "ROLE", "STATE", "TERM", "COMMIT", "LAST", "AVAILABILITY", "STATUS", "PID")
 RAFT_HEADINGS = ("STATE", "TERM", "COMMIT", "LAST")
 LOCAL_HEADINGS = ("TERM", "COMMIT", "LAST", "PID")  # Docker does not report these
-CLUSTER_KINDS = (ProblemKind.STOPPING, ProblemKind.NODE)
+CLUSTER_KINDS = (ProblemKind.STOPPING, ProblemKind.SPLIT, ProblemKind.NODE)
 SERVICE_KINDS = (ProblemKind.SERVICE, ProblemKind.MISSING_TASKS)
 
 

@@ -23,6 +23,8 @@ from swarmtui.objects.events.data import EventData
 from swarmtui.util.exception_groups import primary_error
 from swarmtui.wire.node_calls import RecordsChanged
 
+SPLIT_CHECK_INTERVAL_S = 10.0
+
 
 class SwarmLink:
     """The Backend for a Docker swarm. The caller opens and closes `swarm`."""
@@ -77,7 +79,14 @@ class SwarmLink:
         self._sink = sink
         async with trio.open_nursery() as nursery:
             self._output = SwarmOutput(self.swarm, sink, nursery)
+            if self.swarm.has_several_contexts:
+                nursery.start_soon(self._watch_for_split)
             await self.poller.run(self._emit_update)
+
+    async def _watch_for_split(self) -> None:
+        while True:
+            await trio.sleep(SPLIT_CHECK_INTERVAL_S)
+            await self.swarm.check_for_split(is_routine=True)
 
     def _emit_update(self, update: PollResult) -> None:
         before = self._last_poll
@@ -96,7 +105,8 @@ class SwarmLink:
 
 def _observations(before: PollResult, update: PollResult, swarm: DockerSwarm) -> Iterator[Observation]:
     """Convert a poll into observations. An event of the kind `gap` reports a change in the connection's state."""
-    seen = SwarmSeen(failure=update.reason, is_leaderless=update.state is PollState.NO_LEADER, context=update.context)
+    is_leaderless = update.state is PollState.NO_LEADER
+    seen = SwarmSeen(failure=update.reason, is_leaderless=is_leaderless, context=update.context, sides=swarm.sides)
     if update.snapshot is not None:
         seen = attrs.evolve(seen, managers=update.snapshot.quorum.managers, read_at=update.snapshot.time)
     yield seen

@@ -200,7 +200,8 @@ class ClusterSnapshot:
 
     @property
     def has_warnings(self) -> bool:
-        return any(fault.warnings for fault in self.faults)
+        has_split = self.swarm is not None and bool(self.swarm.sides)
+        return has_split or any(fault.warnings for fault in self.faults)
 
     @property
     def can_heal(self) -> bool:

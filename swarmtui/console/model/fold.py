@@ -431,6 +431,7 @@ class Model:
             is_host_silent=self.host is None and bool(self.host_reason),
             faults=active_faults,
             disk_errors={name: node.disk for name, node in self.nodes.items() if node.disk},
+            sides=self.swarm.sides if self.swarm is not None else (),
         )
         return ClusterSnapshot(
             now=now,

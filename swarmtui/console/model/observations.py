@@ -8,6 +8,7 @@ from __future__ import annotations
 import attrs
 
 from swarmtui.docker_swarm.quorum import SwarmManager
+from swarmtui.health.split import SwarmSide
 from swarmtui.objects.events import Event
 from swarmtui.objects.manifest import NodeEntry
 from swarmtui.wire.host_calls import ConnectionCounts, HostReport
@@ -146,6 +147,7 @@ class SwarmSeen:
 
     `managers` come from the last successful poll, at `read_at`. After a failed poll, `failure` says why, and
     `is_leaderless` is true if the engine itself responded. `context` is the one in use, if several were named.
+    `sides` are those of a swarm that has split.
     """
 
     managers: tuple[SwarmManager, ...] = ()
@@ -153,6 +155,7 @@ class SwarmSeen:
     failure: str = ""
     is_leaderless: bool = False
     context: str = ""
+    sides: tuple[SwarmSide, ...] = ()
 
 
 Observation = (

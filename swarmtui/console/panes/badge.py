@@ -22,6 +22,7 @@ HEALTH_LOOKS = {
 }
 PROBLEM_LOOKS = {
     ProblemKind.STOPPING: ("■", "warn-fill"),
+    ProblemKind.SPLIT: ("✗", "bad-fill"),
     ProblemKind.NODE: ("◐", "warn-fill"),
     ProblemKind.WRITES_REFUSED: ("✗", "bad-fill"),
     ProblemKind.SERVICE: ("✗", "bad-fill"),

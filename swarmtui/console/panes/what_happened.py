@@ -92,6 +92,8 @@ class WhatHappenedPane(FramedPane, can_focus=True):
         if snapshot.connection is not ConnectionState.LIVE and not is_explained_by_host:
             glyph, ink, parts = _connection_notice(view)
             return _draw_paragraph(glyph, list(map(one_line, parts)), ink, width, room)
+        if snapshot.headline.kind is ProblemKind.SPLIT:
+            return _draw_paragraph("✗", [one_line(str(snapshot.problems[0]))], "error", width, room)
         banner = snapshot.banner if snapshot.banner is not None and self._is_shown(snapshot.banner, view) else None
         if is_notice and banner is not None and _is_outdated(banner, snapshot):
             banner = None

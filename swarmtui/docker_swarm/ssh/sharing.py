@@ -57,6 +57,12 @@ class SharedLogins:
     def avoids_users_login(self) -> bool:
         return self._settings.control_path in self.dropped_paths
 
+    @property
+    def is_logged_in(self) -> bool:
+        """Whether a further session should need no login."""
+        has_users_login = self._is_users_login_open and not self.avoids_users_login
+        return has_users_login or any(login.is_ready and not login.has_ended for login in self._logins)
+
     def session_arguments(self, control_path: str) -> list[str]:
         """Return the command for a session. If it gets none, it reads no input, and writes NO_SESSION as an error."""
         return self._target.arguments("-S", control_path, *SESSION_OPTIONS)
