@@ -18,6 +18,7 @@ from tests.system.promises.released import (
     VERSION_0_12,
     VERSION_0_13,
     VERSION_0_14,
+    VERSION_0_15,
     StoredCluster,
     assert_has_the_stored_state,
 )
@@ -45,6 +46,7 @@ RELEASES = {
     "0.12.0": Release(VERSION_0_12, db_starts=3, mail_runs=2, election="n3 leader of term 4"),
     "0.13.0": Release(VERSION_0_13, db_starts=3, mail_runs=2, election="n1 leader of term 4"),
     "0.14.0": Release(VERSION_0_14, db_starts=2, mail_runs=2, election="n3 leader of term 4", killed="n1"),
+    "0.15.0": Release(VERSION_0_15, db_starts=2, mail_runs=2, election="n2 leader of term 4", killed="n3"),
 }
 
 
