@@ -30,6 +30,7 @@ DIRECTORY = "swarmtui.directory"
 TEMPORARY = "swarmtui.temporary"
 
 COMPOSE_PROJECT = "com.docker.compose.project"
+COMPOSE_SERVICE = "com.docker.compose.service"
 COMPOSE_DIRECTORY = "com.docker.compose.project.working_dir"
 COMPOSE_ONE_OFF = "com.docker.compose.oneoff"  # "True" on a container of `docker compose run`
 # These labels hold the volume's or network's key in the Compose file.

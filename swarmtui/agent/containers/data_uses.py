@@ -162,10 +162,10 @@ def _find_overlaps(
     """
     repository_of = cache(_repository)
     is_shared = cache(partial(is_shared_directory, env, shared))
-    our_run = _read_run({**run_labels(env.manifest, env.state_directory), CLUSTER: env.manifest.id})
+    our_run = read_run({**run_labels(env.manifest, env.state_directory), CLUSTER: env.manifest.id})
     own_paths = [str(own_mount.place.path) for own_mount in own_mounts if own_mount.place.path]
     for container in containers:
-        other_run = _read_run(_labels(container))
+        other_run = read_run(_labels(container))
         places = {
             mount["Destination"]: _place_of(container, mount, devices, own_paths)
             for mount in _writable_mounts(container)
@@ -212,7 +212,7 @@ def _may_write(container: Json) -> bool:
     return container["State"] in _LIVE_STATES or (container["State"] == "created" and TASK in _labels(container))
 
 
-def _read_run(labels: Mapping[str, str]) -> ProjectRun:
+def read_run(labels: Mapping[str, str]) -> ProjectRun:
     """Return the run of a project that a container with these labels belongs to."""
     if CLUSTER in labels:
         if DIRECTORY not in labels:  # from before 0.8.0

@@ -124,7 +124,7 @@ async def _ask_host(context: Context, project: LoadedProject) -> tuple[Directory
 
 
 async def survey_data(context: Context, project: LoadedProject, state: DirectoryState) -> DataSurvey:
-    """Look at the volumes and directories that the project's services would use.
+    """Look at the volumes, directories and networks that the project's services would use.
 
     An engine that does not answer yields no facts. Each task then makes the same checks when it starts.
     """
@@ -137,13 +137,14 @@ async def survey_data(context: Context, project: LoadedProject, state: Directory
     notes = project.identity.notes if project.identity is not None else ()
     if file is None or not project.has_containers:
         return DataSurvey(facts, project, notes)
-    from swarmtui.commands.up import engine_facts  # loads an HTTP client
+    from swarmtui.commands.up import engine_facts, shared_networks  # these load an HTTP client
 
     services = file.services.values()
     is_running = state is DirectoryState.RUNNING
     running_manifest = manifest if is_running else None
     network_problem = await find_network_problem(context, services, running_manifest)
     volume_problems, warnings = await find_declared_volume_problems(context, services, project.base, manifest)
+    warnings += await shared_networks.describe_shared_networks(context, project, manifest)
     uses = await engine_facts.read_data_uses(context, project, manifest, shared_volumes_of(file))
     existing_data_notes = []
     if not is_running:
