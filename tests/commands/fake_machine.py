@@ -131,6 +131,9 @@ class FakeMachine:
     async def is_port_open(self, port: int) -> bool:
         return port not in self.silent_ports
 
+    def is_port_taken(self, port: int) -> bool:
+        return port in self.holders
+
     def cluster_at_port(self, port: int) -> Path | None:
         return None
 

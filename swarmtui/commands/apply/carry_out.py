@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Awaitable, Callable, Collection, Iterable, Sequence
+from collections.abc import Awaitable, Callable, Collection, Iterable, Iterator, Mapping, Sequence
 
 from msgspec import Struct
 from msgspec.structs import replace
@@ -13,7 +13,8 @@ from swarmtui.client.changes import change_service
 from swarmtui.client.tasks import end_stopped_task
 from swarmtui.commands.apply.dropped_mounts import with_dropped_mounts
 from swarmtui.commands.apply.facts import read_facts, read_snapshot
-from swarmtui.commands.apply.inputs import ApplyRequest, NewValue, OldTask
+from swarmtui.commands.apply.held_back import describe_hold_back, hold_back_advice
+from swarmtui.commands.apply.inputs import ApplyRequest, NewValue, OldTask, Verb
 from swarmtui.commands.apply.notes import describe_remaining_differences, describe_write
 from swarmtui.commands.apply.plan import plan_apply
 from swarmtui.commands.apply.port_moves import PortMove
@@ -52,6 +53,7 @@ class Rejections(Struct, frozen=True):
 
     services: Collection[str]
     count: int
+    held_back: Collection[str] = ()  # those of the services that were rejected because of a taken port
 
 
 async def apply_project(
@@ -88,10 +90,25 @@ async def apply_project(
     for text in describe_remaining_differences(request, facts, plan.decisions):
         context.out.show(Note(text))
     reasons = writer.refusal_reasons | rejection_reasons
-    errors = [*facts.value_errors, *(f"{name}: {reason}" for name, reason in reasons.items())]
-    for text in errors:
+    for text in (*facts.value_errors, *_describe_rejections(request, reasons, plan.decisions)):
         context.out.show(Failure(text))
-    return Rejections(rejection_reasons.keys(), len(errors))
+    held_back = [decision.name for decision in plan.decisions if decision.is_held_back]
+    return Rejections(rejection_reasons.keys(), len(facts.value_errors) + len(reasons), held_back)
+
+
+def _describe_rejections(
+    request: ApplyRequest, reasons: Mapping[str, str], decisions: Sequence[ServiceDecision]
+) -> Iterator[str]:
+    """Yield an error for each rejected object. The services that one program holds back share an error."""
+    foreign_ports = {decision.name: decision.foreign_port for decision in decisions if decision.foreign_port}
+    for name, reason in reasons.items():
+        if name not in foreign_ports:
+            yield f"{name}: {reason}"
+    for foreign in dict.fromkeys(foreign_ports.values()):
+        names = [name for name, other in foreign_ports.items() if other == foreign]
+        problem = describe_hold_back(foreign, names)
+        # `run` ends with advice of its own.
+        yield problem if request.verb is Verb.RUN else f"{problem}; {hold_back_advice('up', names)}"
 
 
 class _PlanAgain(Exception):

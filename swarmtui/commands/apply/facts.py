@@ -14,6 +14,7 @@ from swarmtui.commands.apply.orphan_writers import find_orphan_writers
 from swarmtui.commands.apply.port_moves import find_orphan_ports
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.images.newer_images import newer_images
+from swarmtui.commands.ports.foreign_ports import find_foreign_ports
 from swarmtui.commands.ports.ranges import plan_ports
 from swarmtui.commands.ports.taken_ports import dependencies_among, find_taken_ports
 from swarmtui.commands.query.views import TableSnapshot, fetch
@@ -40,13 +41,21 @@ async def read_facts(context: Context, request: ApplyRequest, tables: TableSnaps
     selected = [service for service in tables.services if service.name in file.services]
     if request.verb is not Verb.DEPLOY and not request.is_restore:
         facts = replace(facts, newer_images=await _find_newer_images(context, selected))
-    if request.was_running and request.verb is not Verb.DEPLOY:
-        processes = [spec for spec in file.services.values() if not spec.task_template.is_container]
-        dependencies = dependencies_among(file.services, processes)
-        facts = replace(facts, taken_ports=await find_taken_ports(context, dependencies, context.cluster.directory))
+    if request.verb is not Verb.DEPLOY:
+        facts = await _with_held_ports(context, request, facts)
     if request.was_running:
         return replace(facts, changed_programs=find_changed_processes(context, selected, tables, request.previous_path))
     return replace(facts, orphans_at_start=removed_services(context.cluster.directory, tables.services))
+
+
+async def _with_held_ports(context: Context, request: ApplyRequest, facts: ApplyFacts) -> ApplyFacts:
+    """Add the ports of the processes' dependencies that another program or cluster holds."""
+    processes = [spec for spec in facts.wanted_specs.values() if not spec.task_template.is_container]
+    dependencies = dependencies_among(facts.wanted_specs, processes)
+    facts = replace(facts, foreign_ports=await find_foreign_ports(context, dependencies, facts.tables.services))
+    if not request.was_running:  # `up` has looked for other clusters before it started this one
+        return facts
+    return replace(facts, taken_ports=await find_taken_ports(context, dependencies, context.cluster.directory))
 
 
 async def read_file_facts(context: Context, file: ClusterFile, tables: TableSnapshot) -> ApplyFacts:

@@ -7,6 +7,7 @@ from collections.abc import Collection, Mapping, Sequence
 
 from msgspec import Struct
 
+from swarmtui.commands.ports.foreign_ports import ForeignPort
 from swarmtui.commands.ports.taken_ports import TakenPort
 from swarmtui.commands.query.views import TableSnapshot
 from swarmtui.objects.operations import Create, Update
@@ -110,3 +111,4 @@ class ApplyFacts(Struct, frozen=True, kw_only=True):
     orphan_ports: Sequence[OrphanPort] = ()
     port_notes: Sequence[str] = ()
     taken_ports: Sequence[TakenPort] = ()  # of the processes' dependencies; another cluster holds them
+    foreign_ports: Sequence[ForeignPort] = ()  # of the same dependencies; another program holds them

@@ -3,7 +3,7 @@
 Each service that the command selects gets the first action that applies:
 
     REJECT      it lacks a secret, cannot become what the file says, or the store has refused it;
-                or it would start on the database of another cluster (`held_back`)
+                or it would start on the database of another cluster or program (`held_back`)
     CREATE      the cluster does not have it
     UPDATE      its entry in the file has changed, or the value of one of its secrets or configs has
     RUN_AGAIN   it has finished or failed for good, an earlier `up` left it out, or it is stopped and is to start;
@@ -32,7 +32,7 @@ import attrs
 from msgspec.structs import replace
 
 from swarmtui.commands.apply.file_specs import find_orphans, merge_with_file, reset_to_file, without_file_labels
-from swarmtui.commands.apply.held_back import find_held_back
+from swarmtui.commands.apply.held_back import held_back_by_clusters, held_back_by_programs
 from swarmtui.commands.apply.inputs import ApplyFacts, ApplyRequest, Verb
 from swarmtui.commands.apply.port_moves import find_port_moves, published_ports
 from swarmtui.commands.apply.records import needs_write
@@ -78,6 +78,9 @@ def plan_apply(
     decisions = decide_services(request, facts)
     preparation = [] if is_prepared else _preparation(request, facts, removed_orphans)
     steps: list[Step] = [MarkerFile.PROJECT, *facts.new_values, MarkerFile.SERVICES]
+    # What is held back must not start in its old version either, when the holds are released.
+    held_back = {decision.name for decision in decisions if decision.is_held_back}
+    steps += [LeaveOut(service) for service in services if service.held and service.name in held_back]
     if not request.stack:
         steps += find_port_moves(services, facts.wanted_specs)
     steps += _transactions([decision for decision in decisions if needs_write(decision) and decision.name not in done])
@@ -97,12 +100,24 @@ def decide_services(request: ApplyRequest, facts: ApplyFacts) -> list[ServiceDec
     decisions = [
         _decide(request, facts, facts.wanted_specs[name], verdicts.get(name), name in to_start) for name in names
     ]
-    held_back = find_held_back(decisions, facts.taken_ports)
-    decisions = [
-        _rejection(decision.file, decision.stored, held_back[decision.name]) if decision.name in held_back else decision
-        for decision in decisions
-    ]
-    return _reject_dependents(decisions)
+    stopped = {service.name for service in facts.tables.services if service.run_state is RunState.STOPPED}
+    return _reject_dependents(_hold_back(decisions, facts, staying_stopped=stopped - to_start))
+
+
+def _hold_back(
+    decisions: Sequence[ServiceDecision], facts: ApplyFacts, staying_stopped: Collection[str]
+) -> list[ServiceDecision]:
+    """Reject the services that would start on another database than the project's."""
+    foreign_ports = held_back_by_programs(decisions, facts.foreign_ports, staying_stopped)
+    reasons = {name: str(foreign) for name, foreign in foreign_ports.items()}
+    reasons |= held_back_by_clusters(decisions, facts.taken_ports)
+    result = []
+    for decision in decisions:
+        if decision.name in reasons:
+            rejection = _rejection(decision.file, decision.stored, reasons[decision.name])
+            decision = replace(rejection, is_held_back=True, foreign_port=foreign_ports.get(decision.name))
+        result.append(decision)
+    return result
 
 
 def _reject_dependents(decisions: Sequence[ServiceDecision]) -> list[ServiceDecision]:
@@ -142,13 +157,23 @@ def _stopped_services_to_start(request: ApplyRequest, facts: ApplyFacts) -> list
     stopped, as after `docker compose stop`.
     """
     selected = [service for service in facts.tables.services if service.name in facts.wanted_specs]
+    stopped = [service for service in selected if service.run_state is RunState.STOPPED]
     if request.was_running:
         are_all_stopped = all(service.stopped for service in selected)
     else:  # Only a power cut preserves the user's stops. A service that was left out starts with the cluster anyway.
-        are_all_stopped = not request.is_restore and all(service.run_state is RunState.STOPPED for service in selected)
-    if request.verb is Verb.UP and (request.names_services or (request.is_compose and are_all_stopped)):
-        return [service for service in selected if service.run_state is RunState.STOPPED]
-    return []
+        are_all_stopped = not request.is_restore and len(stopped) == len(selected)
+    starts_all = request.is_compose and are_all_stopped and not _follows_hold_back(stopped, facts)
+    return stopped if request.verb is Verb.UP and (request.names_services or starts_all) else []
+
+
+def _follows_hold_back(stopped: Collection[Service], facts: ApplyFacts) -> bool:
+    """Whether the user has stopped only services whose port another program holds, and others have yet to start.
+
+    After a hold-back, `stop db` may stop the only service that runs. That asks to use the other program instead.
+    """
+    stopped_names = {service.name for service in stopped}
+    replaced_names = {foreign.service for foreign in facts.foreign_ports}
+    return stopped_names <= replaced_names and stopped_names != set(facts.wanted_specs)
 
 
 def _decide(

@@ -114,6 +114,10 @@ class Machine(Protocol):
         """Whether a program listens on this port."""
         ...
 
+    def is_port_taken(self, port: int) -> bool:
+        """Whether a host could not listen on this port, because a program does so at the same address."""
+        ...
+
     def describe_port_holder(self, port: int) -> str:
         """Describe the process that listens on this port, or return "" if it is unknown."""
         ...

@@ -6,6 +6,7 @@ talk to a running cluster and must start quickly.
 
 from __future__ import annotations
 
+import errno
 import shlex
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager, contextmanager
@@ -31,6 +32,7 @@ from swarmtui.datadir.removal import remove_cluster_directory
 from swarmtui.datadir.user_state import state_directory
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.specs import ServiceSpec
+from swarmtui.util import loopback
 from swarmtui.util.threads import run_in_thread
 
 if TYPE_CHECKING:
@@ -213,6 +215,11 @@ class ThisMachine:
         from swarmtui.platforms.ports import has_listener
 
         return has_listener(port)
+
+    def is_port_taken(self, port: int) -> bool:
+        from swarmtui.platforms.ports import bind_error
+
+        return bind_error(loopback.IPV4, port) == errno.EADDRINUSE
 
     def cluster_at_port(self, port: int) -> Path | None:
         from swarmtui.commands.machine.port_holders import cluster_at_port

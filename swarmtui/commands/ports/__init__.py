@@ -13,7 +13,8 @@ For every project:
 
 ranges           chooses a free port where the file gives a range
 facts            the reason for `up` to refuse, and its warnings
-taken_ports      finds the project's ports that are taken
+taken_ports      finds the project's ports that another cluster holds
+foreign_ports    finds those that another program holds
 other_checkouts  finds the settings that lead to another checkout of the repository
 report           prints the addresses, and the advice on a port that is taken
 """

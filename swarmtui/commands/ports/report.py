@@ -32,13 +32,19 @@ def describe_addresses(services: Mapping[str, ServiceSpec], table: PortTable) ->
 
 
 async def explain_taken_ports(
-    context: Context, project: LoadedProject, failed_names: Collection[str], *, with_advice: bool
+    context: Context,
+    project: LoadedProject,
+    failed_names: Collection[str],
+    held_back: Collection[str],
+    *,
+    with_advice: bool,
 ) -> None:
     """Name the processes that may have used the holder of a failed service's port, and recommend --free-ports."""
     failed = [spec for name, spec in project.services.items() if name in failed_names]
     if not failed or project.selection is None:
         return
-    for text in _describe_misled_processes(project.services, failed, await context.cluster.host.report()):
+    started = [spec for name, spec in project.services.items() if name not in held_back]
+    for text in _describe_misled_processes(started, failed, await context.cluster.host.report()):
         context.out.show(Note(text))
     if with_advice and (advice := await taken_port_advice(context, project, failed)):
         context.out.show(Note(advice))
@@ -56,10 +62,10 @@ async def taken_port_advice(context: Context, project: LoadedProject, services: 
 
 
 def _describe_misled_processes(
-    services: Mapping[str, ServiceSpec], failed: Collection[ServiceSpec], report: HostReport
+    started: Collection[ServiceSpec], failed: Collection[ServiceSpec], report: HostReport
 ) -> Iterator[str]:
-    """A server of the system on the declared port cannot be refused, because the user may want to use it."""
-    processes = [spec for spec in services.values() if not spec.task_template.is_container]
+    """These were not held back, because they were running already or their dependency is optional."""
+    processes = [spec for spec in started if not spec.task_template.is_container]
     failed_names = {spec.name for spec in failed}
     for port in report.published:
         dependents = dependents_of(port.service, processes)

@@ -17,6 +17,7 @@ import trio
 
 from swarmtui.commands.apply.facts import read_file_facts, read_snapshot
 from swarmtui.commands.apply.file_specs import is_written_from_file
+from swarmtui.commands.apply.held_back import describe_hold_back, hold_back_advice, names_that_need_port
 from swarmtui.commands.apply.inputs import ApplyRequest, Verb
 from swarmtui.commands.apply.plan import decide_services
 from swarmtui.commands.apply.steps import Action, ServiceDecision
@@ -29,6 +30,7 @@ from swarmtui.commands.loading.loaded_project import LoadedProject
 from swarmtui.commands.machine.last_run import read_run, save_run
 from swarmtui.commands.machine.shutdown import shut_down
 from swarmtui.commands.options.up import UpOptions
+from swarmtui.commands.ports.foreign_ports import find_foreign_ports
 from swarmtui.commands.ports.report import taken_port_advice
 from swarmtui.commands.query.views import TableSnapshot, fetch
 from swarmtui.commands.up.bring_up import bring_up
@@ -73,6 +75,7 @@ async def running_dependencies(
                     await dependencies.start()
                     _try_lock(marker, fcntl.LOCK_SH, locks)  # `start` may have just created the marker
                     await dependencies.wait()
+                await dependencies.refuse_foreign_ports()
                 yield
     finally:
         # The exclusive lock succeeds only if the cluster was started for `run`, and no other `run` still needs it.
@@ -175,6 +178,7 @@ class _Dependencies:
         try:
             await bring_up(self._context, up_options)
         except SomeFailed:
+            await self.refuse_foreign_ports()
             if all(dependency.required for dependency in self._direct_dependencies):
                 raise await self._failure(f"the dependencies of {self._name} failed to start") from None
 
@@ -193,6 +197,23 @@ class _Dependencies:
                 if note != last_note:
                     last_note = note
                     context.out.show(Note(last_note))
+
+    async def refuse_foreign_ports(self) -> None:
+        """Raise CommandFailed if the command would use another program that holds a dependency's port."""
+        specs = self._services.values()
+        names = self._all_dependency_names(self._direct_dependencies)
+        publishing = (name for name in names if self._services[name].endpoint_spec.ports)
+        needed_names = {name for name in publishing if self._name in names_that_need_port(name, specs)}
+        if not needed_names or not self._context.machine.is_running(self._directory):
+            return
+        async with self._context.machine.connect(self._directory) as cluster:
+            context = attrs.evolve(self._context, connected_cluster=cluster)
+            stored = (await fetch(context, "service")).services
+            needed = [service.spec for service in stored if service.name in needed_names and not service.wants_none]
+            foreign_ports = await find_foreign_ports(context, needed, stored)
+        if foreign_ports:
+            problem = describe_hold_back(foreign_ports[0], [self._name])
+            raise CommandFailed(f"{problem}; {hold_back_advice('run', [self._name])}")
 
     async def _failure(self, problem: str) -> CommandFailed:
         """If another cluster holds a dependency's port, --no-deps would run the command on that cluster's data."""

@@ -56,7 +56,7 @@ async def apply_and_wait(
     progress = UpProgress(context.out, deployment.manifest.name)
     is_applied = False
     refused_count = 0
-    rejected_names: Collection[str] = ()
+    rejections = Rejections(services=(), count=0)
     with deployment.image_locks, trio.move_on_after(limit_s) as timeout:
 
         def extend_deadline(progress_at: float) -> None:
@@ -85,19 +85,19 @@ async def apply_and_wait(
             refused_count = _compare_settings(context, deployment, file, tables)
             rejections = await _apply_file(context, deployment, plan, file, tables)
             refused_count += rejections.count
-            rejected_names = rejections.services
-            progress.mark_rejected(rejected_names)
+            progress.mark_rejected(rejections.services)
             await _release_images(context, deployment, file)
-            _show_addresses(context, project, rejected_names)
+            _show_addresses(context, project, rejections.services)
             has_written = not deployment.was_running or (await fetch(context, "cluster")).index != tables.index
         is_applied = True
         on_applied()
         with trio.move_on_after(health_timeout_s):
             outcome = await health.wait(has_written=has_written)
             progress.finish()
-            failed_names = {*rejected_names, *(trouble.service for trouble in outcome.troubles)}
-            await explain_taken_ports(context, project, failed_names, with_advice=not deployment.options.for_run)
-            show_result(context.out, outcome, refused_count)
+            failed_names = {*rejections.services, *(trouble.service for trouble in outcome.troubles)}
+            with_advice = not deployment.options.for_run
+            await explain_taken_ports(context, project, failed_names, rejections.held_back, with_advice=with_advice)
+            show_result(context.out, outcome, refused_count, rejections.held_back)
             return refused_count + len(outcome.failures)
     progress.finish()
     fail_if_cluster_stopped(context)

@@ -2,17 +2,21 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
+
+from msgspec.structs import replace
+
 from swarmtui.commands.framework.docker_text import counted
 from swarmtui.commands.framework.output import Line, Note, Output, cluster_line
 from swarmtui.commands.query.problems import result_fields
 from swarmtui.commands.waiting.cluster import HealthOutcome
 from swarmtui.commands.waiting.ending import describe_ports, describe_success
-from swarmtui.health.problems import Problem, ProblemKind
+from swarmtui.health.problems import Problem, ProblemKind, worst_problems_first
 from swarmtui.health.status import is_node_ready
 from swarmtui.objects.states import TaskState
 
 
-def show_result(out: Output, outcome: HealthOutcome, rejected_count: int) -> None:
+def show_result(out: Output, outcome: HealthOutcome, rejected_count: int, held_back: Collection[str] = ()) -> None:
     """Show each problem as a failure if it fails `up`, and else as a note. `rejected_count` changes were rejected."""
     for text in describe_ports(outcome.optional_ports, outcome.notes):
         out.show(Note(text))
@@ -21,7 +25,14 @@ def show_result(out: Output, outcome: HealthOutcome, rejected_count: int) -> Non
             out.show(Note(str(problem)))
     for failure in outcome.failures:
         out.show(failure)
-    out.show(_last_line(outcome, rejected_count))
+    # The cluster does not know that it lacks these services. Their errors have been shown.
+    problems = worst_problems_first([*outcome.problems, *map(_held_back_problem, held_back)])
+    out.show(_last_line(replace(outcome, problems=problems), rejected_count))
+
+
+def _held_back_problem(name: str) -> Problem:
+    cause = f"{name} is held back, because a port is taken"
+    return Problem(ProblemKind.MISSING_TASKS, name, "NOT STARTED", cause, "once it is free, run: swarmtui up")
 
 
 def _is_told_by_failure(problem: Problem, outcome: HealthOutcome) -> bool:

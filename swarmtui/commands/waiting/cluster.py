@@ -29,7 +29,7 @@ from swarmtui.commands.waiting.cluster_poll import ClusterPoll, complete_poll, p
 from swarmtui.commands.waiting.dependencies import is_any_service_running, unfinished_one_shots
 from swarmtui.commands.waiting.env_notes import outdated_env_notes
 from swarmtui.commands.waiting.jobs import next_run_text
-from swarmtui.commands.waiting.polling import NewExits, Poller, ReadyTimer
+from swarmtui.commands.waiting.polling import PORT_TAKEN_TIMEOUT_S, NewExits, Poller, ReadyTimer
 from swarmtui.commands.waiting.ports import PortWait, starting_webs, wait_until_started
 from swarmtui.commands.waiting.startup import OFF, explain_lost_node, fail_if_cluster_stopped, is_retryable
 from swarmtui.commands.waiting.stop_start import start_lost_services
@@ -56,7 +56,6 @@ from swarmtui.objects.states import TaskState
 from swarmtui.util.errors import ExpectedError
 from swarmtui.wire.host_calls import HostReport, NodePower, SilentPort
 
-PORT_TAKEN_TIMEOUT_S = 1.5  # the port's holder may be exiting, and the host retries every second
 PROGRAM_FINDS_PORT_TAKEN = "already in use"  # the system's text for EADDRINUSE, found in a program's last output
 _RECOVERABLE_KINDS = (TroubleKind.CRASHING, TroubleKind.NOT_STARTING)
 

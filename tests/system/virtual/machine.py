@@ -168,3 +168,6 @@ class VirtualMachine(ThisMachine):
 
     async def is_port_open(self, port: int) -> bool:
         return self._world.network.is_listening(f"127.0.0.1:{port}")
+
+    def is_port_taken(self, port: int) -> bool:
+        return self._world.network.is_listening(f"127.0.0.1:{port}")

@@ -148,7 +148,9 @@ def test_without_the_flag_the_other_checkout_is_named_and_not_migrated(checkout:
         assert warning in result.stderr
         assert "sesame" not in result.stderr
         assert "DATABASE_URL" not in result.stdout
-    said = nested.run("up", "-d", expect=1).stderr
+    held_back = nested.run("up", "-d", "--format", "json", expect=1)
+    assert held_back.json[-1]["Healthy"] is False
+    said = held_back.stderr
     assert "migrate: not applied, because it would connect to another cluster" in said
     assert "swarmtui down && swarmtui up --free-ports" in said
     assert (list(nested.running("docs")), nested.running("db")) == (["docs.1"], {})

@@ -1,0 +1,73 @@
+"""Finds the forwarded ports that a program outside all clusters holds, such as the system's PostgreSQL."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable
+from contextlib import suppress
+
+import trio
+from msgspec import Struct
+
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.waiting.polling import POLL_S, PORT_TAKEN_TIMEOUT_S
+from swarmtui.objects.fixed_ports import is_forwarded
+from swarmtui.objects.records import Service
+from swarmtui.objects.run_state import RunState
+from swarmtui.objects.specs import ServiceSpec
+from swarmtui.objects.states import PublishMode
+from swarmtui.util.errors import ExpectedError
+
+
+class ForeignPort(Struct, frozen=True):
+    """A published port of `service`, and a description of the program that holds it."""
+
+    service: str
+    port: int
+    holder: str
+
+    def __str__(self) -> str:
+        return f"port {self.port} of {self.service} is taken by {self.holder}"
+
+
+async def find_foreign_ports(
+    context: Context, specs: Iterable[ServiceSpec], stored: Collection[Service]
+) -> list[ForeignPort]:
+    """Return those ports of the `specs` that such a program holds. `stored` are the cluster's services."""
+    own_ports = _published_by_engine(stored)
+    stopped_names = {service.name for service in stored if service.run_state is RunState.STOPPED}
+    foreign_ports = []
+    for spec in specs:
+        # A holder may be exiting, unless the user runs it in place of a stopped service.
+        timeout_s = 0.0 if spec.name in stopped_names else PORT_TAKEN_TIMEOUT_S
+        for config in filter(is_forwarded, spec.endpoint_spec.ports):
+            port = config.published_port
+            if port not in own_ports and await _stays_foreign(context, port, timeout_s):
+                holder = context.machine.describe_port_holder(port) or "another program"
+                foreign_ports.append(ForeignPort(spec.name, port, holder))
+    return foreign_ports
+
+
+def _published_by_engine(services: Iterable[Service]) -> set[int]:
+    """Return the ports on which the container engine listens for these services. Its process is in no cluster."""
+    configs = (config for service in services if not service.stopped for config in service.spec.endpoint_spec.ports)
+    return {config.published_port for config in configs if config.publish_mode is PublishMode.HOST}
+
+
+async def _stays_foreign(context: Context, port: int, timeout_s: float) -> bool:
+    deadline = trio.current_time() + timeout_s
+    while await _is_foreign(context, port):
+        if trio.current_time() >= deadline:
+            return True
+        await trio.sleep(POLL_S)
+    return False
+
+
+async def _is_foreign(context: Context, port: int) -> bool:
+    if not context.machine.is_port_taken(port):
+        return False
+    # The usual holder is this cluster's host. Asking it is much quicker than searching all processes.
+    with suppress(ExpectedError):
+        report = await context.cluster.host.report()
+        if any(published.port == port and published.listening for published in report.published):
+            return False
+    return context.machine.cluster_at_port(port) is None
