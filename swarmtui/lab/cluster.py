@@ -23,7 +23,7 @@ from swarmtui.raft.effects import (
 from swarmtui.raft.entries import Entry
 from swarmtui.raft.errors import InvariantViolation
 from swarmtui.raft.inputs import Applied, Input, Received
-from swarmtui.raft.messages import AnyMessage, VoteReply
+from swarmtui.raft.messages import AnyMessage
 
 
 class LabCluster:
@@ -82,8 +82,6 @@ class LabCluster:
         effects = self.run_node_until_idle(node, Received(message))
         if not node.core:  # a check has failed, and the last event says which
             return f"{node.id} {self.events[-1].text}."
-        if isinstance(message, VoteReply):
-            _count_late_vote(node, message)
         return receipt.explain(effects, node.disk.last_index)
 
     def crash(self, node: LabNode, text: str, kind: LabEventKind = LabEventKind.FAULT) -> None:
@@ -166,10 +164,3 @@ class LabCluster:
         else:
             text = f"answers x={request.value}"
         self.record_event(LabEventKind.ANSWER, request.node, text)
-
-
-def _count_late_vote(node: LabNode, reply: VoteReply) -> None:
-    """Add a vote that arrives after the majority, so that the leader's card agrees with those of its voters."""
-    is_for_this_term = reply.granted and not reply.pre and reply.term == node.running_core.term
-    if node.is_leader and is_for_this_term and reply.source not in node.elected_by:
-        node.elected_by += (reply.source,)

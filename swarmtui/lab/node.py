@@ -31,7 +31,7 @@ class LabNode:
         genesis = Entry(1, 1, EntryKind.CONFIGURATION, encode_configuration(members))
         self.disk = SimulatedDisk(members, genesis, random.Random(0))
         self.is_stalled = False  # the disk completes no writes
-        self.elected_by: tuple[str, ...] = ()  # the nodes that voted for this one in the last election that it won
+        self.elected_by: tuple[str, ...] = ()  # the votes with which this node won its last election
         self.core: RaftCore | None = None
         self._core_class = core_class
         self._random = random.Random(id)

@@ -52,8 +52,6 @@ def build_card(
         is_recent_vote = source.condition is NodeCondition.CANDIDATE or _is_leader_new(snapshot)
         if is_recent_vote:
             link_label = f"voted for {one_line(source.name)}"
-    elif source is not None and node.name in source.late_votes and _is_leader_new(snapshot):
-        link_label = "late vote"
     return Card(
         name=one_line(node.name),
         standing=standing,

@@ -9,7 +9,7 @@ from swarmtui.console.drawing.node_card import Card, CardStyle
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
 from swarmtui.lab.cluster import LabCluster
 from swarmtui.lab.node import LabNode
-from swarmtui.lab.screen.state import Changes, NodeChange, partition_sides
+from swarmtui.lab.screen.state import Changes, NodeChange, ShownNode, partition_sides
 from swarmtui.lab.screen.view import Block, LabView
 from swarmtui.raft.candidate import Candidate
 
@@ -49,6 +49,8 @@ def _node_card(view: LabView, node: LabNode, change: NodeChange) -> Card:
         note = ("old term", "warn")
     elif votes:
         note = None
+    elif _has_voted_late(node.id, now, cluster):
+        note = ("voted late", "quiet")
     elif now.vote:
         note = (f"voted {now.vote}", PLAIN)
     else:
@@ -72,6 +74,14 @@ def _granting_voters(node: LabNode) -> tuple[str, ...]:
     if node.core and isinstance(node.core.role, Candidate):
         return tuple(id for id, is_granted in node.core.role.votes.items() if is_granted)
     return node.elected_by if node.is_leader else ()
+
+
+def _has_voted_late(id: str, shown: ShownNode, cluster: LabCluster) -> bool:
+    """Whether this node's candidate has won without its vote."""
+    candidate = cluster.nodes.get(shown.vote)
+    if candidate is None or not candidate.is_leader:
+        return False
+    return candidate.running_core.term == shown.term and id not in candidate.elected_by
 
 
 def _followed_node(node: LabNode, cluster: LabCluster) -> LabNode | None:

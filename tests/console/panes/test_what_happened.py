@@ -165,9 +165,7 @@ async def test_a_replay_shows_the_timer_run_out_and_agrees_with_the_cards(world:
     assert (winner.votes, winner.late_votes) == (counted, late)
     assert won.quorum.health is QuorumHealth.MAY_FAIL
     labels = {node.name: label for node in won.nodes if (label := build_card(node, won).link_label)}
-    assert labels == dict.fromkeys(counted - {winner.name}, f"voted for {winner.name}") | dict.fromkeys(
-        late, "late vote"
-    )
+    assert labels == dict.fromkeys(counted - {winner.name}, f"voted for {winner.name}")
     before_win = timeline.state_at(win.moment - 1e-5)[0].snapshot(win.moment)
     assert build_card(before_win.node(winner.name), before_win).note == ("votes sent", "")
 
