@@ -41,12 +41,12 @@ VARIABLE_DEFAULTS: Mapping[str, str] = {
     "alert-ink": "#0d1014",
     "cursor": "#1c3050",
     "term-ink": "#0d1014",
-    "term-0": "#f0bfff",
-    "term-1": "#4aa8ff",
-    "term-2": "#3fd0d4",
-    "term-3": "#dd6bf5",
-    "term-4": "#808cff",
-    "term-5": "#00d4ff",
+    "term-0": "#fdc7ff",
+    "term-1": "#2db2ff",
+    "term-2": "#4cf6ff",
+    "term-3": "#ed50ea",
+    "term-4": "#6271f3",
+    "term-5": "#279391",
     **{
         f"service-{number}": colour
         for number, colour in enumerate(

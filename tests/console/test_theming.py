@@ -5,11 +5,14 @@ from __future__ import annotations
 import itertools
 import math
 import os
+from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 
 import pytest
-from textual.color import Color, rgb_to_lab
+from textual.color import Color, Lab, rgb_to_lab
 
+from swarmtui.console.drawing.ink import TERM_INKS, term_ink
 from swarmtui.console.drawing.styles import CELL_STRENGTH, INKS, nearest_of_256, resolve_style
 from swarmtui.console.terminal.sixteen_colours import in_16_colours
 from swarmtui.console.theming import (
@@ -22,6 +25,7 @@ from swarmtui.console.theming import (
     parse_theme,
     theme_files,
 )
+from tests.console.support.colour_distance import DEUTERANOPIA, PROTANOPIA, as_seen_with, ciede2000, colour_distance
 
 SHIPPED = {"dark", "light", "paper", "high-contrast", "colour-blind", "mono"}
 READ_AT_ONCE = ("role-leader", "role-follower", "role-candidate", "role-down", "role-paused", "role-unsure")
@@ -196,13 +200,37 @@ def test_every_ink_is_derived_from_the_colours_that_a_theme_must_have() -> None:
     assert all(resolve_style(ink, variables) for ink in INKS)
 
 
-@pytest.mark.parametrize("name", sorted(SHIPPED - {"mono"}))
-@pytest.mark.parametrize("shown", [lambda colour: colour, nearest_of_256], ids=["true colour", "256 colours"])
-def test_all_terms_have_clearly_different_colours(name: str, shown) -> None:
+@pytest.mark.parametrize(
+    ("one", "other", "distance"),
+    [
+        (Lab(50, 2.6772, -79.7751), Lab(50, 0, -82.7485), 2.0425),
+        (Lab(50, 2.5, 0), Lab(73, 25, -18), 27.1492),
+        (Lab(22.7233, 20.0904, -46.694), Lab(23.0331, 14.973, -42.5619), 2.0373),
+    ],
+)
+def test_the_distance_of_two_colours_is_the_published_one(one: Lab, other: Lab, distance: float) -> None:
+    assert ciede2000(one, other) == pytest.approx(distance, abs=1e-4)
+
+
+def closest_terms(name: str, shown: Callable[[Color], Color]) -> tuple[float, int, int]:
+    """Return the smallest distance between two of five terms in a row, and those terms."""
     values = next(theme for theme in load_themes().themes if theme.name == name).variables
-    colours = {number: rgb_to_lab(shown(Color.parse(values[f"term-{number}"]))) for number in range(6)}
-    for one, other in itertools.combinations(colours, 2):
-        assert math.dist(colours[one], colours[other]) >= (20 if other - one == 3 else 30), (one, other)
+    colours = {term: shown(Color.parse(values[term_ink(term)])) for term in range(1, TERM_INKS + 5)}
+    pairs = [(one, other) for one, other in itertools.combinations(colours, 2) if other - one < 5]
+    return min((colour_distance(colours[one], colours[other]), one, other) for one, other in pairs)
+
+
+@pytest.mark.parametrize("name", sorted(SHIPPED))
+@pytest.mark.parametrize("shown", [lambda colour: colour, nearest_of_256], ids=["true colour", "256 colours"])
+def test_any_five_terms_in_a_row_have_clearly_different_colours(name: str, shown) -> None:
+    distance, *terms = closest_terms(name, shown)
+    assert distance >= (6 if name == "mono" else 18), terms  # six legible greys can be little further apart
+
+
+@pytest.mark.parametrize("deficiency", [PROTANOPIA, DEUTERANOPIA], ids=["protanopia", "deuteranopia"])
+def test_the_colour_blind_theme_keeps_terms_apart_for_its_users(deficiency) -> None:
+    distance, *terms = closest_terms("colour-blind", partial(as_seen_with, deficiency))
+    assert distance >= 11, terms
 
 
 @pytest.mark.parametrize("name", sorted(SHIPPED - {"mono"}))
