@@ -15,6 +15,7 @@ from typing import NamedTuple
 
 from swarmtui.health.readiness import CHANGE, why_not_ready
 from swarmtui.health.slot_progress import SlotMark, SlotProgress
+from swarmtui.health.swarm_advice import KEEP_MIGRATION_ADVICE, migration_advice, with_swarm_advice
 from swarmtui.health.troubles import (
     Trouble,
     TroubleKind,
@@ -41,6 +42,10 @@ STEADY_MIN_S = 1.0
 STEADY_MAX_S = 5.0
 STUCK_S = 15.0  # longer than a removed service normally takes to free its ports and reservations
 START_AND_STOP_S = 60.0  # allowed for in a task's lifetime, besides the time of its health checks
+SUCCESS_ROLLED_BACK = (
+    "the migration succeeded, but Docker took its quick exit for a failure and, "
+    "because of failure_action rollback, ran the previous migration after it"
+)
 
 
 class _Decision(NamedTuple):
@@ -114,7 +119,7 @@ class DeployedService:
             self._record_run(verdict)
         mark, reason, kind = self._decide(verdict, now - self._unchanged_since, others_healthy_at)
         text = "; ".join(filter(None, (_describe_counts(verdict), reason)))
-        self.trouble = Trouble(self.name, kind, text, _advice(kind, verdict), Wording.NAMED) if kind else None
+        self.trouble = self._make_trouble(kind, text, verdict) if kind else None
         is_progressing = mark is SlotMark.MOVING and kind is None and not is_rolling_back(verdict.service)
         self.is_migrating = bool(self._own_run) and is_progressing
         if mark is SlotMark.RUNNING and self.healthy_at is None:
@@ -127,6 +132,27 @@ class DeployedService:
         self.is_migrating = False
         self.trouble = Trouble(self.name, TroubleKind.FAILED, text, "see: swarmtui events", Wording.NAMED)
         return SlotProgress(self.name, SlotMark.FAILED, text)
+
+    def _make_trouble(self, kind: TroubleKind, text: str, verdict: ServiceVerdict) -> Trouble:
+        service = verdict.service
+        if self._was_success_rolled_back(verdict):
+            advice = f"{KEEP_MIGRATION_ADVICE}, and deploy again"
+        elif self._is_migration:
+            advice = migration_advice(kind, service, verdict.convergence)
+        else:
+            trouble = Trouble(self.name, kind, text, _advice(kind, verdict), Wording.NAMED)
+            return with_swarm_advice(trouble, service, verdict.tasks, verdict.convergence)
+        return Trouble(self.name, kind, text, advice, Wording.NAMED)
+
+    def _was_success_rolled_back(self, verdict: ServiceVerdict) -> bool:
+        """Whether Docker has rolled a migration back, although every run of the new release has exited with code 0."""
+        status = verdict.service.update_status
+        if not self._is_migration or status is None or not status.state.is_rollback:
+            return False
+        earlier_ids = {*self._earlier_exit_ids, *self._earlier_live_ids}
+        new_tasks = (task for task in verdict.tasks if task.id not in earlier_ids)
+        states = {task.status.state for task in new_tasks if not matches_spec(task, verdict.service)}
+        return TaskState.COMPLETE in states and states.isdisjoint((TaskState.FAILED, TaskState.REJECTED))
 
     def _record_states(self, verdict: ServiceVerdict, now: float) -> None:
         for task in verdict.tasks:
@@ -174,6 +200,8 @@ class DeployedService:
         error = f": {self._last_error}" if self._last_error else ""
         state = service.update_status.state if service.update_status else None
         if message := _why_update_failed(verdict):
+            if self._was_success_rolled_back(verdict):
+                return _Decision(SlotMark.FAILED, SUCCESS_ROLLED_BACK, TroubleKind.ROLLED_BACK)
             kind = TroubleKind.ROLLED_BACK if state is UpdateState.ROLLBACK_COMPLETED else TroubleKind.PAUSED
             return _Decision(SlotMark.FAILED, message + error, kind)
         if any(slot.failure and slot.final in self._own_run for slot in verdict.slots):

@@ -16,6 +16,7 @@ from swarmtui.health.convergence import Convergence, compute_convergence
 from swarmtui.health.notes import HealthNote, find_task_notes
 from swarmtui.health.ports import port_troubles
 from swarmtui.health.stalled_update import stalled_update_trouble, unreported_update_note
+from swarmtui.health.swarm_advice import with_swarm_advice
 from swarmtui.health.troubles import (
     Trouble,
     TroubleKind,
@@ -133,6 +134,8 @@ def find_troubles(
             or exited_server_trouble(verdict.service, convergence)
             or no_node_trouble(convergence)
         )
+        if trouble is not None and is_swarm:
+            trouble = with_swarm_advice(trouble, verdict.service, verdict.tasks, convergence)
         if trouble is not None:
             troubles.append(trouble)
         if is_swarm and (stall := stalled_update_trouble(verdict.service, verdict.tasks, verdict.nodes, now)):

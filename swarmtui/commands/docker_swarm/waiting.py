@@ -14,7 +14,8 @@ from swarmtui.commands.framework.output import Note
 from swarmtui.commands.waiting.services import UpdateOutcome, wait_for_service
 from swarmtui.docker_swarm.errors import ChangeUnconfirmed, NoSwarmLeader, SwarmError, SwarmRefused, SwarmUnreachable
 from swarmtui.health.convergence import Convergence
-from swarmtui.health.troubles import paused_update_advice
+from swarmtui.health.swarm_advice import with_swarm_advice
+from swarmtui.health.troubles import Trouble, paused_update_advice
 from swarmtui.objects.records import Service, Task
 from swarmtui.placement.node_usage import has_failed
 
@@ -119,3 +120,6 @@ class DockerUpdateOutcome(UpdateOutcome):
         if first_failed := min(failed, key=lambda task: task.created_at, default=None):
             self._cause = self._cause or first_failed.status.error  # save it now: Docker may delete the failed task
         self.rollback_message = ": ".join(filter(None, ("the update failed and was rolled back", self._cause)))
+
+    def advise(self, trouble: Trouble, service: Service, tasks: Sequence[Task], convergence: Convergence) -> Trouble:
+        return with_swarm_advice(trouble, service, tasks, convergence)

@@ -24,7 +24,7 @@ from swarmtui.commands.waiting.jobs import wait_for_job
 from swarmtui.commands.waiting.polling import STALL_TIMEOUT_S, STUCK_S, NewExits, Poller, ReadyTimer
 from swarmtui.health.convergence import Convergence
 from swarmtui.health.readiness import CHANGE, describe_replaced_script, is_fatal, why_not_ready
-from swarmtui.health.troubles import explain_delay, paused_update_trouble, stuck_advice
+from swarmtui.health.troubles import Trouble, explain_delay, paused_update_trouble, stuck_advice
 from swarmtui.health.verdict import ServiceVerdict, judge_service
 from swarmtui.objects.dependencies import make_lookup, names_to_complete, why_not_running
 from swarmtui.objects.health import (
@@ -153,13 +153,18 @@ class UpdateOutcome:
         self._written_version = min(self._written_version, service.version)
         update = None if service.wants_none else current_update(service)  # no tasks, so no update can fail
         if update is not None and update.state.is_paused:
-            raise CommandFailed(str(paused_update_trouble(service, update.message, convergence)))
+            trouble = paused_update_trouble(service, update.message, convergence)
+            raise CommandFailed(str(self.advise(trouble, service, tasks, convergence)))
         self.is_in_progress = update is not None
         status = service.update_status
         if status is None or not is_automatic_rollback(status):
             return
         if self.is_in_progress or status.since >= self._written_version:
             self.rollback_message = status.message
+
+    def advise(self, trouble: Trouble, service: Service, tasks: Sequence[Task], convergence: Convergence) -> Trouble:
+        """Return the trouble with the next step that suits this kind of cluster."""
+        return trouble
 
 
 class _ServiceWait:
@@ -187,6 +192,7 @@ class _ServiceWait:
         new_ids = self._new_exits.observe({task_exit.task_id: task_exit.at for task_exit in list_exits(verdict.slots)})
         trouble = verdict.trouble(now)
         if trouble is not None and is_fatal(trouble, verdict, CHANGE, has_new_exit=bool(new_ids)):
+            trouble = self._outcome.advise(trouble, verdict.service, verdict.tasks, verdict.convergence)
             raise CommandFailed(trouble.text, advice=trouble.see)
 
     def is_done(self, service: Service, convergence: Convergence, is_ready: bool) -> bool:

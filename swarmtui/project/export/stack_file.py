@@ -10,7 +10,7 @@ import re
 import shlex
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from functools import cache
-from typing import Any
+from typing import Any, NamedTuple
 
 import attrs
 
@@ -43,6 +43,14 @@ _NUMBER_ADVICE = "Docker rewrites an unquoted number or date; put it in quotes t
 _PLAIN = re.compile(r"(?!(?:y|n|yes|no|on|off|true|false|null)$)[a-z/][\w./:-]*", re.IGNORECASE)
 
 
+class CompletionDependency(NamedTuple):
+    """`service` depends on `awaited` with the condition `service_completed_successfully`."""
+
+    service: str
+    awaited: str
+    is_required: bool
+
+
 @attrs.frozen
 class SwarmFile:
     """A stack file, with the findings of its translation."""
@@ -52,11 +60,16 @@ class SwarmFile:
     project: str  # the project's name
     omitted_services: frozenset[str]  # those that are not in `tables`, such as processes and inactive services
     built_services: frozenset[str]  # those that have a `build`
-    awaited_services: frozenset[str]  # those that another needs to complete, without optional dependencies
+    completion_dependencies: tuple[CompletionDependency, ...]  # of the active services
     sources: tuple[ValueSource, ...]  # the secrets and configs that a deploy must store
     conversions: tuple[Conversion, ...]  # where a deploy differs from `docker stack deploy`
     legacy_values: tuple[LegacyValue, ...]  # what swarmtui 0.6 read differently; running services may keep it
     ignored_restrictions: tuple[tuple[str, str], ...]  # (service, key) pairs that Docker ignores (`wider_access`)
+
+    @property
+    def awaited_services(self) -> frozenset[str]:
+        """The services that another needs to complete, without optional dependencies."""
+        return frozenset(dependency.awaited for dependency in self.completion_dependencies if dependency.is_required)
 
 
 def build_swarm_file(
@@ -89,7 +102,8 @@ def build_swarm_file(
     result = None
     with problems.collecting():
         root = reader.read(files)
-        awaited = _awaited_services(root, profiles)
+        dependencies = tuple(_completion_dependencies(root, profiles))
+        awaited = {dependency.awaited for dependency in dependencies}
         variables = (secret.get("environment") for secret in _section(root, "secrets").values())
         secret_variables = {str(variable.value) for variable in variables if variable}
         translation = Translation(reader, problems, inputs, directory, shell, awaited, secret_variables, to_deploy)
@@ -108,7 +122,7 @@ def build_swarm_file(
             project,
             omitted_services=frozenset(services.keys() - tables["services"].keys()),
             built_services=frozenset(key for key, service in services.items() if service.get("build")),
-            awaited_services=frozenset(key for key, is_required in awaited.items() if is_required),
+            completion_dependencies=dependencies,
             sources=tuple(translation.sources),
             conversions=tuple(dict.fromkeys(translation.conversions)),
             legacy_values=tuple(translation.legacy_values),
@@ -123,10 +137,8 @@ def _section(root: Located, key: str) -> dict[str, Located]:
     return (root.get(key) or root.with_value({})).table()
 
 
-def _awaited_services(root: Located, profiles: Collection[str]) -> dict[str, bool]:
-    """Return the services that an active service waits for to complete, and whether any such service requires them."""
-    awaited: dict[str, bool] = {}
-    for service in _section(root, "services").values():
+def _completion_dependencies(root: Located, profiles: Collection[str]) -> Iterator[CompletionDependency]:
+    for key, service in _section(root, "services").items():
         if not is_in_active_profile(service, profiles):
             continue
         for name, options in _section(service, "depends_on").items():
@@ -134,8 +146,7 @@ def _awaited_services(root: Located, profiles: Collection[str]) -> dict[str, boo
             if condition and "completed_successfully" in str(condition.value):
                 required = options.get("required")
                 is_required = required is None or not is_false(required.value)
-                awaited[name] = is_required or awaited.get(name, False)
-    return awaited
+                yield CompletionDependency(key, name, is_required)
 
 
 def _translate_tables(

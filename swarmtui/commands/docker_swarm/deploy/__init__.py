@@ -3,6 +3,7 @@
 plan, images   what a deploy checks first
 checks         the settings that Docker would silently ignore
 secrets        the secrets and configs that a deploy creates
+migrations     the warning about a migration that Docker would roll back, and who has the release if one fails
 ports          the label that makes Docker apply new ports
 preview, diff  the specs that a deploy would post, and how they differ from the swarm's
 report         that diff as text and JSON

@@ -31,6 +31,7 @@ from swarmtui.commands.docker_swarm.deploy.diff import (
     without_replacements,
 )
 from swarmtui.commands.docker_swarm.deploy.images import Registries, check_images
+from swarmtui.commands.docker_swarm.deploy.migrations import find_released_services, migration_warnings
 from swarmtui.commands.docker_swarm.deploy.plan import (
     DeployPlan,
     check_former_volumes,
@@ -121,7 +122,8 @@ async def deploy(context: Context, arguments: Arguments) -> None:
         )
         names = [prepared.plan.full_name(key) for key in prepared.plan.tables["services"]]
         migrations = set(map(prepared.plan.full_name, project.file.awaited_services))
-        await watch.wait(names, arguments.get(DEPLOY_TIMEOUT) or DEFAULT_TIMEOUT_S, migrations)
+        released = find_released_services(prepared.plan, project.file, prepared.report.services)
+        await watch.wait(names, arguments.get(DEPLOY_TIMEOUT) or DEFAULT_TIMEOUT_S, migrations, released)
 
 
 @contextmanager
@@ -181,6 +183,7 @@ async def _prepare_deploy(
                 label_port_changes(plan, to_replace)
                 preview, deployed, diffs = await compare()
             plan.warnings += _docker_warnings(preview)
+            plan.warnings += migration_warnings(plan, project.file, preview.specs)
             check_specs(plan, preview, version_numbers(swarm.api_version))
             plan.warnings += await resumed_update_warnings(swarm, deployed.services.values())
             stalled = await find_stalled_updates(swarm, diffs, deployed)

@@ -14,6 +14,7 @@ from swarmtui.commands.docker_swarm.deploy.exits import (
     describe_last_output,
     with_suspected_check,
 )
+from swarmtui.commands.docker_swarm.deploy.migrations import with_new_release
 from swarmtui.commands.docker_swarm.deploy.result import outage_problem, result_line, unfinished_problem
 from swarmtui.commands.docker_swarm.deploy.stack_poll import poll_stack
 from swarmtui.commands.docker_swarm.status import judge_swarm, list_notes
@@ -70,11 +71,14 @@ class StackWatch:
         self._earlier_live_ids = {task["ID"] for task in tasks} - self._earlier_exit_ids
         self._exits = TaskExits(self._earlier_exit_ids)
 
-    async def wait(self, names: Collection[str], limit_s: float, migrations: Collection[str] = ()) -> None:
+    async def wait(
+        self, names: Collection[str], limit_s: float, migrations: Collection[str] = (), released: Collection[str] = ()
+    ) -> None:
         """Wait until the services are healthy, or raise CommandFailed. Raises TryLater if the swarm is unreachable.
 
         In each case, the last line that it shows has the result. `migrations` names the services that must complete.
-        It is no failure if only their runs are under way at the limit.
+        It is no failure if only their runs are under way at the limit. If one fails, the result says which of the
+        `released` services have been updated.
         """
         services = {
             name: DeployedService(name, self._earlier_exit_ids, self._earlier_live_ids, is_migration=name in migrations)
@@ -92,10 +96,14 @@ class StackWatch:
             with trio.move_on_at(timeout.deadline):
                 await self._wait_for_recoveries(services.values())
         has_failed = not all(services[state.name].is_migrating for state in unhealthy)
-        troubles = [services[state.name].trouble or self._stalls.get(state.name) for state in unhealthy]
+        found = (services[state.name].trouble or self._stalls.get(state.name) for state in unhealthy)
+        troubles = [
+            with_new_release(trouble, released, self._verdicts) if trouble.service in migrations else trouble
+            for trouble in filter(None, found)
+        ]
         timed_out = [state for state in unhealthy if services[state.name].trouble is None]
         unfinished = [unfinished_problem(state, limit_s, self._swarm.name) for state in timed_out]
-        await self._report_result(unhealthy if has_failed else (), filter(None, troubles), unfinished)
+        await self._report_result(unhealthy if has_failed else (), troubles, unfinished)
         if not has_failed:
             return
         see = f"see: swarmtui stack ps --no-trunc {self._stack}"
@@ -122,6 +130,7 @@ class StackWatch:
         for problem in problems:
             if problem.subject not in failed_names:
                 self._out.show(Note(str(problem)))
+        next_steps = {trouble.service: trouble.see for trouble in troubles}
         for state in failed:
             self._out.show(Failure(f"{state.name}: {state.text}"))
             if suspicion := suspicions.get(state.name):
@@ -129,6 +138,8 @@ class StackWatch:
             if task := self._exits.last_exit(state.name):
                 for line in await describe_last_output(self._swarm, task, self._credentials):
                     self._out.show(Note(line))
+            if next_step := next_steps.get(state.name):
+                self._out.show(Note(f"{state.name}: {next_step}"))
         self._out.show(result_line(self._stack, problems, notes, has_failed=bool(failed)))
 
     def _report_new_stalls(self, snapshot: Snapshot) -> None:

@@ -1,0 +1,58 @@
+"""What a deploy says about a file's migrations, before it starts and after one has failed. No I/O."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from typing import Any
+
+from msgspec.structs import replace
+
+from swarmtui.commands.docker_swarm.deploy.diff import ServiceDiff
+from swarmtui.commands.docker_swarm.deploy.plan import DeployPlan
+from swarmtui.docker_swarm.replacement import Replacement
+from swarmtui.health.swarm_advice import KEEP_MIGRATION_ADVICE
+from swarmtui.health.troubles import Trouble
+from swarmtui.health.verdict import ServiceVerdict
+from swarmtui.project.export.stack_file import SwarmFile
+
+
+def migration_warnings(plan: DeployPlan, file: SwarmFile, specs: Mapping[str, Any]) -> Iterator[str]:
+    """Warn of each awaited service that Docker may roll back after a success. `specs` would be posted, by name."""
+    awaited_names = {plan.full_name(dependency.awaited) for dependency in file.completion_dependencies}
+    for name in sorted(awaited_names & specs.keys()):
+        config = specs[name].get("UpdateConfig") or {}
+        tolerates_all_failures = config.get("MaxFailureRatio", 0) >= 1
+        if config.get("FailureAction") == "rollback" and not tolerates_all_failures:
+            yield (
+                f"{name}: with failure_action rollback, Docker takes a quick success for a failed update, "
+                f"and runs the previous release's migration after the new one; {KEEP_MIGRATION_ADVICE}"
+            )
+
+
+def find_released_services(plan: DeployPlan, file: SwarmFile, diffs: Iterable[ServiceDiff]) -> set[str]:
+    """Return the services that belong to the new release: those that get new tasks, or wait for a migration.
+
+    The latter count even if they are unchanged, because an earlier attempt to deploy may have updated them.
+    """
+    changed = {diff.name for diff in diffs if diff.replacement is not Replacement.NONE}
+    return changed | {plan.full_name(dependency.service) for dependency in file.completion_dependencies}
+
+
+def with_new_release(trouble: Trouble, released: Collection[str], verdicts: Sequence[ServiceVerdict]) -> Trouble:
+    """Add to a failed migration's trouble which of the `released` services Docker has updated regardless."""
+    names = [
+        verdict.service.name
+        for verdict in verdicts
+        if verdict.service.name in released and verdict.service.name != trouble.service and _has_new_tasks(verdict)
+    ]
+    if not names:
+        return trouble
+    verb = "has" if len(names) == 1 else "have"
+    return replace(trouble, see=f"{', '.join(names)} already {verb} the new release; {trouble.see}")
+
+
+def _has_new_tasks(verdict: ServiceVerdict) -> bool:
+    """Whether tasks of the deployed spec exist. They may well be crashing, for lack of the new schema."""
+    status = verdict.service.update_status
+    is_rolled_back = status is not None and status.state.is_rollback
+    return not is_rolled_back and any(slot.attempts for slot in verdict.slots)

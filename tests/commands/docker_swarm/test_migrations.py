@@ -1,0 +1,103 @@
+"""No rollback is advised for a migration, and a deploy says when Docker makes one.
+
+`tests/docker_swarm/advice/` follows this advice on a real swarm.
+"""
+
+import pytest
+
+from swarmtui.health.swarm_deploy import STUCK_S, SUCCESS_ROLLED_BACK, DeployedService
+from swarmtui.health.verdict import find_troubles
+from tests.commands.docker_swarm.stack_files import DRY_RUN, WEB, write
+from tests.commands.docker_swarm.stack_files import shell as shell
+from tests.docker_swarm.test_deploy_health import ON_FAILURE, PORTS, service_json, task, verdict
+
+NEVER = {"Condition": "none"}
+OLD_RUN = task("old", "complete", "shutdown", is_current=False)
+FAILED_RUN = task("new", "failed", "shutdown", error="task: non-zero exit (1)")
+ROLLBACK = "roll back with: swarmtui service rollback web"
+
+
+def updated(state, **template):
+    service = service_json(**template)
+    return service | {"PreviousSpec": service_json()["Spec"], "UpdateStatus": {"State": state}}
+
+
+def status_advice(service, tasks):
+    (trouble,) = find_troubles([verdict(service, tasks)], None, 0, is_swarm=True)
+    return trouble.see
+
+
+def deploy_trouble(service, tasks, *, is_migration=True):
+    health = DeployedService("web", {"old"}, is_migration=is_migration)
+    for now in (0, STUCK_S):
+        health.observe(verdict(service, tasks), now)
+    return health.trouble
+
+
+@pytest.mark.parametrize("policy", [ON_FAILURE, NEVER])
+def test_a_failed_migration_gets_its_logs_and_no_rollback(policy):
+    service = updated("paused", RestartPolicy=policy)
+    for advice in (status_advice(service, [OLD_RUN, FAILED_RUN]), deploy_trouble(service, [FAILED_RUN]).see):
+        assert advice.startswith("see: swarmtui logs web")
+        assert "rollback" not in advice
+        assert ("--force --detach web" in advice) is (policy == NEVER)
+
+
+def test_status_makes_the_rollback_conditional_if_nothing_tells_a_migration_from_a_server():
+    advice = status_advice(updated("paused", RestartPolicy=ON_FAILURE), [FAILED_RUN])
+    assert advice.startswith("see: swarmtui logs web")
+    assert advice.endswith(f"only if it is not a migration, {ROLLBACK}")
+
+
+@pytest.mark.parametrize(
+    ("service", "other_tasks"),
+    [
+        (updated("paused"), []),
+        (updated("paused", RestartPolicy=ON_FAILURE, ports=PORTS), []),
+        (updated("paused", RestartPolicy=ON_FAILURE), [task("serving", slot=2, is_current=False)]),
+    ],
+)
+def test_a_server_is_still_rolled_back(service, other_tasks):
+    assert status_advice(service, [FAILED_RUN, *other_tasks]).startswith(ROLLBACK)
+
+
+def test_a_migration_that_fits_on_no_node_gets_no_rollback():
+    service = updated("updating", RestartPolicy=ON_FAILURE)
+    tasks = [OLD_RUN, task("new", "pending", node="", error="no suitable node")]
+    for advice in (status_advice(service, tasks), deploy_trouble(service, tasks).see):
+        assert advice == "see: swarmtui service ps --no-trunc web"
+
+
+@pytest.mark.parametrize("state", ["rollback_paused", "rollback_completed"])
+@pytest.mark.parametrize(("end", "is_migration"), [("complete", True), ("failed", True), ("complete", False)])
+def test_a_rollback_is_blamed_on_a_quick_success_only_if_a_migration_succeeded(state, end, is_migration):
+    tasks = [OLD_RUN, task("new", end, "shutdown", is_current=False), task("again", "complete", "shutdown")]
+    trouble = deploy_trouble(updated(state, RestartPolicy=ON_FAILURE), tasks, is_migration=is_migration)
+    assert (SUCCESS_ROLLED_BACK in trouble.detail) is (end == "complete" and is_migration)
+    if is_migration:
+        assert "swarmtui service" not in trouble.see  # its spec is the previous release's, which must not run again
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("config", "dependency", "warns"),
+    [
+        ({"failure_action": "rollback"}, {"condition": "service_completed_successfully"}, True),
+        ({"failure_action": "rollback"}, {"condition": "service_completed_successfully", "required": False}, True),
+        ({"failure_action": "rollback"}, {"condition": "service_started"}, False),
+        (
+            {"failure_action": "rollback", "max_failure_ratio": 1},
+            {"condition": "service_completed_successfully"},
+            False,
+        ),
+        ({"failure_action": "continue"}, {"condition": "service_completed_successfully"}, False),
+    ],
+)
+def test_the_preview_warns_of_a_migration_that_docker_would_roll_back(shell, config, dependency, warns):
+    deploy = {"update_config": config}
+    web = WEB | {"deploy": deploy, "depends_on": {"migrate": dependency}}
+    write({"web": web, "migrate": {"image": "box:1", "deploy": deploy}})
+    result = shell(DRY_RUN)
+    warned = [line.partition(":")[0] for line in result.err.splitlines() if "failure_action to continue" in line]
+    assert warned == (["shop_migrate"] if warns else [])
+    assert f"UpdateConfig.FailureAction: {config['failure_action']}" in result.out
