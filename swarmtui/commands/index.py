@@ -54,11 +54,12 @@ class IndexedCommand(NamedTuple):
         return " ".join(self.name)
 
 
+FORMAT = IndexedParameter(
+    "format", "table, json, plain or a template such as {{.ID}}", ("--format",), metavar="table|json|plain|TEMPLATE"
+)
 COMMON = (
     IndexedParameter("cluster", "Cluster name or directory", ("--cluster",), metavar="NAME|DIR", completes="cluster"),
-    IndexedParameter(
-        "format", "table, json, plain or a template such as {{.ID}}", ("--format",), metavar="table|json|plain|TEMPLATE"
-    ),
+    FORMAT,
     IndexedParameter("help", "Show this help", ("-h", "--help"), is_flag=True, default=False),
 )
 

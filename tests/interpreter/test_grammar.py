@@ -142,7 +142,6 @@ def test_valid_command_lines_are_parsed(line, name, values):
         ("service logs --details web", "Docker's --details is not supported: there are no log driver details"),
         ("service update --network-add x web", "use: swarmtui docker service update"),
         ("--docker prod service update --network-add x web", "use: docker --context prod service update"),
-        ("node inspect -f x n1", "use --format, or give the command to swarmtui docker"),
         ("network ls", "use: swarmtui docker network"),
         ("service remove web", "use: swarmtui docker service remove"),
         ("service update --nonsense web", "no such option '--nonsense'"),

@@ -8,6 +8,7 @@ from typing import TypeVar
 from swarmtui.commands.framework.command import Arguments, Context, flag, option
 from swarmtui.commands.framework.errors import CommandFailed, SomeFailed
 from swarmtui.commands.framework.output import Failure
+from swarmtui.commands.index import FORMAT
 from swarmtui.commands.query.container_state import ContainerState, container_state
 from swarmtui.commands.query.filters import apply_filters, parse_filter, task_filters
 from swarmtui.commands.query.listings import task_display_name, task_listing
@@ -28,7 +29,7 @@ STATUS = option("--status", f"Filter by state: {', '.join(ContainerState)}", met
 QUIET = flag("-q --quiet", "Only show IDs")
 NO_TRUNC = flag("--no-trunc", "Do not truncate output")
 NO_RESOLVE = flag("--no-resolve", "Show node IDs instead of names")
-INSPECT_FOREIGN = {"-f": "use --format, or give the command to swarmtui docker"}
+INSPECT_FORMAT = option("-f --format", FORMAT.help, metavar=FORMAT.metavar)  # as in Docker, only `inspect` has -f
 CONSISTENT = flag("--consistent", "Fail instead of showing possibly stale state")
 
 

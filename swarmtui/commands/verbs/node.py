@@ -27,7 +27,7 @@ from swarmtui.commands.query.inspect_json import manager_fields, to_api_json
 from swarmtui.commands.query.listing_options import (
     CONSISTENT,
     FILTER,
-    INSPECT_FOREIGN,
+    INSPECT_FORMAT,
     NO_RESOLVE,
     NO_TRUNC,
     QUIET,
@@ -230,10 +230,9 @@ COMMANDS: tuple[Command, ...] = (
         name=("node", "inspect"),
         summary="Show detailed information on one or more nodes",
         detail="`self` is the responding manager, which `node ls` marks with an asterisk.",
-        parameters=(flag("--pretty", "Print readable text instead of JSON"), CONSISTENT, NODES),
+        parameters=(flag("--pretty", "Print readable text instead of JSON"), INSPECT_FORMAT, CONSISTENT, NODES),
         run=run_inspect,
         on_docker=run_docker_inspect,
-        foreign=INSPECT_FOREIGN,
         brief=True,
     ),
     Command(

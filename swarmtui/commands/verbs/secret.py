@@ -22,7 +22,7 @@ from swarmtui.commands.query.inspect_json import to_api_json
 from swarmtui.commands.query.listing_options import (
     CONSISTENT,
     FILTER,
-    INSPECT_FOREIGN,
+    INSPECT_FORMAT,
     QUIET,
     look_up_all,
     report_missing,
@@ -188,9 +188,8 @@ def _make_commands(kind: str) -> tuple[Command, ...]:
         Command(
             name=(kind, "inspect"),
             summary=inspect_summary,
-            parameters=(flag("--pretty", "Print readable text instead of JSON"), CONSISTENT, names),
+            parameters=(flag("--pretty", "Print readable text instead of JSON"), INSPECT_FORMAT, CONSISTENT, names),
             run=partial(run_inspect, kind),
-            foreign=INSPECT_FOREIGN,
             brief=True,
         ),
         Command(

@@ -37,7 +37,7 @@ from swarmtui.commands.ports.ranges import choose_publishers, with_chosen_ports
 from swarmtui.commands.query.inspect_json import to_api_json, with_defaults
 from swarmtui.commands.query.listing_options import (
     CONSISTENT,
-    INSPECT_FOREIGN,
+    INSPECT_FORMAT,
     look_up_all,
     report_missing,
 )
@@ -274,10 +274,9 @@ COMMANDS: tuple[Command, ...] = (
     Command(
         name=("service", "inspect"),
         summary="Show detailed information on one or more services",
-        parameters=(flag("--pretty", "Print readable text instead of JSON"), CONSISTENT, SERVICES),
+        parameters=(flag("--pretty", "Print readable text instead of JSON"), INSPECT_FORMAT, CONSISTENT, SERVICES),
         run=run_inspect,
         on_docker=run_docker_inspect,
-        foreign=INSPECT_FOREIGN,
         brief=True,
     ),
     Command(

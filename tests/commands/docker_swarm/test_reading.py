@@ -101,6 +101,12 @@ def test_networks_are_shown_by_name(shell, fake_swarm):
     assert json.loads(shell("service inspect solo").out)[0]["Spec"]["TaskTemplate"]["Networks"] == networks
 
 
+@pytest.mark.parametrize("words", ["inspect -f {}", "inspect --format {}", "inspect -f{}"])
+def test_inspect_takes_a_template_as_docker_does(shell, words):
+    assert shell(f"node {words.format('{{.Status.State}}')} self").out == "ready\n"
+    assert shell(f"service {words.format('{{.Spec.Name}}')} solo").out == "solo\n"
+
+
 def test_inspect_shows_the_port_that_docker_chose(shell, fake_swarm):
     service, port = fake_swarm.find("services", "solo"), {"Protocol": "tcp", "TargetPort": 80, "PublishMode": "ingress"}
     service["Spec"]["EndpointSpec"] = {"Ports": [port]}
