@@ -378,7 +378,7 @@ class ConsoleApp(ShareableApp):
 
     def action_interrupt(self) -> None:
         """Handle Ctrl-C: copy the selection, offer to stop the project, or else say how to quit."""
-        if self.screen is self.main_screen and self.main_screen.current_list.selection():
+        if self.screen is self.main_screen and self.main_screen.current_list.selected_rows():
             self._text_keys.copy()
         elif self.offers_stop and self._may_be_running:
             self.push_screen(StopOrLeave(self.state.model.manifest.name), self._stop_or_leave)

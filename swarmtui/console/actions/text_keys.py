@@ -2,16 +2,14 @@
 
 from __future__ import annotations
 
-from bisect import bisect_left, bisect_right
 from collections.abc import Callable
 
 from swarmtui.commands.framework.docker_text import counted
 from swarmtui.console.actions.context import KeyContext
 from swarmtui.console.drawing.ink import one_line
 from swarmtui.console.model.node_condition import LOOKS
-from swarmtui.console.model.row_filter import row_filter
 from swarmtui.console.panes.list_pane import ListPane
-from swarmtui.console.panes.stream_pane import StreamPane
+from swarmtui.console.panes.search import BACKWARDS, FORWARDS
 from swarmtui.console.terminal.clipboard import copy_text
 
 SEARCH = "?"  # the prompt character
@@ -41,16 +39,19 @@ class TextKeys:
         self._prompt(SEARCH, f"search for {PATTERN_HINT}")
 
     def handle_input(self, text: str) -> None:
+        """Search for the typed text or, if there is none, for the previous words."""
         pane = self._screen.current_list
-        pane.search = text or pane.search
-        # In a pane that grows at the end, search backwards from the newest row.
-        self._jump_to_match(pane, -1 if isinstance(pane, StreamPane) else 1, include_cursor=True)
+        if words := text or pane.search_words:
+            pane.start_search(words)
+            self._screen.show_again()
+        else:
+            self._notify_of_no_search()
 
     def go_to_next_hit(self) -> None:
-        self._jump_to_match(self._focus_current_list(), 1)
+        self._go_to_hit(FORWARDS)
 
     def go_to_previous_hit(self) -> None:
-        self._jump_to_match(self._focus_current_list(), -1)
+        self._go_to_hit(BACKWARDS)
 
     def toggle_selection(self) -> None:
         self._focus_current_list().toggle_selection()
@@ -59,7 +60,7 @@ class TextKeys:
         current_pane = self._screen.current_pane
         if isinstance(current_pane, ListPane):
             self._copy(current_pane.lines_to_copy())
-            current_pane.selection_start = None
+            current_pane.clear_selection()
         else:
             self._copy([line for name, line in self._summary_by_node().items() if name == current_pane.chosen])
 
@@ -76,29 +77,16 @@ class TextKeys:
         self._screen.set_focus(pane)
         return pane
 
-    def _jump_to_match(self, pane: ListPane, direction: int, *, include_cursor: bool = False) -> None:
-        """Go to the next (1) or previous (-1) hit. With `include_cursor`, the cursor's own line can be that hit."""
-        if not pane.search:
-            self._app.notify("no search yet" + self._hint("text.search", ": {} starts one"))
-            return
-        was_following = isinstance(pane, StreamPane) and pane.following
-        pane.ensure_cursor()
-        hits = row_filter(pane.search).select(pane.line_starts(range(pane.count)), pane.searched_fields)
-        if hits:
-            start = pane.line_starts(range(pane.cursor, pane.cursor + 1))[0]
-            if include_cursor:
-                start -= direction
-            number = bisect_right(hits, start) if direction > 0 else bisect_left(hits, start) - 1
-            number %= len(hits)  # wrap around at either end
-            pane.hit_text = f"{number + 1:,} of {len(hits):,}"
-            pane.show_match(hits[number])
-            pane.hit_key = pane.row_key(pane.cursor)
+    def _go_to_hit(self, direction: int) -> None:
+        pane = self._focus_current_list()
+        if pane.search is not None:
+            pane.go_to_hit(direction)
+            self._screen.show_again()
         else:
-            pane.hit_text = "no match"
-            pane.hit_key = None
-            if isinstance(pane, StreamPane):
-                pane.follow(was_following)
-        self._screen.show_again()
+            self._notify_of_no_search()
+
+    def _notify_of_no_search(self) -> None:
+        self._app.notify("no search yet" + self._hint("text.search", ": {} starts one"))
 
     def _summary_by_node(self) -> dict[str, str]:
         return {

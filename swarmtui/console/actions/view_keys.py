@@ -41,10 +41,10 @@ def handle_escape(context: KeyContext) -> None:
         context.state.story_player.close()
     elif screen.current_pane is screen.what_happened:
         screen.leave_what_happened()
-    elif pane.selection_start is not None:
-        pane.selection_start = None
-    elif pane.search:
-        pane.search = ""
+    elif pane.has_selection:
+        pane.clear_selection()
+    elif pane.search is not None:
+        pane.end_search()
     elif pane.filter:
         pane.set_filter("")
     elif screen.can_leave_output:

@@ -200,8 +200,8 @@ class LogGrid(StreamPane):
         bottom = min(self.count, self.top + self.window)
         return self._first_index + bottom - 1 - bisect_left(list(self._conflicts), bottom)
 
-    def _clamp_position(self) -> None:
-        super()._clamp_position()
+    def _restore_position(self) -> None:
+        super()._restore_position()
         if self._log_cache is not None and not self.filter and self.window:
             rows = self._log_cache.rows(self._managers, self._voters, self._leader, self._bottom_index, self.window)
             self._rows = {row.index: row for row in rows}

@@ -163,7 +163,7 @@ class OutputView(StreamPane):
     def show_match(self, position: int) -> None:
         """Jump to a matching row, and scroll the matching part of a long line into view."""
         texts = [self.rows[row][2].text for row in self._rows_of_line(position)]
-        offset = row_filter(self.search).match_offset("".join(texts))
+        offset = row_filter(self.search_words).match_offset("".join(texts))
         for text in texts[:-1]:
             if offset < len(text):
                 break

@@ -15,7 +15,7 @@ from swarmtui.console.model.row_filter import row_filter
 from swarmtui.console.model.services import ServiceRow, ServiceState
 from swarmtui.console.output_follower import EVERYTHING
 from swarmtui.console.panes.columns import ColumnLayout, PaneColumn, usage_columns
-from swarmtui.console.panes.list_pane import ListPane
+from swarmtui.console.panes.list_pane import NO_CHOICE, ListPane
 from swarmtui.console.panes.port_notes import NOTE_GLYPH, NOTE_INK, row_text
 from swarmtui.console.panes.program_list import USAGE_FROM_WIDTH, program_header, program_line
 from swarmtui.console.panes.sorting import SortValue
@@ -237,8 +237,8 @@ class ServiceList(ListPane):
             self._is_top_urgent = any(map(urgency, self.services[:room]))
             has_all_row = self.offers_all and len(self.services) > 1 and not self.filter
             self._rows = [None, *self.services] if has_all_row else [*self.services]
-            if self.chosen_id == EVERYTHING.name and not has_all_row:
-                self.chosen_id = ""
+            if self.choice.object_id == EVERYTHING.name and not has_all_row:
+                self.choice = NO_CHOICE
             self._layout.measure(self.services)
             self._longest_stack = max((len(service.stack) for service in self.services), default=0)
             self._longest_name = max((len(service.short_name) for service in self.services), default=0)
@@ -268,7 +268,7 @@ class ServiceList(ListPane):
     def offer_all(self, offers_all: bool) -> None:
         """Add or remove the row for all services, and select the first row."""
         self.offers_all = offers_all
-        self.chosen_id = ""
+        self.choice = NO_CHOICE
         self.cursor = 0
         self._is_users_choice = False
 
@@ -281,7 +281,7 @@ class ServiceList(ListPane):
         newly_crashed = [id for id in crashed if id not in self._crashed_ids]
         self._crashed_ids = set(crashed)
         has_user_chosen = self._is_users_choice and self.chosen() is not None
-        if newly_crashed and may_move and not has_user_chosen and self.chosen_id not in crashed:
+        if newly_crashed and may_move and not has_user_chosen and self.choice.object_id not in crashed:
             self.count = self.load(view)
             if (position := self.position_of(newly_crashed[0])) is not None:
                 self._choose(position)

@@ -6,6 +6,7 @@ from typing import ClassVar
 
 from swarmtui.console.drawing.ink import Span
 from swarmtui.console.panes.list_pane import ListPane
+from swarmtui.console.panes.search import BACKWARDS
 from swarmtui.console.view import View
 
 
@@ -16,6 +17,7 @@ class StreamPane(ListPane):
     """
 
     ALWAYS_HAS_CURSOR: ClassVar[bool] = True  # without a cursor, the arrow keys scroll
+    SEARCH_DIRECTION: ClassVar[int] = BACKWARDS  # from the newest row
 
     def __init__(self, *, id: str | None = None) -> None:
         super().__init__(id=id)
@@ -40,14 +42,14 @@ class StreamPane(ListPane):
 
     def activate(self, view: View) -> None:
         super().activate(view)
-        self._clamp_position()  # an arrow key may arrive before the pane is drawn
+        self._restore_position()  # an arrow key may arrive before the pane is drawn
 
-    def _clamp_position(self) -> None:
+    def _restore_position(self) -> None:
         if self.following:
             self.top = self.count
             self.cursor = self.count
             self._wants_cursor = False
-            self.selection_start = None
+            self.clear_selection()
         else:
             top = self.position_of(self._top_key)
             cursor = self.position_of(self._cursor_key)
@@ -56,7 +58,7 @@ class StreamPane(ListPane):
         self._remember_position()
 
     def _remember_position(self) -> None:
-        self.cursor = max(0, min(self.cursor, self.count - 1))
+        self.cursor = self._nearest_row(self.cursor)
         self._scroll_into_view(self.cursor if self._has_cursor else None)
         if self.count:
             self._top_key = self.row_key(min(self.top, self.count - 1))
@@ -66,7 +68,7 @@ class StreamPane(ListPane):
         self.following = following
         if self.view is not None:
             self.count = self.load(self.view)
-            self._clamp_position()
+            self._restore_position()
         self.redraw()
 
     def action_move(self, rows: int) -> None:
@@ -77,7 +79,7 @@ class StreamPane(ListPane):
             self.cursor += 1  # so that the first step up selects the newest row
         if self._has_cursor:
             self.cursor += rows
-            self.following = self.cursor >= self.count and self.selection_start is None
+            self.following = self.cursor >= self.count and not self.has_selection
         else:
             self.top += rows
             self.following = self.top >= self.count - self.window
@@ -93,7 +95,7 @@ class StreamPane(ListPane):
 
     def select_row(self, position: int) -> None:
         # If the pane is following new rows and has no cursor, a click focuses it but selects nothing.
-        if self._has_cursor or not self.following or self.selection_start is not None:
+        if self._has_cursor or not self.following or self.has_selection:
             self._wants_cursor = True
             self._cursor_key = self.row_key(position)
             self.follow(False)
@@ -101,8 +103,15 @@ class StreamPane(ListPane):
     def ensure_cursor(self) -> None:
         if self.chosen_row is None and self.count:
             self._wants_cursor = True
-            self._cursor_key = self.row_key(min(self.count, self.top + self.window) - 1)
+            self._cursor_key = self.row_key(self.visible_rows.stop - 1)
             self.follow(False)
+
+    def go_to_hit(self, direction: int, *, include_cursor: bool = False) -> bool:
+        was_following = self.following
+        is_found = super().go_to_hit(direction, include_cursor=include_cursor)
+        if not is_found:
+            self.follow(was_following)
+        return is_found
 
     def all_lines(self) -> list[str]:
         was_following = self.following

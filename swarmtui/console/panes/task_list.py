@@ -173,7 +173,7 @@ class TaskList(ListPane):
         too_many = len(self.tasks) - self.window
         if self._shows_all_past or self.filter or not self.window or too_many <= 0:
             return set()
-        selected_id = self.chosen_id if self.is_current_pane else ""
+        selected_id = self.choice.object_id if self.is_current_pane else ""
         newest = {task.name: task for task in reversed(self.tasks)}
         unreplaced = {task.id for task in newest.values() if task_look(task) is FAILED}  # these still need attention
         protected = unreplaced | {selected_id}

@@ -584,7 +584,7 @@ def test_a_click_chooses_a_task_also_after_another_was_chosen(ui) -> None:
         await pilot.press("3", "home", "down", "down", "down")
         await settle(app, pilot)
         pane = app.main_screen.task_list
-        await pilot.click(pane, offset=(5, pane._head + 1))
+        await pilot.click(pane, offset=(5, pane._lines_above_rows + 1))
         await settle(app, pilot)
         assert pane.chosen().name == "agent.n2"
 

@@ -153,7 +153,7 @@ def test_the_task_list_does_not_scroll_when_the_selected_task_ends(observed) -> 
     cluster, pane = observed.cluster, TaskList()
     pane.is_current_pane = True
     assert rows()[0] == ("▸agent.n1", "running")
-    cluster.change(cluster.tasks[pane.chosen_id], TaskState.FAILED)
+    cluster.change(cluster.tasks[pane.choice.object_id], TaskState.FAILED)
     cluster.place("agent", 0, "n1", cluster.now)
     cluster.emit_records()
     assert rows() == rows() == [("agent.n1", "running"), ("▸agent.n1", "failed"), ("agent.n2", "running")]
