@@ -9,7 +9,6 @@ from __future__ import annotations
 from functools import lru_cache
 from typing import ClassVar, NamedTuple
 
-from rich.cells import chop_cells
 from rich.text import Text
 
 from swarmtui.commands.framework.docker_text import counted
@@ -26,13 +25,13 @@ from swarmtui.console.drawing.ink import (
     service_ink,
     shorten,
 )
-from swarmtui.console.model.output_buffer import OUTPUT_LINES_MAX, OutputRow
+from swarmtui.console.model.output_buffer import OUTPUT_LINES_MAX, OutputBuffer, OutputRow
 from swarmtui.console.model.row_filter import row_filter
 from swarmtui.console.panes.json_line import format_json_line
 from swarmtui.console.panes.list_pane import MARGIN, SHIFT_LETTERS
 from swarmtui.console.panes.stream_pane import StreamPane
+from swarmtui.console.panes.wrapped_lines import Piece, Splitting, WrappedLines
 from swarmtui.console.view import View
-from swarmtui.util.durations import clock_text
 
 LABEL_WIDTH_MAX = 20
 LABEL_SHARE = 3  # a label takes at most a third of the pane
@@ -45,23 +44,16 @@ RULE = "── "
 LINES_CACHED = 256  # more lines than fit on a screen
 
 
-class Piece(NamedTuple):
-    """What one row shows of an output line: `text`, which begins at `start` in that line's `part`.
+class Prefix(NamedTuple):
+    """The widths of the columns before a line's text. `time` is 0 in a pane that is too narrow for it."""
 
-    Only a formatted line of JSON has several parts, such as the lines of a stack trace.
-    """
+    time: int
+    label: int
 
-    part: int
-    start: int
-    text: str
-
-
-class _Splitting(NamedTuple):
-    """The settings that decide how a line is split into rows."""
-
-    width: int
-    wraps: bool
-    formats_json: bool
+    @property
+    def width(self) -> int:
+        time_and_space = self.time + 1 if self.time else 0
+        return PREFIX_WIDTH + time_and_space + self.label
 
 
 class OutputView(StreamPane):
@@ -74,95 +66,70 @@ class OutputView(StreamPane):
 
     def __init__(self, *, id: str | None = None) -> None:
         super().__init__(id=id)
-        self.rows: list[tuple[OutputRow, int, Piece]] = []  # (line, piece number, piece) after wrapping
         self.wraps = True
         self.formats_json = True
         self.key_hints: list[Span] = []  # shown in the frame while it has nothing else to say
-        self._target = ""
-        self._unfollowed_task_count = 0
-        self._skipped_line_count = 0
-        self._label_width = 0
+
+        # What `load` has made of the view.
         self._line_count = 0
-        self._is_buffer_full = False  # whether older lines may have been dropped
-        self._missing: list[str] = []
-        self._utc = False
-        self._now = 0.0
-        self._loaded: list[OutputRow] = []  # the lines that `rows` was made of
-        self._split_for: _Splitting | None = None  # how `rows` was made
-        self._first_rows: dict[int, int] = {}  # the position of each line's first row, by the line's identity
-        self._oldest_time: float | None = None
-        self._time_width = TIME_WIDTH
+        self._prefix = Prefix(time=0, label=0)
+        self._wrapped = WrappedLines()
+
+    # ---------------------------------------------------------------------------------------------------------- loading
 
     def load(self, view: View) -> int:
-        output = view.output
-        self._target = output.target
-        self._unfollowed_task_count = output.left_out
-        self._skipped_line_count = output.skipped
-        self._utc = view.utc
-        self._missing = [f"{label}: {why}" for label, why in output.missing.items()]
-        self._label_width = min(LABEL_WIDTH_MAX, output.label_width, self.planned_size.width // LABEL_SHARE)
-        matching = row_filter(self.filter).select(output.rows, _searchable_texts)
-        self._line_count = len(matching)
-        self._is_buffer_full = len(output.rows) == OUTPUT_LINES_MAX
-        newest = matching
-        if self.following and not self.filter:
-            newest = matching[max(0, len(matching) - self.planned_size.height) :]
-        if newest != self._loaded:
-            self._loaded = newest
-            self._oldest_time = min((row.time for row in newest if row.has_time), default=None)
-            self._split_for = None
-        self._now = view.now
-        oldest = view.now if self._oldest_time is None else self._oldest_time
-        self._time_width = len(view.format_time(oldest))  # all rows make room for a day if one needs it
-        splitting = _Splitting(self._text_width, self.wraps, self.formats_json)
-        if splitting != self._split_for:  # scrolling must not split thousands of lines again at each step
-            self._split_lines(splitting)
-        return len(self.rows)
+        """Choose the lines, measure the prefix that they need, and split them to fit beside it."""
+        lines = row_filter(self.filter).select(view.output.rows, _searchable_texts)
+        self._line_count = len(lines)
+        if self.following and not self.filter:  # only the last lines can be visible
+            lines = lines[max(0, len(lines) - self.planned_size.height) :]
+        self._wrapped.set_lines(lines)
+        self._prefix = self._measure_prefix(view)
+        self._wrapped.split(Splitting(self._text_width, self.wraps, self.formats_json))
+        return len(self._wrapped.rows)
 
-    def _split_lines(self, splitting: _Splitting) -> None:
-        self._split_for = splitting
-        self.rows = []
-        self._first_rows = {}
-        for row in self._loaded:
-            self._first_rows[id(row)] = len(self.rows)
-            for number, piece in enumerate(_pieces(row.text, splitting)):
-                self.rows.append((row, number, piece))
+    def _measure_prefix(self, view: View) -> Prefix:
+        pane_width = self.planned_size.width
+        label_width = min(LABEL_WIDTH_MAX, view.output.label_width, pane_width // LABEL_SHARE)
+        if pane_width < TIME_FROM_WIDTH:
+            return Prefix(time=0, label=label_width)
+        # If any time is shown with its day, then the oldest one is.
+        oldest = view.now if self._wrapped.oldest_time is None else self._wrapped.oldest_time
+        return Prefix(time=len(view.format_time(oldest)), label=label_width)
 
-    def row_key(self, position: int) -> object:
-        row, number, _ = self.rows[position]
-        return id(row), number  # by identity, because two lines can be equal
+    @property
+    def _text_width(self) -> int:
+        return max(TEXT_WIDTH_MIN, self.planned_size.width - FRAME_CELLS - MARGIN - self._prefix.width)
 
-    def position_of(self, key: object) -> int | None:
-        """Find a row. If its line now has fewer rows, as after wrapping was turned off, find the last of them."""
-        if not isinstance(key, tuple) or key[0] not in self._first_rows:
-            return None
-        identity, number = key
-        rows = self._rows_of_line(self._first_rows[identity])
-        return min(rows.start + int(number), rows[-1])
-
-    def _rows_of_line(self, first: int) -> range:
-        end = first + 1
-        while end < len(self.rows) and self.rows[end][1]:
-            end += 1
-        return range(first, end)
-
-    def row_fields(self, position: int) -> tuple[str, ...]:
-        row = self.rows[position][0]
-        return self._time_text(row), row.label, row.text
-
-    def _time_text(self, row: OutputRow) -> str:
-        return clock_text(row.time, self._now, utc=self._utc) if row.has_time else " " * TIME_WIDTH
-
-    def searched_fields(self, position: int) -> tuple[str, ...]:
-        return _searchable_texts(self.rows[position][0])
+    # ----------------------------------------------------------------------------------------- finding and copying rows
 
     @property
     def line_count(self) -> int:
         return self._line_count
 
+    def row_key(self, position: int) -> object:
+        return self._wrapped.key_at(position)
+
+    def position_of(self, key: object) -> int | None:
+        return self._wrapped.position_of(key) if isinstance(key, tuple) else None
+
+    def line_starts(self, rows: range) -> list[int]:
+        return list(dict.fromkeys(map(self._wrapped.first_row_of_line, rows)))
+
+    def row_fields(self, position: int) -> tuple[str, ...]:
+        line = self._wrapped.line_at(position)
+        return self._time_text(line), line.label, line.text
+
+    def searched_fields(self, position: int) -> tuple[str, ...]:
+        return _searchable_texts(self._wrapped.line_at(position))
+
+    def selected_text(self, position: int) -> str:
+        """Return the whole line as the task printed it, without its time and label."""
+        return self._wrapped.line_at(position).text
+
     def show_match(self, position: int) -> None:
-        """Jump to a matching row, and scroll the matching part of a long line into view."""
-        texts = [self.rows[row][2].text for row in self._rows_of_line(position)]
+        """Jump to the row of this line that has the match, and scroll sideways to it if lines are not wrapped."""
+        texts = [self._wrapped.piece_at(row).text for row in self._wrapped.rows_of_line(position)]
         offset = row_filter(self.search_words).match_offset("".join(texts))
         for text in texts[:-1]:
             if offset < len(text):
@@ -175,29 +142,7 @@ class OutputView(StreamPane):
             self.shift = 0 if is_near_start else centring_shift
         self.jump_to(position)
 
-    @property
-    def _text_width(self) -> int:
-        return max(TEXT_WIDTH_MIN, self.planned_size.width - FRAME_CELLS - MARGIN - self._prefix_width)
-
-    @property
-    def _shows_time(self) -> bool:
-        return self.planned_size.width >= TIME_FROM_WIDTH
-
-    @property
-    def _prefix_width(self) -> int:
-        time_width = self._time_width + 1 if self._shows_time else 0
-        return PREFIX_WIDTH + time_width + self._label_width
-
-    @property
-    def title(self) -> str:
-        return f"Output: {shorten(self._target, TARGET_SHOWN_MAX)}" if self._target else self.TITLE
-
-    def selected_text(self, position: int) -> str:
-        """Return the whole line as the task printed it, without its time and label."""
-        return self.rows[position][0].text
-
-    def line_starts(self, rows: range) -> list[int]:
-        return list(dict.fromkeys(position - self.rows[position][1] for position in rows))
+    # --------------------------------------------------------------------------------------------------------- settings
 
     def toggle_wrap(self) -> None:
         self.wraps = not self.wraps
@@ -213,72 +158,93 @@ class OutputView(StreamPane):
         if not self.wraps:
             super().action_move_sideways(steps)
 
+    # ---------------------------------------------------------------------------------------------------------- drawing
+
+    @property
+    def _output(self) -> OutputBuffer:
+        assert self.view is not None
+        return self.view.output
+
+    @property
+    def title(self) -> str:
+        target = self._output.target
+        return f"Output: {shorten(target, TARGET_SHOWN_MAX)}" if target else self.TITLE
+
     def title_detail(self) -> list[Span]:
-        left_out: list[Span] = []
-        if self._unfollowed_task_count:
-            left_out.append((f" {counted(self._unfollowed_task_count, 'task')} not shown ", "warn"))
-        detail = super().title_detail()
-        query_count = len([text for text in (self.filter, self.search) if text])
+        output = self._output
+        spans = super().title_detail()
+        query_count = bool(self.filter) + bool(self.search)
         is_at_oldest = not self.following and self.top == 0
-        if self._is_buffer_full and (query_count or is_at_oldest):
-            detail.insert(query_count, (" older: swarmtui logs ", "warn"))  # a narrow frame drops the last spans
-        if self._skipped_line_count:
-            detail.append((f" {counted(self._skipped_line_count, 'line')} skipped ", "warn"))
-        return [*([*left_out, *detail] or self.key_hints), *self._json_hint()]
+        may_have_dropped_lines = len(output.rows) == OUTPUT_LINES_MAX
+        if may_have_dropped_lines and (query_count or is_at_oldest):
+            spans.insert(query_count, (" older: swarmtui logs ", "warn"))  # a narrow frame drops the last spans
+        if output.left_out:
+            spans.insert(0, (f" {counted(output.left_out, 'task')} not shown ", "warn"))
+        if output.skipped:
+            spans.append((f" {counted(output.skipped, 'line')} skipped ", "warn"))
+        if not spans:
+            spans = self.key_hints
+        return spans + self._json_hint()
 
     def _json_hint(self) -> list[Span]:
         key = self.key_hint.shown["output.raw"]
-        visible = self.rows[self.top : self.top + self.window]
-        if not key or not any(format_json_line(row.text) for row, _, _ in visible):
+        visible_lines = map(self._wrapped.line_at, self.visible_rows)
+        if not key or not any(format_json_line(line.text) for line in visible_lines):
             return []
         return [(f" {key}", "key"), (" raw " if self.formats_json else " formatted ", "quiet")]
 
     def empty_text(self) -> str:
-        time = self.view.time if self.view is not None else None
-        is_replay = time is not None and time.speed is not None
+        assert self.view is not None
+        is_replay = self.view.time is not None and self.view.time.speed is not None
         if is_replay:
             return "recordings do not include task output"
-        return one_line(self._missing[0]) if self._missing else "no output yet"
+        reasons = [f"{label}: {why}" for label, why in self._output.missing.items()]
+        return one_line(reasons[0]) if reasons else "no output yet"
 
     def row(self, position: int, width: int) -> Line:
-        row, number, piece = self.rows[position]
-        text = self.scrolled_text(piece.text)
-        start = piece.start + self.shift
+        """Draw a row. Only a line's first row, and the pane's top row, have the time and the label."""
+        line, piece = self._wrapped.rows[position]
         pen = Pen(width)
-        if self.formats_json and (parts := format_json_line(row.text)):
-            spans = _sliced(parts[piece.part], start, start + len(text))
-        else:
-            spans = coloured_spans(row, start, start + len(text))
-        if row.mark_ink:
-            spans = [(text if len(text) + len(RULE) > self._text_width else f"{RULE}{text}", row.mark_ink)]
-            spans.append((" ".ljust(self._text_width - line_width(spans), "─"), row.mark_ink))
         if position == self.chosen_row:
             pen.write(*self.cursor_marker(position))
-        if number and position != self.top:
-            return pen.move_to(self._prefix_width).write_spans(spans).line()
+        if piece.number == 0 or position == self.top:
+            self._write_prefix(pen, line)
+        else:
+            pen.move_to(self._prefix.width)
+        return pen.write_spans(self._text_spans(line, piece)).line()
+
+    def _write_prefix(self, pen: Pen, line: OutputRow) -> None:
         pen.move_to(1)
-        if self._shows_time:
-            pen.write(f"{self._time_text(row):>{self._time_width}} ", "quiet")
-        pen.write(fit_name(row.label, self._label_width), service_ink(row.ink))
-        return pen.write("· " if row.error else "  ", "faint").write_spans(spans).line()
+        if self._prefix.time:
+            pen.write(f"{self._time_text(line):>{self._prefix.time}} ", "quiet")
+        pen.write(fit_name(line.label, self._prefix.label), service_ink(line.ink))
+        pen.write("· " if line.error else "  ", "faint")
+
+    def _time_text(self, line: OutputRow) -> str:
+        assert self.view is not None
+        return self.view.format_time(line.time) if line.has_time else " " * TIME_WIDTH
+
+    def _text_spans(self, line: OutputRow, piece: Piece) -> list[Span]:
+        text = self.scrolled_text(piece.text)
+        if line.mark_ink:
+            return _ruled(text, line.mark_ink, self._text_width)
+        start = piece.start + self.shift
+        end = start + len(text)
+        if self.formats_json and (parts := format_json_line(line.text)):
+            return _sliced(parts[piece.part], start, end)
+        return coloured_spans(line, start, end)
 
 
-def _searchable_texts(row: OutputRow) -> tuple[str, str]:
-    return row.label, row.text
+def _searchable_texts(line: OutputRow) -> tuple[str, str]:
+    return line.label, line.text
 
 
-@lru_cache(maxsize=OUTPUT_LINES_MAX)
-def _pieces(text: str, splitting: _Splitting) -> tuple[Piece, ...]:
-    parts = [text]
-    if splitting.formats_json and (formatted := format_json_line(text)):
-        parts = ["".join(span_text for span_text, _ in line) for line in formatted]
-    pieces = []
-    for number, part in enumerate(parts):
-        start = 0
-        for piece_text in wrap_line(part, splitting.width) if splitting.wraps else (part,):
-            pieces.append(Piece(number, start, piece_text))
-            start += len(piece_text)
-    return tuple(pieces)
+def _ruled(text: str, ink: str, width: int) -> list[Span]:
+    """Draw the mark of an exit or a restart, within a rule that fills the width."""
+    if len(RULE) + len(text) <= width:
+        text = RULE + text
+    room = width - line_width([(text, ink)])
+    return [(text, ink), (" ".ljust(room, "─"), ink)]
 
 
 def _sliced(line: Line, start: int, end: int) -> list[Span]:
@@ -291,36 +257,21 @@ def _sliced(line: Line, start: int, end: int) -> list[Span]:
     return spans
 
 
-def wrap_line(text: str, width: int) -> tuple[str, ...]:
-    """Split a line into pieces of at most `width` cells. Break at a space if there is one past a piece's middle."""
-    pieces: list[str] = []
-    start = 0
-    while start < len(text):
-        piece = next(filter(None, chop_cells(text[start : start + width], width)))
-        if start + len(piece) < len(text):
-            space = piece.rfind(" ", len(piece) // 2)
-            if space >= 0:
-                piece = piece[: space + 1]
-        pieces.append(piece)
-        start += len(piece)
-    return tuple(pieces) or ("",)
-
-
-def coloured_spans(row: OutputRow, start: int, end: int) -> list[Span]:
-    """Return the row's text from `start` to `end`, in the colours that the task gave it."""
+def coloured_spans(line: OutputRow, start: int, end: int) -> list[Span]:
+    """Return the line's text from `start` to `end`, in the colours that the task gave it."""
     spans = []
-    for first, last, ink in _colour_runs(row.coloured):
+    for first, last, ink in _colour_runs(line.coloured):
         first = max(first, start)
         last = min(last, end)
         if first < last:
-            spans += [(row.text[start:first], PLAIN), (row.text[first:last], ink)]
+            spans += [(line.text[start:first], PLAIN), (line.text[first:last], ink)]
             start = last
-    return [*spans, (row.text[start:end], PLAIN)]
+    return [*spans, (line.text[start:end], PLAIN)]
 
 
 @lru_cache(maxsize=LINES_CACHED)
-def _colour_runs(line: str) -> tuple[tuple[int, int, str], ...]:
+def _colour_runs(text: str) -> tuple[tuple[int, int, str], ...]:
     try:
-        return tuple((span.start, span.end, f"{LITERAL_INK}{span.style}") for span in Text.from_ansi(line).spans)
+        return tuple((span.start, span.end, f"{LITERAL_INK}{span.style}") for span in Text.from_ansi(text).spans)
     except ValueError:  # an escape sequence has a number with too many digits
         return ()

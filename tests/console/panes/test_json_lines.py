@@ -170,7 +170,7 @@ def test_filters_searches_and_copies_use_the_raw_text(ui):
         assert "no match" in await press(app, pilot, "ctrl+f", *"order=17", "enter")
         assert "1 of 1" in await press(app, pilot, "ctrl+f", *"anonymous", "enter")
         pane = app.main_screen.output_view
-        assert "anonymous" in pane.rows[pane.cursor][2].text
+        assert "anonymous" in pane._wrapped.piece_at(pane.cursor).text
         await press(app, pilot, "c")
         assert app.clipboard == PINO_ERROR
         screen = await press(app, pilot, "escape", "escape", "slash", *":50,", "enter")

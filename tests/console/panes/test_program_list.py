@@ -141,7 +141,7 @@ def test_standard_error_is_not_drawn_as_a_failure(ui):
     async def scene(app, cluster, pilot):
         await press(app, pilot, "v", "end")
         output = app.main_screen.output_view
-        position = next(at for at, (row, _, _) in enumerate(output.rows) if row.error)
+        position = next(at for at, (row, _) in enumerate(output._wrapped.rows) if row.error)
         assert not {"error", "bad"} & {ink for _, ink in output.row(position, 80)}
 
     ui(scene)
