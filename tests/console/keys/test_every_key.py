@@ -355,7 +355,7 @@ def test_the_log_is_filtered_and_scrolled_and_follows_again(ui) -> None:
         await pilot.press("slash", *"cart", "enter")
         await settle(app, pilot)
         await settle(app, pilot)
-        assert all("cart" in row.text for row in app.main_screen.log_grid._matches)
+        assert all("cart" in row.text for row in app.main_screen.log_grid._rows.placed.values())
 
     ui(scene)
 

@@ -15,7 +15,7 @@ from swarmtui.console.keys.commands import Invocation, confirmation_for
 from swarmtui.console.modals.confirm import Confirm
 from swarmtui.console.modals.text import TextPage
 from swarmtui.console.model.log_cache import Cell, LogRow
-from swarmtui.console.panes.log_grid import ENTRY_WIDTH_FAIR, LogGrid, log_line
+from swarmtui.console.panes.log_table import ENTRY_WIDTH_FAIR, column_widths, log_line
 from swarmtui.interpreter.answer import Answer
 from tests.console.support.driver import settle, shown, until, wait_for_dialog
 
@@ -240,20 +240,16 @@ def test_arrow_keys_scroll_a_long_row_sideways(ui) -> None:
 
 
 def test_nine_managers_leave_room_to_read_an_entry() -> None:
-    grid = LogGrid()
-    grid._managers = tuple(f"n{number}" for number in range(1, 10))
-    assert grid._column_widths(80).entry >= ENTRY_WIDTH_FAIR
-    grid._widths = None
-    assert grid._column_widths(200).gap == 1
+    managers = [f"n{number}" for number in range(1, 10)]
+    assert column_widths(80, managers).entry >= ENTRY_WIDTH_FAIR
+    assert column_widths(200, managers).gap == 1
 
 
 def test_in_a_new_epoch_indexes_and_terms_show_the_digits_that_differ() -> None:
     cells = tuple(Cell("held", 30872211, committed=True) for _ in range(5))
     rows = [LogRow(3088217494965 + n, 30872211, "kv", "put color", cells, True, 5, 5) for n in range(2)]
-    grid = LogGrid()
-    grid._managers = tuple(f"n{number}" for number in range(1, 6))
-    grid._rows = {row.index: row for row in rows}
-    texts = ["".join(text for text, _ in log_line(row, grid._column_widths(80))) for row in rows]
+    widths = column_widths(80, [f"n{number}" for number in range(1, 6)], rows)
+    texts = ["".join(text for text, _ in log_line(row, widths)) for row in rows]
     assert [text.split()[:4] for text in texts] == [
         ["…965", "t…211", "put", "color"],
         ["…966", "t…211", "put", "color"],

@@ -8,7 +8,7 @@ from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from swarmtui.console.panes.log_figure import log_figure
-from swarmtui.console.panes.log_grid import state_text
+from swarmtui.console.panes.log_table import state_text
 from swarmtui.console.panes.node_strip import NodeStrip
 from swarmtui.console.panes.status_line import StatusLine
 from swarmtui.console.view import View
