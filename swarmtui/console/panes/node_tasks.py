@@ -101,6 +101,23 @@ class NodeTasks:
         return self._boxes[node.name]
 
 
+class NodeTasksCache:
+    """Reuses the boxes for up to a second, because most frames change only timers and the log."""
+
+    def __init__(self) -> None:
+        self._tasks: NodeTasks | None = None
+        self._inputs: object = None
+
+    def get(self, snapshot: ClusterSnapshot, selected_id: str) -> NodeTasks:
+        conditions = [node.condition for node in snapshot.nodes]
+        changing = snapshot.tasks, snapshot.moves, snapshot.traffic_marks, snapshot.usage.keys()
+        inputs = int(snapshot.now), selected_id, conditions, changing
+        if self._tasks is None or inputs != self._inputs:
+            self._tasks = NodeTasks(snapshot, selected_id)
+            self._inputs = inputs
+        return self._tasks
+
+
 def _look_on_node(task: TaskRow, node: NodeRow, snapshot: ClusterSnapshot) -> Look:
     if task.is_unknown and node.condition is NodeCondition.PAUSED:
         return OVERRIDE_LOOKS[Override.PAUSED]

@@ -11,6 +11,7 @@ from swarmtui.console.modals.confirm import Confirm
 from swarmtui.console.modals.text import TextPage
 from swarmtui.console.modals.why import WhyPage
 from swarmtui.console.panes.line_widget import LineWidget
+from swarmtui.console.panes.node_selection import Item
 from swarmtui.interpreter.answer import Answer
 from swarmtui.objects.states import TaskState
 from tests.console.support.driver import settle, shown, until, wait_for_dialog
@@ -105,10 +106,7 @@ def highlighted_titles(app) -> list[str]:
 
 def test_notifications_are_converted_in_ascii_mode(ui) -> None:
     async def scene(app, cluster, pilot):
-        app.main_screen.nodes.chosen, app.main_screen.nodes._selects_leader = (
-            "n9",
-            False,
-        )  # a node that no longer exists
+        app.main_screen.nodes._selection.choose(Item("n9"))  # a node that no longer exists
         app.paint()
         await pilot.press("K")
         await settle(app, pilot)
@@ -242,7 +240,8 @@ def test_a_harmless_effect_has_no_question(observed) -> None:
 def test_the_key_bar_names_the_automatically_selected_leader(ui) -> None:
 
     async def scene(app, cluster, pilot):
-        app.main_screen.nodes.chosen, app.main_screen.nodes._selects_leader = "n4", True
+        selection = app.main_screen.nodes._selection
+        selection.item, selection._awaits_leader = Item("n4"), True
         app.paint()
         assert "K kill n1" in " ".join(shown(app).split())
         assert "┏━ ▸ n1 " in shown(app)
