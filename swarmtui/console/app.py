@@ -117,7 +117,9 @@ class ConsoleApp(ShareableApp):
         layout = (
             initial_layout(manifest, state.directory) if state.model.capabilities.shows_raft else ScreenLayout.SWARM
         )
-        self.main_screen = ClusterScreen(layout, opened_at=0.0 if self.IS_REPLAY else state.now())
+        self.custom_keys, self._key_problems = load_custom_keys()
+        self.key_hint = key_hints(self.custom_keys)
+        self.main_screen = ClusterScreen(layout, self.custom_keys, opened_at=0.0 if self.IS_REPLAY else state.now())
         self.main_screen.shows_hint = not (self.IS_LESSON or self.IS_REPLAY)
         self.theme_switcher = ThemeSwitcher(self)
         self.screen_diff = ScreenDiff()
@@ -128,8 +130,6 @@ class ConsoleApp(ShareableApp):
         self.offers_stop = False  # whether Ctrl-C offers to stop the project
         self.should_stop = False  # whether the user has accepted that offer
 
-        self.custom_keys, self._key_problems = load_custom_keys()
-        self.key_hint = key_hints(self.custom_keys)
         context = KeyContext(
             self, self.main_screen, state, self.screen_diff, self.view, self.paint, self.echo_command, self.key_hint
         )
@@ -148,7 +148,6 @@ class ConsoleApp(ShareableApp):
             run_typed=self.run_typed_command,
             show_output=self.show_output,
         )
-        self.main_screen.key_bar.custom_keys = self.custom_keys
         self.main_screen.key_hint = self.key_hint
         for pane in self.main_screen.panes.values():
             pane.key_hint = self.key_hint

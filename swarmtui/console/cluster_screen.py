@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from typing import ClassVar, NamedTuple
 
 from textual import events
@@ -17,9 +17,11 @@ from textual.widgets import Input
 
 from swarmtui.console.arrangement import NODES, WHAT_HAPPENED, WRITES, PaneNeeds, Regions, arrange
 from swarmtui.console.drawing.ink import Span
+from swarmtui.console.facts import BarMode, SelectionFacts
 from swarmtui.console.hints import Hints
 from swarmtui.console.keys.commands import KeyTarget
 from swarmtui.console.keys.table import DEFAULT_HINTS, MOVE_KEYS
+from swarmtui.console.keys.user_keys import CustomKey
 from swarmtui.console.layouts import EVENTS, OUTPUT, RAFT, SERVICES, TASKS, ScreenLayout
 from swarmtui.console.model.cluster_snapshot import ConnectionState
 from swarmtui.console.open_order import OpenOrder
@@ -81,7 +83,7 @@ class ClusterScreen(Screen[None]):
         *(Binding(key, action, show=False, priority=True) for key, action in MOVE_KEYS)
     ]
 
-    def __init__(self, layout: ScreenLayout = ScreenLayout.RAFT, opened_at: float = 0.0) -> None:
+    def __init__(self, layout: ScreenLayout, custom_keys: Sequence[CustomKey], *, opened_at: float) -> None:
         super().__init__()
         self.pane_layout = layout
         self.is_swarm = layout is ScreenLayout.SWARM
@@ -105,7 +107,7 @@ class ClusterScreen(Screen[None]):
         self.task_list = TaskList(id="tasks")
         self.output_view = OutputView(id="output")
         self.event_stream = EventStream(id="events")
-        self.key_bar = KeyBar(id="keys")
+        self.key_bar = KeyBar(custom_keys, id="keys")
         self.time_bar = TimeBar(id="time")
         self._frame_title = ""
         self.command_line = CommandLine(id="command")
@@ -171,7 +173,7 @@ class ClusterScreen(Screen[None]):
         self.what_happened.drawn_tasks = self.nodes.drawn_tasks if self.nodes.display else set()
         self.what_happened.show(view)
         self._clear_stale_notifications(view)
-        self._update_key_bar(view, current_pane)
+        self.key_bar.show_with_selection(view, self._read_selection(view, current_pane))
         self._update_time_bar(view)
 
     def show_only(self, panes: Iterable[LineWidget], view: View) -> None:
@@ -192,17 +194,28 @@ class ClusterScreen(Screen[None]):
             self._scrolled_to_service = self.what_happened.service
             self.task_list.scroll_to_service(self._scrolled_to_service)
 
-    def _update_key_bar(self, view: View, current_pane: FocusablePane) -> None:
-        self.key_bar.offers_replay = self.shows_hint and view.held_at is None and has_fresh_election(view.snapshot)
-        self.key_bar.is_output = current_pane is self.output_view
-        self.key_bar.offers_way_back = self.can_leave_output
-        self.key_bar.is_what_happened = current_pane is self.what_happened
-        self.key_bar.is_at_all_services = self.selected_output == EVERYTHING
-        self.key_bar.target = self.target  # read only now, because showing the view can change the selection
-        self.key_bar.is_searching = bool(self.current_list.search)
-        self.key_bar.shows_raft = self.status.shows_raft
-        self.key_bar.has_rows = self._has_rows
-        self.key_bar.show(view)
+    def _read_selection(self, view: View, current_pane: FocusablePane) -> SelectionFacts:
+        target = self.target
+        return SelectionFacts(
+            bar_mode=self._bar_mode(current_pane, target),
+            target=target,
+            has_rows=self._has_rows,
+            is_searching=self.current_list.search is not None,
+            can_leave_output=self.can_leave_output,
+            suggests_replay=self.shows_hint and view.held_at is None and has_fresh_election(view.snapshot),
+            shows_raft=self.status.shows_raft,
+        )
+
+    def _bar_mode(self, current_pane: FocusablePane, target: KeyTarget | None) -> BarMode:
+        if current_pane is self.what_happened:
+            return BarMode.WHAT_HAPPENED
+        if current_pane is self.output_view:
+            return BarMode.OUTPUT
+        if target is not None:
+            return BarMode.TARGET
+        if self.selected_output == EVERYTHING:
+            return BarMode.ALL_SERVICES
+        return BarMode.NO_TARGET
 
     def _output_key_hints(self) -> list[Span]:
         keys = (("pgup", "scroll"), (self.key_hint.shown["output.clear"], "clear"))

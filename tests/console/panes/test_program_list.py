@@ -4,13 +4,13 @@ import attrs
 import pytest
 
 from swarmtui.console.keys.commands import KeyTarget
+from swarmtui.console.keys.table import KEY_BY_ID
 from swarmtui.console.model.exit_marks import ExitMark, marks_of
 from swarmtui.console.model.observations import EventSeen, NodeLost, TaskUsage, UsageSeen
 from swarmtui.console.model.output_buffer import OUTPUT_LINES_MAX, OutputBuffer
 from swarmtui.console.model.services import Override, ServiceState
-from swarmtui.console.panes.key_bar import key_label
+from swarmtui.console.panes.key_labels import key_label
 from swarmtui.console.panes.program_list import state_text
-from swarmtui.console.view import View
 from swarmtui.health.troubles import Trouble, TroubleKind
 from swarmtui.objects.events import Event
 from swarmtui.objects.states import TaskState
@@ -302,8 +302,7 @@ def test_a_partition_is_not_offered_for_a_service_without_a_task(observed):
     snapshot, target = observed.snapshot(), KeyTarget("service", "ticker")
     for running, label in ((1, "partition"), (0, "")):
         services = (attrs.evolve(snapshot.service("ticker"), running=running),)
-        view = View(attrs.evolve(snapshot, services=services), observed.model.log, (), OutputBuffer(), observed.now)
-        assert key_label("node.partition", "partition", target, view) == label
+        assert key_label(KEY_BY_ID["node.partition"], target, attrs.evolve(snapshot, services=services)) == label
 
 
 def test_the_list_counts_the_failing_services_that_are_out_of_sight(ui):
@@ -331,5 +330,4 @@ def test_the_log_counts_the_managers_that_do_not_fit(ui):
 def test_a_task_that_has_ended_is_not_offered_to_be_killed(observed):
     crash(observed.cluster, "ticker")
     (task,) = observed.snapshot().tasks_by_service["ticker"]
-    view = View(observed.snapshot(), observed.model.log, (), OutputBuffer(), observed.now)
-    assert key_label("target.kill", "kill", KeyTarget("task", task.name, task.id), view) == ""
+    assert key_label(KEY_BY_ID["target.kill"], KeyTarget("task", task.name, task.id), observed.snapshot()) == ""
