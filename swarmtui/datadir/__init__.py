@@ -13,6 +13,7 @@ secrets_keys                 the key that encrypts secrets
 members                      whether a manager was removed from the cluster
 temporary_clusters           the clusters that `swarmtui.start` runs for a project
 old_port_uses                the connections to the development cluster that came from such a cluster, or may have
+port_watchers                the connections to a cluster that came from another checkout
 markers/                     decisions that pass between commands, the host and agents outside Raft
 output_directory, scratch    where task output and temporary files go; user_state is the per-user directory
 """

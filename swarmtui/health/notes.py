@@ -6,17 +6,20 @@ changes no headline, exit code or wait. A fact that a problem already states get
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+
 from msgspec import Struct
 
 from swarmtui.health.convergence import Convergence
 from swarmtui.health.ports import troubled_port
 from swarmtui.health.troubles import exited_server_trouble
+from swarmtui.health.wrong_server import describe_wrong_connection
 from swarmtui.objects.records import Service
 from swarmtui.objects.slots.account import SlotAccount
 from swarmtui.objects.slots.crash_loops import EXITS_MIN, QUIET_S, failure_hint, find_crash_loop
 from swarmtui.objects.slots.exits import TaskExit, unrequested_exit
 from swarmtui.objects.slots.lifecycle import has_ended
-from swarmtui.wire.host_calls import HostReport, PortNote
+from swarmtui.wire.host_calls import HostReport, PortNote, WrongConnection
 
 MINUTE_S = 60
 HOUR_S = 3600
@@ -31,15 +34,36 @@ class HealthNote(Struct, frozen=True):
     text: str
 
 
+class WrongServerNote(HealthNote, frozen=True):
+    """A note whose `port` is not one of its subject's own, but one to which that has connected."""
+
+
 def find_notes(host: HostReport | None, now: float) -> tuple[HealthNote, ...]:
-    """Return the notes on the ports that no problem names, newest first. `now` is in seconds since the epoch."""
+    """Return the notes on ports, newest first. `now` is in seconds since the epoch."""
     if host is None or host.is_shutting_down:
         return ()
+    dated_notes = [*_wrong_server_notes(host), *_own_port_notes(host, now)]
+    return tuple(note for _, note in sorted(dated_notes, key=lambda dated: -dated[0]))
+
+
+def _wrong_server_notes(host: HostReport) -> Iterator[tuple[float, HealthNote]]:
+    """Yield one note for each service and port, with the time at which it began."""
+    of_replicas: dict[tuple[str, int], list[WrongConnection]] = {}
+    for connection in sorted(host.wrong_connections, key=lambda connection: (connection.since, connection.task)):
+        of_replicas.setdefault((connection.service, connection.port), []).append(connection)
+    for first, *others in of_replicas.values():
+        text = f"{first.service}: {describe_wrong_connection(first, len(others))}"
+        yield first.since, WrongServerNote(first.service, first.port, text)
+
+
+def _own_port_notes(host: HostReport, now: float) -> Iterator[tuple[float, HealthNote]]:
+    """Yield a note for each port of a service that no problem names, with the time at which it began."""
     of_replicas: dict[tuple[str, int, str], list[PortNote]] = {}
     for note in sorted(host.port_notes, key=lambda note: (-note.since, note.service, note.port)):
         if note.port != troubled_port(host, note.service):
             of_replicas.setdefault((note.service, note.port, note.unreachable_address), []).append(note)
-    return tuple(_sum_up(notes, now) for notes in of_replicas.values())
+    for notes in of_replicas.values():
+        yield notes[0].since, _sum_up(notes, now)
 
 
 def _sum_up(notes: list[PortNote], now: float) -> HealthNote:

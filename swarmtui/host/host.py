@@ -49,6 +49,7 @@ from swarmtui.host.ports.bridge import BridgePorts
 from swarmtui.host.ports.listening.watch import ListenerWatch
 from swarmtui.host.ports.published import PublishedPorts
 from swarmtui.host.ports.targets import is_usable
+from swarmtui.host.ports.wrong_server.watch import WrongServerWatch
 from swarmtui.host.provision.create import repair_node
 from swarmtui.host.retries import retry_with_backoff
 from swarmtui.host.running_managers import RunningManagers
@@ -123,8 +124,17 @@ class Host:
         self._listeners = ListenerWatch(
             directory, lambda: self._feed.newest_view, self.power.power_state, self.power.started_at
         )
+        self._wrong_servers = WrongServerWatch(
+            directory, manifest.id, lambda: self._feed.newest_view, self._node_pids, self._taken_ports, events
+        )
         self.ports = PublishedPorts(
-            lambda: self._feed.newest_view, self.power.power_state, events, self._network.proxy, guard, self._listeners
+            lambda: self._feed.newest_view,
+            self.power.power_state,
+            events,
+            self._network.proxy,
+            guard,
+            self._listeners,
+            self._wrong_servers.on_change,
         )
         self._frozen = FrozenWatch(directory, manifest.id, lambda: self._feed.newest_view, self._is_node_usable)
         self._bridge = BridgePorts(
@@ -207,7 +217,7 @@ class Host:
 
     def _background_jobs(self) -> dict[str, Callable[[], Awaitable[object]]]:
         """Return the jobs that run while the cluster directory exists, keyed by the name used in error messages."""
-        return {
+        jobs: dict[str, Callable[[], Awaitable[object]]] = {
             "starting the nodes": self._start_all,
             "listening": self._listen,
             "supervising the nodes": self.power.run,
@@ -223,6 +233,9 @@ class Host:
             "deleting the output of deleted clusters": partial(run_in_thread, prune_orphans, wall_time()),
             "shutting down": self._shutdown.run,
         }
+        if not self.manifest.is_temporary:  # its tasks are refused at the old ports, and the test is told
+            jobs["looking for wrong connections"] = partial(self._wrong_servers.run, self._journal.on_change)
+        return jobs
 
     async def _start_supervisor(self, supervisor: NodeSupervisor) -> None:
         assert self._nursery is not None
@@ -247,7 +260,7 @@ class Host:
     async def poll_tasks(self) -> None:
         """Bring the facts for `report` up to date. A poll that takes longer goes on, for the next report."""
         with trio.move_on_after(TASK_POLL_WAIT_S):
-            await run_concurrently([self._listeners.refresh, self._frozen.refresh])
+            await run_concurrently([self._listeners.refresh, self._frozen.refresh, self._wrong_servers.refresh])
 
     def report(self) -> HostReport:
         frozen_task_ids = self._frozen.frozen_task_ids()
@@ -269,6 +282,7 @@ class Host:
             task_ports=self._listeners.task_ports(),
             has_outdated_ports=self._listeners.is_outdated,
             port_notes=self._listeners.notes(frozen_task_ids),
+            wrong_connections=self._wrong_servers.report(),
         )
 
     def _journal_facts(self) -> tuple[object, ...]:
@@ -378,16 +392,23 @@ class Host:
         names = (supervisor.process_name for supervisor in self.power.supervisors.values())
         return {name.pid for name in names if name}
 
+    def _taken_ports(self) -> list[tuple[int, str]]:
+        """Return the ports that another program is known to hold, each with its service's name."""
+        of_tasks = ((taken.port, taken.service) for ports in self._listeners.task_ports() for taken in ports.taken)
+        return [*self.ports.taken_ports(), *of_tasks]
+
     def _on_records_changed(self) -> None:
         self._journal.on_change()
         self._records_changed.notify()
         self.ports.on_change()
         self._network.on_change()
+        self._wrong_servers.on_change()
         self.node_registry.roles.on_change()
 
     def _on_listeners_changed(self) -> None:
         self._journal.on_change()
         self.ports.on_listeners_changed()
+        self._wrong_servers.on_change()
 
     def _on_power_changed(self, supervisor: NodeSupervisor) -> None:
         if not self._is_started:

@@ -16,3 +16,8 @@ def unmap_ipv4(address: str) -> str:
     if int(parsed).bit_length() <= ipaddress.IPV4LENGTH:
         return str(ipaddress.IPv4Address(int(parsed)))
     return str(parsed.ipv4_mapped or address)
+
+
+def covers(bound: str, host: str) -> bool:
+    """Whether a listener that is bound to the first address gets the connections to the second."""
+    return bound in (host, "::") or (bound == "0.0.0.0" and ":" not in host)

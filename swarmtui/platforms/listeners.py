@@ -10,7 +10,7 @@ from itertools import takewhile
 import psutil
 
 from swarmtui.platforms import proc_net, sock_diag
-from swarmtui.platforms.ip_addresses import unmap_ipv4
+from swarmtui.platforms.ip_addresses import covers, unmap_ipv4
 from swarmtui.platforms.psutil_errors import UNREADABLE
 from swarmtui.platforms.sock_diag import Socket
 
@@ -27,18 +27,27 @@ def linux_listeners() -> list[Socket]:
     return listeners
 
 
-def find_listener(port: int) -> psutil.Process | None:
-    """Return the listening process with the lowest pid, or None if this user sees none. Raises one of UNREADABLE."""
+def find_listener(port: int, host: str = "") -> psutil.Process | None:
+    """Return the listening process with the lowest pid, or None if this user sees none. Raises one of UNREADABLE.
+
+    With `host`, only a listener counts that a connection to this IP address can reach.
+    """
     try:
         listening = (
             connection for connection in psutil.net_connections("tcp") if connection.status == psutil.CONN_LISTEN
         )
         pids = [
-            listener.pid for listener in listening if listener.laddr and listener.laddr.port == port and listener.pid
+            listener.pid
+            for listener in listening
+            if listener.laddr and listener.laddr.port == port and listener.pid and _serves(listener.laddr.ip, host)
         ]
     except UNREADABLE:  # macOS lists all connections only for root
-        pids = [pid for pid in psutil.pids() if _is_listening(pid, port)]
+        pids = [pid for pid in psutil.pids() if _is_listening(pid, port, host)]
     return psutil.Process(min(pids)) if pids else None
+
+
+def _serves(bound: str, host: str) -> bool:
+    return not host or covers(unmap_ipv4(bound), host)
 
 
 def bound_addresses(process: psutil.Process, port: int) -> set[str]:
@@ -65,8 +74,8 @@ def linux_open_files(pid: int) -> Iterator[str]:
             yield os.readlink(f"/proc/{pid}/fd/{descriptor}")
 
 
-def _is_listening(pid: int, port: int) -> bool:
+def _is_listening(pid: int, port: int, host: str) -> bool:
     try:
-        return bool(bound_addresses(psutil.Process(pid), port))
+        return any(_serves(bound, host) for bound in bound_addresses(psutil.Process(pid), port))
     except UNREADABLE:  # the process has exited or belongs to another user
         return False

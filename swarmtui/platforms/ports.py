@@ -9,6 +9,8 @@ import sys
 from collections.abc import Collection
 from contextlib import ExitStack
 
+from swarmtui.platforms.ip_addresses import covers
+
 CONNECT_TIMEOUT_S = 0.05  # a local port accepts or refuses at once
 
 
@@ -83,13 +85,9 @@ def has_listener(port: int, hosts: Collection[str] = ("127.0.0.1", "::1")) -> bo
         from swarmtui.platforms.listeners import linux_listeners  # it imports psutil
 
         bound = {listener.address for listener in linux_listeners() if listener.port == port}
-        return any(_covers(address, host) or _covers(host, address) for address in bound for host in hosts)
+        return any(covers(address, host) or covers(host, address) for address in bound for host in hosts)
     else:  # noqa: RET505
         return any(_accepts_connections(host, port) for host in hosts)
-
-
-def _covers(bound: str, host: str) -> bool:
-    return bound in (host, "::") or (bound == "0.0.0.0" and ":" not in host)
 
 
 def _accepts_connections(host: str, port: int) -> bool:

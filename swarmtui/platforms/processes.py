@@ -24,6 +24,8 @@ disk_bytes = _system.disk_bytes
 start_ticks = _system.start_ticks
 boot_id = _system.boot_id
 
+ANCESTORS_MAX = 64
+
 
 def scan() -> ProcessTable:
     """Read every process, the newest first."""
@@ -40,3 +42,14 @@ def scan() -> ProcessTable:
         else:
             table.vanished_count += 1
     return table
+
+
+def pid_and_ancestors(pid: int) -> list[int]:
+    """Return the pid, its parent's, and so on, without process 1."""
+    ancestry = [pid]
+    while len(ancestry) < ANCESTORS_MAX:
+        process = read_process(ancestry[-1])
+        if process is None or process.parent <= 1:
+            break
+        ancestry.append(process.parent)
+    return ancestry

@@ -188,6 +188,20 @@ class PortNote:
 
 
 @attrs.frozen
+class WrongConnection:
+    """A task's connections to a port that the file gives to `meant_service`, but on which `holder` listens."""
+
+    service: str  # its name
+    task: str  # its name
+    port: int
+    meant_service: str
+    holder: str  # describes the program, or the cluster
+    since: float  # of the first connection, in seconds since the epoch
+    new_port: int = 0  # where `meant_service` has moved, or 0 if its port is taken
+    can_move: bool = True  # whether --free-ports would give it another port
+
+
+@attrs.frozen
 class Listener:
     """An address and TCP port on which a task listens. For a container, they are those inside it."""
 
@@ -231,6 +245,7 @@ class HostReport:
     frozen_task_ids: tuple[str, ...] = ()  # those that another program has paused
     has_outdated_ports: bool = False  # whether the poll of the tasks' ports took too long for this report
     port_notes: tuple[PortNote, ...] = ()  # of each task; `health.notes` selects those to show
+    wrong_connections: tuple[WrongConnection, ...] = ()
 
 
 class WatchConnections(Struct, frozen=True):

@@ -1,13 +1,15 @@
 """Which of the host's notes are shown, and in which words."""
 
+import attrs
 import pytest
 
 from swarmtui.health.notes import find_notes
-from swarmtui.wire.host_calls import HostReport, PortNote, PublishedPort, SilentPort
+from swarmtui.wire.host_calls import HostReport, PortNote, PublishedPort, SilentPort, WrongConnection
 
 
-def texts(*notes, published=(), silent=(), now=40):
+def texts(*notes, published=(), silent=(), wrong=(), now=40):
     host = HostReport("shop", "id", 1, (), (), {}, published, "", silent_ports=silent, port_notes=notes)
+    host = attrs.evolve(host, wrong_connections=wrong)
     return [note.text for note in find_notes(host, now)]
 
 
@@ -40,3 +42,24 @@ def test_only_the_port_that_the_problem_names_has_no_note():
     assert texts(*notes, silent=silent) == ["api: port 81 closed 40 s ago"]
     refusing = (PublishedPort(8081, "api", listening=True, trouble="closed", refusing_port=81),)
     assert texts(*notes, silent=silent, published=refusing) == ["api: port 80 closed 40 s ago"]
+
+
+@pytest.mark.parametrize(
+    ("fields", "advice"),
+    [
+        ({"new_port": 14231}, "db has moved to port 14231, so have the program read localhost:5432 from a variable"),
+        ({}, "free that port, or give this project its own ports with: swarmtui down && swarmtui up --free-ports"),
+        ({"can_move": False}, "free that port, or give db another one"),
+    ],
+)
+def test_a_wrong_connection_names_the_task_the_holder_and_the_service_that_was_meant(fields, advice):
+    (text,) = texts(wrong=(WrongConnection("web", "web.1", 5432, "db", "the cluster in /shop", 0, **fields),))
+    fact = "web: wrong server on port 5432: web.1 has connected to the cluster in /shop, and not to this project's db"
+    assert text.startswith(f"{fact}; {advice}")
+
+
+def test_replicas_share_the_note_on_a_wrong_connection():
+    replicas = tuple(WrongConnection("web", f"web.{slot}", 5432, "db", "postgres", since=slot) for slot in (3, 1, 2))
+    newer, wrong, older = texts(PortNote("api", 80, 0), PortNote("ui", 80, 9), wrong=replicas)
+    assert (newer[:3], older[:4]) == ("ui:", "api:")
+    assert "web.1 and 2 more have connected to postgres" in wrong

@@ -2,6 +2,11 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
+from pathlib import Path
+
+import psutil
+
 from swarmtui.agent.launcher.trees import read_mark
 from swarmtui.agent.processes.listeners import TaskListeners
 from swarmtui.datadir.host_info import parse_host_directory
@@ -23,9 +28,24 @@ def describe_port_holder(port: int) -> str:
             return AIRPLAY
         if directory := parse_host_directory(process.cmdline()):
             return f"the cluster in {directory.parent}"
-        return f"{process.name()}, process {process.pid}, in {process.cwd()}"
+        return describe_process(process)
     except UNREADABLE:
         return ""
+
+
+def describe_process(process: psutil.Process) -> str:
+    """Raises one of UNREADABLE."""
+    return f"{process.name()}, process {process.pid}, in {process.cwd()}"
+
+
+def cluster_of_process(pid: int) -> Path | None:
+    """Return the `.swarmtui/` of the cluster whose host is this process or one of its ancestors."""
+    with suppress(*UNREADABLE):
+        process = psutil.Process(pid)
+        for ancestor in (process, *process.parents()):
+            if directory := parse_host_directory(ancestor.cmdline()):
+                return directory
+    return None
 
 
 def describe_other_holder(port: int, task_pid: int) -> str:

@@ -6,6 +6,7 @@ from collections.abc import Iterable
 from contextlib import suppress
 from pathlib import Path
 
+from swarmtui.agent.processes.port_holders import cluster_of_process
 from swarmtui.agent.processes.usage import pids_of_task
 from swarmtui.datadir.host_info import parse_host_directory
 from swarmtui.platforms.listeners import find_listener
@@ -28,14 +29,10 @@ def cluster_at_port(port: int) -> Path | None:
     """
     try:
         process = find_listener(port)
-        if process is None:
-            return None
-        for ancestor in (process, *process.parents()):
-            if directory := parse_host_directory(ancestor.cmdline()):
-                return directory if directory.is_dir() else None
+        directory = None if process is None else cluster_of_process(process.pid)
+        return directory if directory is not None and directory.is_dir() else None
     except UNREADABLE:
         return None
-    return None
 
 
 def task_process_at_port(port: int, main_pids: Iterable[int]) -> int:

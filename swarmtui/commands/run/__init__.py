@@ -2,4 +2,5 @@
 
 prepare       gathers the facts, asks `plan` for the steps, and carries them out
 dependencies  keeps the service's dependencies running meanwhile
+wrong_server  warns if the command connects to another server than the project's
 """

@@ -23,6 +23,7 @@ from swarmtui.commands.up.plan import DirectoryState, Prepare
 from swarmtui.datadir.cluster_records import prune_records, remember_cluster
 from swarmtui.datadir.markers.for_run import update_run_marker
 from swarmtui.datadir.markers.left_out import record_left_out, set_holds_pending
+from swarmtui.datadir.markers.no_deps import record_start
 from swarmtui.datadir.markers.shell_variables import save_shell_variables, with_saved_shell
 from swarmtui.engine.address import NoEngine, find_engine
 from swarmtui.objects.manifest import Manifest
@@ -87,6 +88,7 @@ def _record_project(context: Context, options: UpOptions, project: LoadedProject
     update_run_marker(directory, for_run=options.for_run, is_new=not is_running)
     if project.file is not None:
         record_data_rules(directory, project.file)
+        record_start(directory, project.services, no_deps=options.no_deps)
         record_piped_env(directory, project.env_file, project.services.values())
         if project.first_path is not None:
             # Processes inherit the host's environment, except for the variables that hold secrets. These are recorded

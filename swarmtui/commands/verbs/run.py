@@ -122,6 +122,9 @@ async def _run_one_off(context: Context, arguments: Arguments, project: LoadedPr
         if code := await run_container(context, service, request, one_off_project):
             raise FailedWith("", code)
         return
+    from swarmtui.commands.run.wrong_server import ports_to_watch, warning_of_wrong_servers
+
+    lost_ports = {} if arguments.get_flag("no_deps") else ports_to_watch(context, project, deployed)
     refresh_piped_env(project.directory, service)
     entrypoint_override = arguments.get(ENTRYPOINT)
     entrypoint = _entrypoint_of_process(service, project) if entrypoint_override is None else ()
@@ -134,7 +137,8 @@ async def _run_one_off(context: Context, arguments: Arguments, project: LoadedPr
         environment = {**program.env, **overrides}
         grace_s = service.task_template.container_spec.stop_grace_period_ns / SECOND_NS
         directory = str(Path(program.cwd, arguments.get_text("workdir")))
-        code = await context.machine.run_program(program.argv, environment, grace_s, directory=directory)
+        async with warning_of_wrong_servers(context, project, name, lost_ports):
+            code = await context.machine.run_program(program.argv, environment, grace_s, directory=directory)
     if code:
         raise FailedWith("", code)
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from swarmtui.console.drawing.ink import one_line, shorten
-from swarmtui.health.notes import HealthNote
+from swarmtui.health.notes import HealthNote, WrongServerNote
 
 NOTE_GLYPH = "◇"
 NOTE_INK = "warn"  # a problem is red, or has a filled badge
@@ -20,6 +20,12 @@ def row_text(notes: Sequence[HealthNote]) -> str:
 
 def brief_text(port: int) -> str:
     return f"no :{port}"
+
+
+def brief_note(note: HealthNote) -> str:
+    if isinstance(note, WrongServerNote):
+        return "wrong port"
+    return brief_text(note.port) if note.port else "outdated"
 
 
 def header_text(notes: Sequence[HealthNote], room: int) -> str:

@@ -6,7 +6,7 @@ from swarmtui.console.drawing.ink import Line, Pen, Span, fit_name, one_line, se
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
 from swarmtui.console.model.services import Override, ServiceRow, ServiceState
 from swarmtui.console.panes.columns import format_usage
-from swarmtui.console.panes.port_notes import NOTE_INK, brief_text
+from swarmtui.console.panes.port_notes import NOTE_INK, brief_note, brief_text
 
 NAME_WIDTH_MAX = 24
 NAME_SHARE = 6  # the names take at most a sixth of the screen
@@ -43,8 +43,7 @@ def program_line(service: ServiceRow, snapshot: ClusterSnapshot, look: Span, pen
     if service.state is not ServiceState.RUNNING:
         pen.write_padded(state_text(service, snapshot), STATE_WIDTH, ink)
     elif notes := snapshot.notes_on(service):
-        port = notes[0].port
-        pen.write_padded(brief_text(port) if port else "outdated", STATE_WIDTH, NOTE_INK)
+        pen.write_padded(brief_note(notes[0]), STATE_WIDTH, NOTE_INK)
     elif marks := snapshot.traffic_summary(tasks):
         pen.write_padded(marks, STATE_WIDTH, "warn")
     else:

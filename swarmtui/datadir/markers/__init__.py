@@ -15,6 +15,7 @@ exited           exited                a foreground up        host, agents, ps, 
 shell_variables  shell.json            up                     agents, run             at the next up
                  withheld/NAME         up, stack deploy       agents, run, up         once no file has the secret
 moved_ports      moved-ports.json      up, run                host, agents, commands  never
+no_deps          no-deps               up --no-deps           the host                at an up without that flag
 piped_env        piped-env.json        up, run, a restart     agents, run             when the cluster stops
 value_files      value-files/SERVICE   up, deploy, a restart  a restart, deploy       never
 synced_files     synced/SERVICE.json   watch                  agents, watch           when the cluster stops

@@ -3,6 +3,9 @@
 A temporary cluster gets ports of its own, but a port in source code or a library's default still leads here, where a
 test would change the development data. Callers are looked up only while such a cluster runs. Only a caller that is
 identified as one of its tasks is refused. If that cannot be told, the caller is served and the test is warned.
+
+The same mistake in another checkout of the project is not refused, because it may be meant. While that checkout watches
+a port (`datadir.port_watchers`), it is told of those callers that it has started.
 """
 
 from __future__ import annotations
@@ -19,10 +22,18 @@ import attrs
 import trio
 from msgspec import Struct
 
-from swarmtui.agent.launcher.task_labels import label_belongs_to, read_label
+from swarmtui.agent.launcher.task_labels import label_belongs_to, label_for, read_label
 from swarmtui.agent.launcher.trees import read_mark
 from swarmtui.datadir.host_info import running_host
 from swarmtui.datadir.old_port_uses import record_use
+from swarmtui.datadir.port_watchers import (
+    ToldCaller,
+    find_watchers,
+    is_run_watcher,
+    run_watcher_name,
+    tell_watcher,
+    watchers_root,
+)
 from swarmtui.datadir.temporary_clusters import TemporaryCluster, running_temporary_clusters, temporary_root
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 from swarmtui.engine.labels import CLUSTER
@@ -31,12 +42,11 @@ from swarmtui.engine.responses import Json
 from swarmtui.host.events import EventRing
 from swarmtui.host.network.callers import RECENT_MAX
 from swarmtui.host.network.containers import LIST_TIMEOUT_S
-from swarmtui.host.network.task_index import ANCESTORS_MAX
 from swarmtui.objects.events import EventKind
 from swarmtui.objects.events.data import PortNotice
 from swarmtui.platforms.connections import HIDDEN, Ends, find_socket_owners
 from swarmtui.platforms.containers import container_of_process
-from swarmtui.platforms.processes import read_process
+from swarmtui.platforms.processes import pid_and_ancestors, read_process
 from swarmtui.util.threads import run_in_thread
 
 REPORT_INTERVAL_S = 60.0  # between events about the same port and cluster, because a refused client keeps retrying
@@ -53,11 +63,12 @@ class Match(enum.Enum):
 
 @attrs.frozen
 class CallerProcess:
-    """A caller that this user can inspect. `marks` and `labels` are those of the process and its ancestors."""
+    """A caller that this user can inspect. `marks`, `labels` and `pids` are those of the process and its ancestors."""
 
     marks: Collection[str] = ()  # their values of SWARMTUI_TASK: `cluster/node/task`
     labels: Collection[int] = ()  # the same as numbers, in case that variable is lost (`launcher.task_labels`)
     container_id: str = ""  # "" if it runs in no container
+    pids: Collection[int] = ()
 
 
 class BridgePeer(Struct, frozen=True):
@@ -104,6 +115,19 @@ def _is_marked(process: CallerProcess, cluster_id: str) -> bool:
     return has_mark or any(label_belongs_to(label, cluster_id) for label in process.labels)
 
 
+def caller_for_watcher(process: CallerProcess, watcher: str, port: int) -> ToldCaller | None:
+    """Return what to tell the watcher with this name, or None if the process is certainly not one of its own."""
+    if watcher in map(run_watcher_name, process.pids):
+        return ToldCaller(port)
+    marked = (label_for(mark.removesuffix(".health")) for mark in process.marks)
+    for label in (*marked, *process.labels):
+        if label_belongs_to(label, watcher):
+            return ToldCaller(port, label)
+    if process.container_id and not is_run_watcher(watcher):
+        return ToldCaller(port, container_id=process.container_id)
+    return None
+
+
 class PortGuard:
     """Decides which connections the cluster with this ID accepts. It runs the project in the directory `project`."""
 
@@ -112,6 +136,7 @@ class PortGuard:
         self._project = project
         self._events = events
         self._root = temporary_root()
+        self._watchers_root = watchers_root()
         self._recent_pids: list[int] = []  # the pids of the latest callers, which are searched first
         self._reported_at: dict[tuple[int, str], float] = {}
 
@@ -121,8 +146,13 @@ class PortGuard:
         # A temporary cluster refuses nobody, or tests that run in parallel would affect each other.
         if not clusters or any(cluster.id == self._cluster_id for cluster in clusters):
             self._reported_at.clear()
+            clusters = []
+        watchers = [] if is_from_container else find_watchers(self._watchers_root, port)
+        if not clusters and not watchers:
             return True
         origin = await self._find_origin(client, is_from_container)
+        if isinstance(origin, CallerProcess):
+            self._tell_watchers(watchers, origin, port)
         to_warn = []
         for cluster in clusters:
             containers: list[Json] | None = []
@@ -139,6 +169,11 @@ class PortGuard:
                 record_use(cluster.directory, port, is_task=False)
         return True
 
+    def _tell_watchers(self, watchers: Sequence[str], process: CallerProcess, port: int) -> None:
+        for watcher in watchers:
+            if caller := caller_for_watcher(process, watcher, port):
+                tell_watcher(self._watchers_root, watcher, caller)
+
     async def _find_origin(self, client: trio.SocketStream, is_from_container: bool) -> Origin:
         with suppress(OSError):  # The connection was reset, or there are no descriptors for the search.
             ends = Ends(client.socket.getpeername()[:2], client.socket.getsockname()[:2])
@@ -154,8 +189,8 @@ class PortGuard:
         if pid == HIDDEN:
             return Unseen.HIDDEN
         self._recent_pids = list(dict.fromkeys([pid, *self._recent_pids]))[:RECENT_MAX]
-        pids = _pid_and_ancestors(pid)
-        caller = CallerProcess(set(map(read_mark, pids)), set(map(read_label, pids)), container_of_process(pid))
+        pids = pid_and_ancestors(pid)
+        caller = CallerProcess(set(map(read_mark, pids)), set(map(read_label, pids)), container_of_process(pid), pids)
         process = read_process(pid)  # after the reads above, which find nothing if the process has exited
         return Unseen.GONE if process is None or process.zombie else caller
 
@@ -178,16 +213,6 @@ async def _has_ended_without_data(client: trio.SocketStream) -> bool:
         except OSError:  # it was reset, and no data is left to forward
             return True
     return False
-
-
-def _pid_and_ancestors(pid: int) -> list[int]:
-    pids = [pid]
-    while len(pids) < ANCESTORS_MAX:
-        process = read_process(pids[-1])
-        if process is None or process.parent <= 1:
-            break
-        pids.append(process.parent)
-    return pids
 
 
 async def _list_containers(cluster: TemporaryCluster) -> list[Json] | None:

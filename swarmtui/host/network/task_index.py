@@ -16,9 +16,7 @@ from swarmtui.host.feed import ManagerView
 from swarmtui.objects.records import Task
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.traffic import TaskPlace
-from swarmtui.platforms.processes import read_process
-
-ANCESTORS_MAX = 64
+from swarmtui.platforms.processes import ANCESTORS_MAX, read_process
 
 
 class NoTask(enum.Enum):
@@ -67,6 +65,13 @@ class TaskIndex:
             if pid <= 1:
                 break
         return NoTask.OUTSIDER
+
+    def find_labelled(self, label: int, container_id: str) -> Task | None:
+        """Find a task by its label, or if that is 0, by the container that it is running."""
+        if label:
+            return self._by_label.get(label)
+        containers = (task for task in self.live.values() if task.spec.is_container)
+        return next((task for task in containers if container_id and task.status.container_id == container_id), None)
 
     def _task_of_process(self, pid: int) -> Task | NoTask | None:
         """Find a process's task by its SWARMTUI_TASK variable or label. Return None if neither names this cluster."""

@@ -7,4 +7,5 @@ holder               whether a port that is taken will soon be free
 unhealthy_callers    connections between tasks that need each other to become healthy
 bridge               connections from containers to processes
 listening/           what each task listens on, according to the kernel
+wrong_server/        tasks that connect to one of the project's ports, and reach another program
 """

@@ -69,7 +69,9 @@ class PublishedPorts:
         proxy: FaultProxy,
         guard: PortGuard,
         listeners: ListenerWatch,
+        on_taken_changed: Callable[[], None] = lambda: None,
     ) -> None:
+        self._on_taken_changed = on_taken_changed
         self._listeners = listeners
         self._proxy = proxy
         self.guard = guard
@@ -91,6 +93,11 @@ class PublishedPorts:
     def report(self) -> tuple[PublishedPort, ...]:
         listened = {port: self._port_report(published) for port, published in self._published.items()}
         return tuple(port for _, port in sorted({**self._refused, **listened}.items()))
+
+    def taken_ports(self) -> list[tuple[int, str]]:
+        """Return the ports on which another program listens, each with its service's name."""
+        taken = (published for published in self._published.values() if published.bind_errno == errno.EADDRINUSE)
+        return [(published.port, published.service.name) for published in taken]
 
     def _port_report(self, published: PortState) -> PublishedPort:
         targets = self._forwarder.usable_targets(published)
@@ -289,7 +296,7 @@ class PublishedPorts:
                     text = f"{name}: cannot listen on port {port}: {problem}"
                     self._events.emit(EventKind.HOST, text, about=published.service.id, data=PortNotice(port=port))
                 published.listen_error = problem
-                published.bind_errno = error.errno or 0
+                self._set_bind_errno(published, error.errno or 0)
                 await trio.sleep(LISTEN_RETRY_S)
                 continue
             # A port that merely reopens after a kill is not announced again.
@@ -298,9 +305,14 @@ class PublishedPorts:
                 self._events.emit(EventKind.HOST, text, about=published.service.id, data=PortNotice(port=port))
             published.is_listening = True
             published.listen_error = ""
-            published.bind_errno = 0
+            self._set_bind_errno(published, 0)
             self.counter.set_closed(port, is_closed=False)
             return listener
+
+    def _set_bind_errno(self, published: PortState, number: int) -> None:
+        if number != published.bind_errno:
+            published.bind_errno = number
+            self._on_taken_changed()
 
     # --------------------------------------------------------------------------------------------------- connections
 

@@ -6,7 +6,7 @@ import pytest
 from swarmtui.console.model.observations import HostSeen
 from swarmtui.console.panes.port_notes import header_text
 from swarmtui.health.notes import HealthNote
-from swarmtui.wire.host_calls import PortNote, SilentPort
+from swarmtui.wire.host_calls import PortNote, SilentPort, WrongConnection
 from tests.console.support.driver import press
 from tests.console.support.fake_cluster import ScriptedCluster
 from tests.console.support.recordings import loaded_replay, record
@@ -32,6 +32,19 @@ def test_the_header_has_the_newest_note_and_each_service_has_its_own(ui):
         assert "port 9229 listens only" in await press(app, pilot, "escape", "f")
         report_notes(app, cluster)
         assert "◇" not in await press(app, pilot)
+
+    ui(scene)
+
+
+@pytest.mark.slow
+def test_a_wrong_connection_is_not_shown_as_a_closed_port(ui):
+    async def scene(app, cluster, pilot):
+        wrong = WrongConnection("web", "web.1", 5432, "db", "the cluster in /shop", cluster.now)
+        app.state.drain_buffer()
+        cluster.emit(HostSeen(attrs.evolve(app.state.model.host, wrong_connections=(wrong,))))
+        screen = await press(app, pilot, "v")
+        assert "HEALTHY   ◇ web: wrong server on port 5432" in screen
+        assert "◇ web     wrong port" in screen
 
     ui(scene)
 

@@ -6,6 +6,7 @@ import pytest
 
 from swarmtui.agent.launcher.task_labels import label_for
 from swarmtui.datadir.old_port_uses import OldPortReader, OldPortUse, create_use_file
+from swarmtui.datadir.port_watchers import ToldCaller, run_watcher_name
 from swarmtui.datadir.temporary_clusters import TemporaryCluster, is_test_of
 from swarmtui.engine.api import EngineRefused
 from swarmtui.host.network import guard
@@ -85,3 +86,20 @@ async def test_a_caller_that_is_gone_is_served_and_the_test_is_warned(monkeypatc
             send_and_close(web.port, b"metric")
         await scene.until_received(*[b"metric"] * 20)
     assert OldPortReader(test.directory).take() == [OldPortUse(web.port, is_task=False, count=20)]
+
+
+@pytest.mark.parametrize(
+    ("process", "to_cluster", "to_run"),
+    [
+        (CallerProcess([""], [0], pids=[9, 8]), None, None),
+        (CallerProcess(["first/n1/t1"], [label_for("first/n1/t1")]), None, None),
+        (CallerProcess(["", "second/n1/t1"]), ToldCaller(80, label_for("second/n1/t1")), None),
+        (CallerProcess(["second/n1/t1.health"]), ToldCaller(80, label_for("second/n1/t1")), None),
+        (CallerProcess([""], [label_for("second/n1/t1")]), ToldCaller(80, label_for("second/n1/t1")), None),
+        (CallerProcess(container_id="b"), ToldCaller(80, container_id="b"), None),
+        (CallerProcess(pids=[9, 7]), None, ToldCaller(80)),
+    ],
+)
+def test_a_watcher_is_told_only_of_callers_that_may_be_its_own(process, to_cluster, to_run):
+    assert guard.caller_for_watcher(process, "second", 80) == to_cluster
+    assert guard.caller_for_watcher(process, run_watcher_name(7), 80) == to_run

@@ -1,0 +1,26 @@
+"""Describes a connection that has reached another server than the service to which the file gives its port."""
+
+from __future__ import annotations
+
+from swarmtui.wire.host_calls import WrongConnection
+
+
+def describe_wrong_connection(connection: WrongConnection, other_tasks: int = 0) -> str:
+    """Say what has happened and what to change. `other_tasks` counts the replicas that have done the same."""
+    callers = f"{connection.task} and {other_tasks} more have" if other_tasks else f"{connection.task} has"
+    return (
+        f"wrong server on port {connection.port}: {callers} connected to {connection.holder}, "
+        f"and not to this project's {connection.meant_service}; {_advice(connection)}"
+    )
+
+
+def _advice(connection: WrongConnection) -> str:
+    name = connection.meant_service
+    if connection.new_port:
+        return (
+            f"{name} has moved to port {connection.new_port}, so have the program read localhost:{connection.port} "
+            "from a variable, which gets the new port"
+        )
+    if connection.can_move:
+        return "free that port, or give this project its own ports with: swarmtui down && swarmtui up --free-ports"
+    return f"free that port, or give {name} another one"

@@ -1,0 +1,244 @@
+"""Follows the connections of the cluster's tasks to its lost ports. While it has none, nothing is polled."""
+
+from __future__ import annotations
+
+import math
+import os
+from collections.abc import Callable, Collection, Iterable
+from contextlib import closing, suppress
+from functools import partial
+from pathlib import Path
+from time import time as wall_time
+
+import trio
+from msgspec import Struct
+
+from swarmtui.datadir.markers.moved_ports import UnreadablePortTable, read_port_table
+from swarmtui.datadir.markers.no_deps import started_without_dependencies
+from swarmtui.datadir.port_watchers import PortWatcher
+from swarmtui.health.wrong_server import describe_wrong_connection
+from swarmtui.host.events import EventRing
+from swarmtui.host.feed import ManagerView
+from swarmtui.host.network.task_index import NoTask, TaskIndex, get_place
+from swarmtui.host.poller import RECENT_S, Poller
+from swarmtui.host.ports.listening.watch import POLL_INTERVAL_S, PORTABLE_POLL_INTERVAL_S, TASK_BATCH_S
+from swarmtui.host.ports.wrong_server.lost_ports import LostPort, find_lost_ports, is_given_up, ports_of_failed_tasks
+from swarmtui.host.ports.wrong_server.scan import ConnectionScan
+from swarmtui.objects.addresses import LOOPBACK
+from swarmtui.objects.events import EventKind
+from swarmtui.objects.events.data import PortNotice
+from swarmtui.objects.moved_ports.table import NO_MOVED_PORTS, PortTable
+from swarmtui.objects.records import Task
+from swarmtui.objects.slots.lifecycle import creation_order
+from swarmtui.objects.stacks import stack_of
+from swarmtui.objects.states import TaskState
+from swarmtui.platforms import sock_diag
+from swarmtui.platforms.containers import container_of_process
+from swarmtui.platforms.sock_diag import Address
+from swarmtui.util.notifier import Notifier
+from swarmtui.util.threads import run_in_thread
+from swarmtui.wire.host_calls import WrongConnection
+
+NOTE_S = 60.0  # how long a note outlasts its task's last connection
+TOLD_BATCH_S = 0.1  # the callers of which other clusters tell within this time are handled together
+
+
+class _Sighting(Struct):
+    """The connections of one task to one port."""
+
+    connection: WrongConnection
+    lost: LostPort
+    last_at: float  # on trio's clock
+
+    @property
+    def is_recent(self) -> bool:
+        return trio.current_time() < self.last_at + NOTE_S
+
+
+class WrongServerWatch:
+    """`directory` is the cluster's, and `view` returns the known services and tasks.
+
+    `taken_ports` returns the ports that another program is known to hold, each with its service's name.
+    """
+
+    def __init__(
+        self,
+        directory: Path,
+        cluster_id: str,
+        view: Callable[[], ManagerView],
+        node_pids: Callable[[], Collection[int]],
+        taken_ports: Callable[[], Iterable[tuple[int, str]]],
+        events: EventRing,
+    ) -> None:
+        self._directory = directory
+        self._cluster_id = cluster_id
+        self._view = view
+        self._node_pids = node_pids
+        self._taken_ports = taken_ports
+        self._events = events
+        self._changed = Notifier()
+        self._poller = Poller()
+        self._scan = ConnectionScan()
+        self._scanned_at = -math.inf
+        self._watcher = PortWatcher(cluster_id)
+        self._lost_ports: dict[int, LostPort] = {}
+        self._excused_services: Collection[str] = ()  # those that were started with --no-deps
+        self._sightings: dict[tuple[str, int], _Sighting] = {}  # by task ID and port; kept while the task is known
+        self._reported: tuple[WrongConnection, ...] = ()  # as of the last call of `on_report_changed`
+
+    async def run(self, on_report_changed: Callable[[], None]) -> None:
+        """Follow the connections until cancelled. Can be restarted."""
+        with closing(self._watcher):
+            async with trio.open_nursery() as nursery:
+                nursery.start_soon(self._poller.run, partial(self._poll, on_report_changed))
+                nursery.start_soon(self._follow_told_callers)
+                while True:
+                    changed = self._changed.upcoming
+                    self._update_lost_ports()
+                    await changed.wait()
+                    await trio.sleep(TASK_BATCH_S)
+
+    def on_change(self) -> None:
+        """React to a change of the services, the tasks or the taken ports."""
+        self._changed.notify()
+
+    # ------------------------------------------------------------------------------------------------------- the ports
+
+    def _update_lost_ports(self) -> None:
+        table = self._read_table()
+        taken = [*self._taken_ports(), *self._taken_ports_of_failed_tasks()]
+        had_lost_ports = bool(self._lost_ports)
+        view = self._view()
+        self._lost_ports = find_lost_ports(view.services.values(), view.tasks.values(), table, taken)
+        self._watcher.watch(self._lost_ports)
+        if self._lost_ports:
+            self._excused_services = started_without_dependencies(self._directory)
+            if not had_lost_ports:
+                self._poller.request()
+
+    def _read_table(self) -> PortTable:
+        try:
+            return read_port_table(self._directory, self._cluster_id)
+        except UnreadablePortTable:  # commands and tasks report it
+            return NO_MOVED_PORTS
+
+    def _taken_ports_of_failed_tasks(self) -> Iterable[tuple[int, str]]:
+        """Without `sock_diag`, only a poll can tell whether they are taken."""
+        ports = ports_of_failed_tasks(self._view().tasks.values())
+        if ports and sock_diag.is_available():
+            with suppress(OSError):
+                held_ports = {listener.port for listener in sock_diag.listeners()}
+                return [(port, name) for port, name in ports.items() if port in held_ports]
+        return ports.items()
+
+    # ------------------------------------------------------------------------------------------------- the connections
+
+    async def _follow_told_callers(self) -> None:
+        while True:
+            await self._watcher.wait_until_told()
+            await trio.sleep(TOLD_BATCH_S)
+            await self._poller.request().wait()
+
+    async def _poll(self, on_report_changed: Callable[[], None], is_requested: bool) -> float:
+        view = self._view()
+        self._sightings = {key: sighting for key, sighting in self._sightings.items() if key[0] in view.tasks}
+        told = self._watcher.take()
+        if self._lost_ports or told:
+            index = TaskIndex(view, self._cluster_id, self._node_pids())
+            tasks = ((index.find_labelled(caller.label, caller.container_id), caller.port) for caller in told)
+            callers = {(task.id, (LOOPBACK, port)) for task, port in tasks if task is not None}
+            callers |= await self._find_open_connections(index)
+            for task_id, address in sorted(callers):
+                await self._record(task_id, address, index)
+        if (report := self.report()) != self._reported:
+            self._reported = report
+            on_report_changed()
+        if not self._lost_ports and not report:
+            return math.inf
+        return POLL_INTERVAL_S if sock_diag.is_available() else PORTABLE_POLL_INTERVAL_S
+
+    async def _find_open_connections(self, index: TaskIndex) -> set[tuple[str, Address]]:
+        """Return each one's task ID and the address that it called. Polls can be requested many times a second."""
+        if trio.current_time() < self._scanned_at + RECENT_S:
+            return set()
+        self._scanned_at = trio.current_time()
+        with suppress(OSError):  # out of descriptors
+            return await run_in_thread(self._scan.find_callers, set(self._lost_ports), partial(_find_task_id, index))
+        return set()
+
+    async def _record(self, task_id: str, address: Address, index: TaskIndex) -> None:
+        """Record a connection, unless it is a right one. The first of a service to a port gets an event."""
+        port = address[1]
+        holder = await run_in_thread(self._scan.describe_holder, address, partial(_is_own_listener, index))
+        task = self._view().tasks.get(task_id)
+        lost = self._lost_ports.get(port)
+        if not holder or task is None or lost is None or self._is_intended(task, lost):
+            return
+        earlier = self._sightings.get((task_id, port))
+        is_known = earlier is not None or self._has_recent_sighting(task.service_name, port)
+        connection = WrongConnection(
+            service=task.service_name,
+            task=str(get_place(task, self._view())),
+            port=port,
+            meant_service=lost.service,
+            holder=holder,
+            since=earlier.connection.since if earlier else wall_time(),
+            new_port=lost.new_port,
+            can_move=lost.can_move,
+        )
+        self._sightings[task_id, port] = _Sighting(connection, lost, trio.current_time())
+        if not is_known:
+            text = f"{task.service_name}: {describe_wrong_connection(connection)}"
+            self._events.emit(EventKind.HOST, text, about=task.service_id, data=PortNotice(port=port))
+
+    def _has_recent_sighting(self, service: str, port: int) -> bool:
+        recent = (sighting.connection for sighting in self._sightings.values() if sighting.is_recent)
+        return any(connection.service == service and connection.port == port for connection in recent)
+
+    def _is_intended(self, task: Task, lost: LostPort) -> bool:
+        """Whether the task may use another server. A named stack is not part of the project."""
+        if stack_of(task.spec.container_spec.labels):
+            return True
+        if any(service.name == lost.service and is_given_up(service) for service in self._view().services.values()):
+            return True
+        return task.service_name in self._excused_services and not lost.is_served
+
+    # ------------------------------------------------------------------------------------------------------ the report
+
+    async def refresh(self) -> None:
+        """Bring the report up to date."""
+        if self._lost_ports or self._sightings:
+            self._update_lost_ports()
+            await self._poller.request().wait()
+
+    def report(self) -> tuple[WrongConnection, ...]:
+        """Return the recent connections of the tasks that have not been replaced."""
+        recent = {key: sighting for key, sighting in self._sightings.items() if sighting.is_recent}
+        if not recent:
+            return ()
+        tasks = _unreplaced_tasks(self._view().tasks.values())
+        return tuple(
+            sighting.connection
+            for (task_id, port), sighting in recent.items()
+            if task_id in tasks and not self._is_intended(tasks[task_id], self._lost_ports.get(port, sighting.lost))
+        )
+
+
+def _find_task_id(index: TaskIndex, pid: int) -> str | None:
+    task = index.find_task(pid)
+    if task is NoTask.OUTSIDER and (container_id := container_of_process(pid)):  # it uses this machine's network
+        task = index.find_labelled(0, container_id) or NoTask.OUTSIDER
+    if isinstance(task, Task):
+        return task.id
+    return "" if task is NoTask.OUTSIDER else None
+
+
+def _is_own_listener(index: TaskIndex, pid: int) -> bool:
+    return pid == os.getpid() or _find_task_id(index, pid) != ""
+
+
+def _unreplaced_tasks(tasks: Collection[Task]) -> dict[str, Task]:
+    """Return them by ID. A successor counts only once it starts, or a task that keeps exiting would get no note."""
+    started = sorted((task for task in tasks if task.status.state >= TaskState.STARTING), key=creation_order)
+    newest = {task.name: creation_order(task) for task in started}
+    return {task.id: task for task in tasks if task.name not in newest or creation_order(task) >= newest[task.name]}
