@@ -99,6 +99,7 @@ class ChosenPorts(Struct, frozen=True):
 
     table: PortTable
     services: Mapping[str, ServiceSpec]  # all of the file, with the table's numbers, also those that are not selected
+    new_numbers: frozenset[int] = frozenset()  # those that this command has chosen
 
 
 @attrs.frozen

@@ -8,6 +8,8 @@ reservations     finds free numbers, and keeps other commands from choosing the 
 remembered       the table that a cluster keeps: when it is read, extended or replaced
 apply            puts a table's numbers into the project's services
 stored           puts them into the services that the cluster has stored
+unmoved          finds the settings that have not followed
+old_ports        warns of those, and of the programs that hold the old ports
 
 For every project:
 

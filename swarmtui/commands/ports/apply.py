@@ -8,7 +8,7 @@ import attrs
 
 from swarmtui.commands.ports.choose import published_port_key, slot_ports_key
 from swarmtui.objects.image_label import with_container
-from swarmtui.objects.moved_ports.table import PortTable, variables_with_old_port, with_new_addresses
+from swarmtui.objects.moved_ports.table import PortTable, with_new_addresses
 from swarmtui.objects.specs import EndpointSpec, ServiceSpec
 from swarmtui.project.cluster_file import ClusterFile
 
@@ -30,24 +30,6 @@ def with_first_slot_port(spec: ServiceSpec, first: int) -> ServiceSpec:
     variable = f"PORT={{{{add {first - 1} .Task.Slot}}}}"  # slots are numbered from 1
     env = tuple(variable if entry.startswith("PORT=") else entry for entry in container.env)
     return with_container(spec, attrs.evolve(container, env=env))
-
-
-def describe_old_ports_left(moved: ClusterFile, table: PortTable, inherited: Mapping[str, str]) -> dict[str, int]:
-    """Return a warning, with its port, for each old port that is left in a variable. The values may be secret."""
-    warnings = {}
-    for spec in moved.services.values():
-        variables = table.with_new_variables(spec.task_template, inherited)
-        for change in table.tcp_changes:
-            names = variables_with_old_port(spec, change, variables)
-            if not names:
-                continue
-            text = (
-                f"{change.service} has a new port instead of {change.old}, "
-                f"but {spec.name} still has {change.old} in {', '.join(names)}; "
-                f"if it means that port, write it as HOST:{change.old}"
-            )
-            warnings[text] = change.old
-    return warnings
 
 
 def _with_new_ports(spec: ServiceSpec, table: PortTable) -> ServiceSpec:

@@ -61,7 +61,8 @@ def with_free_ports(
     moved = _with_table(context, whole_file, table, project.env_file)
     selected = {name: moved.services[name] for name in file.services}
     project = project.with_file(attrs.evolve(file, services=selected, notes=(*file.notes, *notes)))
-    return attrs.evolve(project, ports=ChosenPorts(table, moved.services))
+    new_numbers = (number for key, numbers in table.numbers.items() if key not in kept_numbers for number in numbers)
+    return attrs.evolve(project, ports=ChosenPorts(table, moved.services, frozenset(new_numbers)))
 
 
 def find_lost_numbers(

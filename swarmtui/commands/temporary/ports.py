@@ -12,6 +12,7 @@ import attrs
 
 from swarmtui.commands.ports.apply import with_moved_ports
 from swarmtui.commands.ports.choose import Reserver
+from swarmtui.commands.ports.unmoved import Reason, Source, describe_unmoved, find_unmoved
 from swarmtui.objects.addresses import LOOPBACK
 from swarmtui.objects.image_label import with_container
 from swarmtui.objects.moved_ports.table import PortTable
@@ -28,6 +29,18 @@ def with_own_ports(file: ClusterFile, table: PortTable, reserve: Reserver, inher
     services = {name: _with_inherited_addresses(spec, table, inherited) for name, spec in moved.services.items()}
     nodes = tuple(attrs.evolve(node, address=f"{LOOPBACK}:{reserve(1)}") for node in file.nodes)
     return attrs.evolve(file, services=services, nodes=nodes)
+
+
+def describe_old_ports_left(moved: ClusterFile, table: PortTable, inherited: Mapping[str, str]) -> dict[str, int]:
+    """Return a warning, with its port, for each old port that is left in a variable.
+
+    Other settings get none, because a warning can fail a test, and `sharing` lists the old ports that are in use.
+    """
+    services = moved.services.values()
+    found = (unmoved for spec in services for unmoved in find_unmoved(spec, table, inherited, services))
+    return describe_unmoved(
+        unmoved for unmoved in found if unmoved.source is Source.VARIABLE and unmoved.reason is Reason.UNKNOWN_FORM
+    )
 
 
 def _with_inherited_addresses(spec: ServiceSpec, table: PortTable, inherited: Mapping[str, str]) -> ServiceSpec:

@@ -23,7 +23,6 @@ from swarmtui.commands.loading.cluster_files import Choice, read_project_files, 
 from swarmtui.commands.loading.inherited import without_hidden_variables
 from swarmtui.commands.loading.loaded_project import BorrowedFiles, LoadedProject
 from swarmtui.commands.options.up import UpOptions
-from swarmtui.commands.ports.apply import describe_old_ports_left
 from swarmtui.commands.ports.choose import choose_table, declared_ports, fixed_ports
 from swarmtui.commands.ports.ranges import refuse_port_conflicts
 from swarmtui.commands.ports.reservations import Reservations
@@ -36,7 +35,7 @@ from swarmtui.commands.selection.scopes import Scope
 from swarmtui.commands.selection.variables import read_dot_env
 from swarmtui.commands.temporary.allowed_data import describe_used_databases
 from swarmtui.commands.temporary.isolation import isolate_project
-from swarmtui.commands.temporary.ports import with_own_ports
+from swarmtui.commands.temporary.ports import describe_old_ports_left, with_own_ports
 from swarmtui.commands.temporary.redis import with_own_redis_data
 from swarmtui.commands.temporary.sharing import TemporaryPlan, describe_shared, list_shared
 from swarmtui.commands.up.bring_up import prepare, start_host, up_detached

@@ -12,6 +12,7 @@ from swarmtui.commands.framework.output import Note
 from swarmtui.commands.machine.docker_command import docker_argv_for_engine, exec_variables
 from swarmtui.commands.options.compose import REPLICA
 from swarmtui.commands.options.one_off import COMMAND_OPTIONS, check_process_options, wants_terminal
+from swarmtui.commands.ports.unmoved import describe_typed_ports
 from swarmtui.commands.query.running_task import TARGET, locate_task, replica_name
 from swarmtui.commands.verbs.lock import LOCK_VARIABLE
 from swarmtui.commands.verbs.run import VARIABLES, env_overrides
@@ -42,7 +43,7 @@ async def run_exec(context: Context, arguments: Arguments) -> None:
     grace_s = task.spec.container_spec.stop_grace_period_ns / SECOND_NS
     table = read_port_table(context.cluster.directory, context.cluster.manifest.id)
     overrides = table.with_new_variables(task.spec, env_overrides(arguments, context))
-    for text in table.describe_old_ports(task.spec, command):
+    for text in describe_typed_ports(table, task.spec, command):
         context.out.show(Note(text))
     if surroundings.container:
         if code := await _exec_in_container(context, surroundings, arguments, overrides, grace_s):

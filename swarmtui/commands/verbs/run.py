@@ -108,8 +108,10 @@ async def _run_one_off(context: Context, arguments: Arguments, project: LoadedPr
     one_off_project = Project(project.base, file, manifest, published_addresses(specs.values()), files, withheld)
     overrides = env_overrides(arguments, context)
     if project.ports is not None:
+        from swarmtui.commands.ports.old_ports import describe_old_ports_of_run  # most projects move no ports
+
         overrides = project.ports.table.with_new_variables(service.task_template, overrides)
-        for text in project.ports.table.describe_old_ports(service.task_template, command):
+        for text in await describe_old_ports_of_run(context, project, service, command, overrides):
             context.out.show(Note(text))
     await _warn_of_other_checkouts(context, project, service, command, overrides)
     if service.task_template.is_container:

@@ -1,7 +1,7 @@
 """Finds the addresses in a variable or an argument, and replaces their ports.
 
 These forms are known: `HOST:PORT`, `host=HOST port=PORT`, a variable such as `DB_PORT`, and a database's URL without a
-port, which means its usual one.
+port, which means its usual one. Nothing else is changed, but `ports_in` also finds the numbers in other forms.
 """
 
 from __future__ import annotations
@@ -14,11 +14,18 @@ from swarmtui.objects.addresses import LOOPBACK
 LOCAL_HOSTS = ("localhost", LOOPBACK, "[::1]", "0.0.0.0")  # connecting to 0.0.0.0 also reaches this machine
 ENGINE_HOSTS = ("host.docker.internal", "host.containers.internal")
 HOST_SUFFIXES = ("HOST", "HOSTNAME", "HOSTADDR", "SERVER")  # of the variable that goes with one that ends in PORT
+ADDRESS_SUFFIXES = ("ADDRESS", "ADDR")  # such a variable may have a host too, but also a URL or a mail address
+ENGLISH_WORDS = ("AIRPORT", "EXPORT", "IMPORT", "PASSPORT", "REPORT", "SPORT", "SUPPORT", "TRANSPORT", "VIEWPORT")
 # `host:port`, also after a short option, as in `-hlocalhost:5432`. It is not `user:password@` or `ipv4:127.0.0.1`.
 _WORD_START = r"(?:(?<![\w.-])|(?<=^-[a-zA-Z])|(?<=[\s=]-[a-zA-Z]))(?!-)"
 _ADDRESS = re.compile(_WORD_START + r"(\[::1\]|[\w.-]+):(\d{1,5})(?!\w|\.\d|[\w.~%!$*+-]*@)")
-_NUMBER = re.compile(r"(?<![\w./-])\d{1,5}(?![\w.-])")  # not part of a word, version or path
+# A number that is not part of a word, version or path. It may be in `-p5432`, `${PORT:-5432}` or an escaped URL.
+_NUMBER = re.compile(r"(?:(?<![\w./-])|(?<=(?<![\w-])-[a-z])|(?<=:-)|(?<=%3a))\d{1,5}(?![\w.-])", re.IGNORECASE)
 _PORT_VARIABLE = re.compile(r"(\w+)PORT=(\d{1,5})")  # such as PGPORT
+_ASSIGNMENT = re.compile(r"""(?<![^\s;&|('"])(\w+)=("[^"]*"|'[^']*'|[^\s;&|)'"]*)""")  # a word of a shell's line
+_COMMAND_SEPARATOR = re.compile(r"([;&|\n])")
+_BARE_HOST = re.compile(r"(?!\d+$)[\w.-]+|\[?[\da-f]*:[\da-f]*:[\da-f:.]*\]?")  # a name or an IP address
+_THIS_MACHINE = re.compile(r"localhost|127(\.\d+)+|0\.0\.0\.0|\[?::1?\]?")
 # Connection strings of libpq, PDO and .NET, such as `host=localhost port=5432`.
 _HOST_KEYWORD = re.compile(r"(?<![\w.-])(?:host|hostaddr|server) *= *'?([\w.-]+)", re.IGNORECASE)
 _PORT_KEYWORD = re.compile(r"(?<![\w.-])(port *= *'?)(\d{1,5})(?!\w)", re.IGNORECASE)
@@ -33,6 +40,7 @@ USUAL_PORTS = {
     "mongodb": 27017,
     "amqp": 5672,
 }
+WEB_PORTS = {"http": 80, "ws": 80, "https": 443, "wss": 443}  # such a URL may be a site's name, so it gets no port
 
 NewPorts = Mapping[tuple[str, int], int]
 """The new port for each host name, in lower case, and old port."""
@@ -40,44 +48,129 @@ NewPorts = Mapping[tuple[str, int], int]
 
 def addresses_in(text: str, variables: Mapping[str, str]) -> Iterator[tuple[str, int]]:
     """Yield the hosts and ports in an argument or in `NAME=value`. `variables` may have the host of `DB_PORT`."""
-    if variable := _PORT_VARIABLE.fullmatch(text):
+    if variable := _port_variable(text):
         yield from ((host, int(variable[2])) for host in _hosts_of_port_variable(variable[1], variables))
-    text = text.lower()
     for host in _HOST_KEYWORD.findall(text):
-        yield from ((host, int(port)) for _, port in _PORT_KEYWORD.findall(text))
-    yield from ((host, int(port)) for host, port in _ADDRESS.findall(text))
-    yield from ((url[2], _implied_port(url, variables)) for url in _URL_WITHOUT_PORT.finditer(text))
+        yield from ((_normalize(host), int(port)) for _, port in _PORT_KEYWORD.findall(text))
+    yield from ((_normalize(host), int(port)) for host, port in _ADDRESS.findall(text))
+    yield from ((_normalize(url[2]), _implied_port(url, variables)) for url in _URL_WITHOUT_PORT.finditer(text))
 
 
 def with_ports_replaced(new_ports: NewPorts, variables: Mapping[str, str], text: str) -> str:
     """Replace the ports of the addresses that `addresses_in` finds."""
 
     def replacement(host: str, port: str) -> str:
-        return str(new_ports.get((host, int(port)), port))
+        return str(new_ports.get((_normalize(host), int(port)), port))
 
     def with_port_added(url: re.Match[str]) -> str:
-        new_port = new_ports.get((url[2].lower(), _implied_port(url, variables)))
+        new_port = new_ports.get((_normalize(url[2]), _implied_port(url, variables)))
         return f"{url[0]}:{new_port}" if new_port else url[0]
 
-    if variable := _PORT_VARIABLE.fullmatch(text):
-        prefix, old_port = variable.groups()
-        for host in _hosts_of_port_variable(prefix, variables):
-            if (host, int(old_port)) in new_ports:
-                return f"{prefix}PORT={replacement(host, old_port)}"
-        return text
+    if _port_variable(text):
+        return _with_port_variable_replaced(new_ports, variables, text)
     hosts = set(_HOST_KEYWORD.findall(text.lower()))
     if len(hosts) == 1:
         (host,) = hosts
         text = _PORT_KEYWORD.sub(lambda match: match[1] + replacement(host, match[2]), text)
-    text = _ADDRESS.sub(lambda match: f"{match[1]}:{replacement(match[1].lower(), match[2])}", text)
+    text = _ADDRESS.sub(lambda match: f"{match[1]}:{replacement(match[1], match[2])}", text)
     return _URL_WITHOUT_PORT.sub(with_port_added, text)
 
 
-def has_port_without_host(name: str, value: str, port: int) -> bool:
-    """Whether the variable has this number in a form that does not say whose port it is, as in `-p 5432`."""
-    if _PORT_VARIABLE.fullmatch(f"{name}={value}"):
-        return False
-    return str(port) in _NUMBER.findall(_ADDRESS.sub("", value))
+def with_ports_replaced_in_command(new_ports: NewPorts, variables: Mapping[str, str], word: str) -> str:
+    """Like `with_ports_replaced`, for a word of a command. It may be a shell's line, such as `DB_PORT=5432 serve`."""
+    if _port_variable(word):
+        return _with_port_variable_replaced(new_ports, variables, word)
+    line_variables = {**variables, **assignments_in(word)}
+    parts = _COMMAND_SEPARATOR.split(with_ports_replaced(new_ports, line_variables, word))
+    return "".join(_with_assignments_replaced(new_ports, line_variables, part) for part in parts)
+
+
+def assignments_in(line: str) -> dict[str, str]:
+    """Return the variables that a shell's line sets, as in `DB_HOST=localhost serve`."""
+    return {name: value.strip("'\"") for name, value in _ASSIGNMENT.findall(line)}
+
+
+def simple_commands(line: str) -> list[str]:
+    """Split a shell's line into its commands, each of which may set variables of its own."""
+    return _COMMAND_SEPARATOR.split(line)[::2]
+
+
+def ports_in(text: str, variables: Mapping[str, str]) -> Iterator[tuple[str, int]]:
+    """Yield every number in a command or in `NAME=value` that may be a port, with its host.
+
+    The host is "" if the text does not say it, as in `-p 5432`. The port is 0 for a URL that has none, and whose scheme
+    is unknown.
+    """
+    yield from _ports_of_urls(text, variables)
+    for address in _ADDRESS.finditer(text):
+        is_variable = text.endswith("$", 0, address.start())
+        yield "" if is_variable else _bare_host(address[1]), int(address[2])
+    text = _ADDRESS.sub(r"\1:", text)
+    hosts = set(_HOST_KEYWORD.findall(text.lower()))
+    if len(hosts) == 1:
+        (host,) = hosts
+        yield from ((_bare_host(host), int(port)) for _, port in _PORT_KEYWORD.findall(text))
+        text = _PORT_KEYWORD.sub(r"\1", text)
+    for command in simple_commands(text):
+        yield from _ports_of_simple_command(command, variables)
+
+
+def is_this_machine(host: str) -> bool:
+    """Whether a host that `ports_in` has found is the machine or container in which the program runs."""
+    return _THIS_MACHINE.fullmatch(host) is not None
+
+
+def _ports_of_urls(text: str, variables: Mapping[str, str]) -> Iterator[tuple[str, int]]:
+    for url in _URL_WITHOUT_PORT.finditer(text):
+        scheme = url[1].lower()
+        if port := _implied_port(url, variables) or WEB_PORTS.get(scheme):
+            yield _normalize(url[2]), port
+        elif scheme not in (*USUAL_PORTS, "file"):
+            yield _normalize(url[2]), 0
+
+
+def _ports_of_simple_command(command: str, variables: Mapping[str, str]) -> Iterator[tuple[str, int]]:
+    assignments = assignments_in(command)
+    variables = {**variables, **assignments}
+    for name, value in assignments.items():
+        if variable := _port_variable(f"{name}={value}"):
+            yield _bare_host(_stated_host(variable[1], variables)), int(variable[2])
+    rest = _ASSIGNMENT.sub(lambda match: "" if _port_variable(_unquoted(match)) else match[0], command)
+    yield from (("", int(number)) for number in _NUMBER.findall(rest))
+
+
+def _with_assignments_replaced(new_ports: NewPorts, variables: Mapping[str, str], command: str) -> str:
+    variables = {**variables, **assignments_in(command)}
+
+    def replacement(match: re.Match[str]) -> str:
+        old = _unquoted(match)
+        new = _with_port_variable_replaced(new_ports, variables, old)
+        return match[0] if new == old else new
+
+    return _ASSIGNMENT.sub(replacement, command)
+
+
+def _unquoted(assignment: re.Match[str]) -> str:
+    value = assignment[2].strip("'\"")
+    return f"{assignment[1]}={value}"
+
+
+def _with_port_variable_replaced(new_ports: NewPorts, variables: Mapping[str, str], text: str) -> str:
+    if variable := _port_variable(text):
+        prefix, old_port = variable.groups()
+        for host in _hosts_of_port_variable(prefix, variables):
+            if new_port := new_ports.get((host, int(old_port))):
+                return f"{prefix}PORT={new_port}"
+    return text
+
+
+def _port_variable(text: str) -> re.Match[str] | None:
+    """Match `DB_PORT=5432` and `PGPORT=5432`, but not `MAX_ROWS_PER_EXPORT=5000`."""
+    variable = _PORT_VARIABLE.fullmatch(text)
+    if variable is None:
+        return None
+    last_word = f"{variable[1]}PORT".rpartition("_")[2]
+    return None if last_word in ENGLISH_WORDS else variable
 
 
 def _implied_port(url: re.Match[str], variables: Mapping[str, str]) -> int:
@@ -88,10 +181,33 @@ def _implied_port(url: re.Match[str], variables: Mapping[str, str]) -> int:
 
 
 def _hosts_of_port_variable(prefix: str, variables: Mapping[str, str]) -> tuple[str, ...]:
-    """Return the hosts that DB_PORT may belong to: the one in DB_HOST, or else this machine and the service `db`."""
-    for suffix in HOST_SUFFIXES:
-        if host := variables.get(prefix + suffix, "").lower():
-            address = _ADDRESS.fullmatch(host)
-            return (address[1],) if address else (host, f"[{host}]")
+    """Return the hosts that DB_PORT may belong to: the stated one, or else this machine and the service `db`."""
+    if host := _stated_host(prefix, variables):
+        return host, f"[{host}]"
     name = prefix.lower().removesuffix("_")
     return LOOPBACK, name, name.replace("_", "-")
+
+
+def _stated_host(prefix: str, variables: Mapping[str, str]) -> str:
+    """Return the host of DB_PORT: that in DB_HOST, or else another machine's in DB_ADDRESS, or else ""."""
+    for suffix in HOST_SUFFIXES:
+        if host := variables.get(prefix + suffix):
+            address = _ADDRESS.fullmatch(host)
+            return _normalize(address[1] if address else host)
+    for suffix in ADDRESS_SUFFIXES:
+        host = _bare_host(variables.get(prefix + suffix, ""))
+        if host and not is_this_machine(host):
+            return host
+    return ""
+
+
+def _bare_host(text: str) -> str:
+    """Return the host if the text is only a name or an IP address, and otherwise ""."""
+    host = _normalize(text)
+    return host if _BARE_HOST.fullmatch(host) else ""
+
+
+def _normalize(host: str) -> str:
+    """Names have no case, and every name under `.localhost` is this machine (RFC 6761, section 6.3)."""
+    host = host.lower()
+    return "localhost" if f".{host}".endswith((".localhost", ".localhost.")) else host

@@ -6,13 +6,12 @@ still had the old number would lead to another run of the project, and to its da
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import partial
 
 import attrs
 
-from swarmtui.objects.addresses import LOOPBACK, published_address, slot_ports
+from swarmtui.objects.addresses import published_address, slot_ports
 from swarmtui.objects.health import CheckKind
 from swarmtui.objects.image_label import with_container
 from swarmtui.objects.moved_ports.address_text import (
@@ -20,8 +19,9 @@ from swarmtui.objects.moved_ports.address_text import (
     LOCAL_HOSTS,
     NewPorts,
     addresses_in,
-    has_port_without_host,
+    assignments_in,
     with_ports_replaced,
+    with_ports_replaced_in_command,
 )
 from swarmtui.objects.specs import PORT_MAX, ServiceSpec, TaskSpec
 from swarmtui.objects.stacks import stack_of
@@ -66,15 +66,6 @@ class PortTable:
                 return published_address(spec, change.new + number - change.old, protocol)
         return ""
 
-    def describe_old_ports(self, task: TaskSpec, command: Sequence[str]) -> list[str]:
-        """Return a warning for each old port in a command that the user has typed, which is run as it is."""
-        addresses = {address for word in command for address in addresses_in(word, {})}
-        return [
-            f"the command has port {change.old}, but {change.service} is at {change.new} in this checkout"
-            for change in self.tcp_changes
-            if not addresses.isdisjoint(_new_ports(task, [change])) and _uses_host_network(task)
-        ]
-
     def with_new_variables(self, task: TaskSpec, variables: Mapping[str, str]) -> dict[str, str]:
         """Return variables that a task gets from outside its spec, with the new ports in their values.
 
@@ -98,56 +89,37 @@ def with_new_addresses(spec: ServiceSpec, changes: Sequence[PortChange], inherit
     task = spec.task_template
     container = task.container_spec
     variables = _all_variables(task, {} if task.is_container else inherited)
-    replace_ports = partial(with_ports_replaced, _new_ports(task, changes), variables)
+    new_ports = _new_ports(task, changes)
+    replace_in_command = partial(with_ports_replaced_in_command, new_ports, variables)
     check = container.healthcheck
     if check is not None:
-        test = _health_check_with_new_ports(spec, check.test, changes) or tuple(map(replace_ports, check.test))
+        test = _health_check_with_new_ports(spec, check.test, changes) or tuple(map(replace_in_command, check.test))
         check = attrs.evolve(check, test=test)
     container = attrs.evolve(
         container,
-        args=tuple(map(replace_ports, container.args)),
-        command=tuple(map(replace_ports, container.command)),
-        env=tuple(map(replace_ports, container.env)),
+        args=tuple(map(replace_in_command, container.args)),
+        command=tuple(map(replace_in_command, container.command)),
+        env=tuple(with_ports_replaced(new_ports, variables, entry) for entry in container.env),
         healthcheck=check,
     )
     return with_container(spec, container)
-
-
-def variables_with_old_port(spec: ServiceSpec, change: PortChange, inherited: Mapping[str, str]) -> list[str]:
-    """Return the names of the service's variables that still have the old port, unless it is another host's."""
-    variables = _variables(spec.task_template, inherited)
-    variables.pop("PORT", None)  # the port on which the service itself listens
-    hosts = {host.lower() for host in _reachable_host_names(change, spec.task_template)}
-    names = []
-    for name, value in variables.items():
-        may_mean_service = LOOPBACK in hosts or not hosts.isdisjoint(re.findall(r"[\w.-]+", value.lower()))
-        if may_mean_service and has_port_without_host(name, value, change.old):
-            names.append(name)
-    return names
 
 
 def settings_with_local_ports(spec: ServiceSpec, inherited: Mapping[str, str]) -> Iterator[tuple[int, str]]:
     """Yield this machine's ports in the service's variables and command, each with the setting that has it."""
     task = spec.task_template
     container = task.container_spec
-    variables = _variables(task, inherited)
+    variables = task_variables(task, inherited)
     texts = [(name, f"{name}={value}") for name, value in variables.items()]
     texts += [("the command", word) for word in (*container.command, *container.args)]
-    local_hosts = LOCAL_HOSTS if _uses_host_network(task) else ENGINE_HOSTS
+    local_hosts = LOCAL_HOSTS if uses_host_network(task) else ENGINE_HOSTS
     for setting, text in texts:
         for host, port in addresses_in(text, variables):
             if host in local_hosts and 0 < port <= PORT_MAX:
                 yield port, setting
 
 
-def variables_with_local_url(spec: ServiceSpec, port: int) -> list[str]:
-    """Return the names of the service's own variables that have a URL such as `http://localhost:PORT`."""
-    addresses = [f"{host}:{port}" for host in ("localhost", LOOPBACK)]
-    pattern = re.compile(rf"//({'|'.join(map(re.escape, addresses))})\b")
-    return [name for name, value in _variables(spec.task_template, {}).items() if pattern.search(value)]
-
-
-def _variables(task: TaskSpec, inherited: Mapping[str, str]) -> dict[str, str]:
+def task_variables(task: TaskSpec, inherited: Mapping[str, str]) -> dict[str, str]:
     """Return the task's variables. A container inherits none."""
     own = _by_name(task.container_spec.env)
     return own if task.is_container else {**inherited, **own}
@@ -156,7 +128,7 @@ def _variables(task: TaskSpec, inherited: Mapping[str, str]) -> dict[str, str]:
 def _all_variables(task: TaskSpec, from_outside: Mapping[str, str]) -> dict[str, str]:
     """Return where the host of `DB_PORT` may be. That includes arguments, as in `env DB_HOST=x DB_PORT=1 serve`."""
     container = task.container_spec
-    return {**from_outside, **_by_name(container.env), **_by_name(container.args)}
+    return {**from_outside, **_by_name(container.env), **assignments_in(" ".join(container.args))}
 
 
 def _by_name(entries: Iterable[str]) -> dict[str, str]:
@@ -166,7 +138,7 @@ def _by_name(entries: Iterable[str]) -> dict[str, str]:
 def _new_ports(caller: TaskSpec, changes: Sequence[PortChange]) -> NewPorts:
     new_ports = {}
     for change in changes:
-        for host in _reachable_host_names(change, caller):
+        for host in reachable_host_names(change, caller):
             new_ports[host.lower(), change.old] = change.new
     return new_ports
 
@@ -188,12 +160,12 @@ def _health_check_with_new_ports(
     return ()
 
 
-def _reachable_host_names(change: PortChange, caller: TaskSpec) -> tuple[str, ...]:
+def reachable_host_names(change: PortChange, caller: TaskSpec) -> tuple[str, ...]:
     """Return the host names under which `caller` reaches the published port."""
-    if _uses_host_network(caller):
+    if uses_host_network(caller):
         return (*LOCAL_HOSTS, change.service)
     return ENGINE_HOSTS if change.is_container else (*ENGINE_HOSTS, change.service)
 
 
-def _uses_host_network(task: TaskSpec) -> bool:
+def uses_host_network(task: TaskSpec) -> bool:
     return not task.is_container or task.container_spec.network_mode == "host"

@@ -9,10 +9,11 @@ import pytest
 from swarmtui.client.discovery import register_cluster
 from swarmtui.commands.framework.errors import WrongUsage
 from swarmtui.commands.options.service import scaled_spec
-from swarmtui.commands.ports.apply import describe_old_ports_left, with_moved_ports
+from swarmtui.commands.ports.apply import with_moved_ports
 from swarmtui.commands.ports.choose import choose_table
 from swarmtui.commands.ports.remembered import find_lost_numbers
 from swarmtui.commands.ports.reservations import open_reservations
+from swarmtui.commands.temporary.ports import describe_old_ports_left
 from swarmtui.datadir.markers.moved_ports import remembered_ports, write_port_table
 from swarmtui.host.provision import create
 from swarmtui.objects.addresses import slot_ports
@@ -77,15 +78,6 @@ def test_the_old_number_of_a_replica_is_accepted_after_scaling() -> None:
     web = scaled_spec(with_moved_ports(file, choose(file), {}).services["web"], 2)
     addresses = [choose(file).address_of(web, number) for number in (4999, 5000, 5001, 5002, 101)]
     assert addresses == ["", "127.0.0.1:100", "127.0.0.1:101", "", "127.0.0.1:101"]
-
-
-def test_an_old_port_in_a_typed_command_gets_a_warning() -> None:
-    file = read("db: serve\n", "Procfile")
-    task = file.services["db"].task_template
-    assert choose(file).describe_old_ports(task, ["get", "example.com:5000", "localhost:100"]) == []
-    assert choose(file).describe_old_ports(task, ["get", "db://localhost:5000"]) == [
-        "the command has port 5000, but db is at 100 in this checkout"
-    ]
 
 
 def test_only_a_number_that_is_used_and_taken_is_lost() -> None:

@@ -8,10 +8,9 @@ import pytest
 
 from swarmtui.client.temporary import without_volume_paths
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.ports.apply import describe_old_ports_left
 from swarmtui.commands.ports.choose import choose_table, fixed_ports
 from swarmtui.commands.temporary.isolation import isolate_project
-from swarmtui.commands.temporary.ports import with_own_ports
+from swarmtui.commands.temporary.ports import describe_old_ports_left, with_own_ports
 from swarmtui.objects.addresses import published_address
 from swarmtui.objects.moved_ports.table import settings_with_local_ports
 from swarmtui.project.cluster_file import ClusterFile

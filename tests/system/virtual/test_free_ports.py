@@ -169,3 +169,13 @@ async def test_no_task_starts_with_the_old_ports_if_the_table_is_damaged(world: 
     assert "moved-ports.json is damaged" in await world.must_fail("up -d")
     assert "moved-ports.json is damaged" in await world.must_fail("restart web")
     assert len(world.tasks) == count
+
+
+@simulated
+async def test_up_names_the_settings_that_keep_an_old_port_but_not_the_shells_other_numbers(world: World) -> None:
+    write_project(world, FILE.replace('VERSION: "1"', 'OPTIONS: "-p 6379"'))
+    world.write(".env", "LIMIT=6379\n")
+    shell = {"HISTSIZE": "6379", "CACHE_PORT_NUMBER": "6379"}
+    for line in ("up -d --free-ports web", "up -d web"):
+        said = (await world.run(line, environment=shell)).error
+        assert "but web still has 6379 in CACHE_PORT_NUMBER, LIMIT, OPTIONS;" in said

@@ -109,13 +109,16 @@ def test_worktrees_of_a_procfile_start_at_once_and_keep_their_own_data(checkout:
     wait_for(lambda: rows(main) and rows(second) and rows(third), "a row from each worker")
 
     said = second.run("up", "-d").stderr
-    assert f"holds the old port {port} of db" in said
+    assert "holds the old port" not in said  # no number is chosen
     assert "DATABASE_URL" not in said  # it is neither shared nor outdated
     second.environment["DATABASE_URL"] = f"db://localhost:{port}"
     for verb in (("run",), ("exec",), ("run", "-e", "DATABASE_URL"), ("exec", "-e", "DATABASE_URL")):
         count = len(rows(second))
         second.run(*verb, "worker", "--", *WRITE)
         wait_for(lambda count=count: len(rows(second)) == count + 1, f"the row of {verb}")
+    said = second.run("run", "-e", f"OPTIONS=-p {port}", "worker", "--", "true", "-p", str(port)).stderr
+    assert f"worker still has {port} in OPTIONS;" in said
+    assert f"the command has port {port}, but db is at" in said
 
     address = second.run("port", "db", str(port)).stdout.strip()
     assert second.ask(lambda cluster: cluster.services.address("db", port)) == address
@@ -123,7 +126,9 @@ def test_worktrees_of_a_procfile_start_at_once_and_keep_their_own_data(checkout:
     taken = int(address.rpartition(":")[2])
     with socket.create_server(("127.0.0.1", taken)):
         count = len(rows(second))
-        assert f"port {taken} of db is taken now, so it moves to" in second.run("up", "-d").stderr
+        said = second.run("up", "-d").stderr
+        assert f"port {taken} of db is taken now, so it moves to" in said
+        assert f"holds the old port {port} of db" in said
         wait_for(lambda: len(rows(second)) > count, "a row at the new port")
     assert [set(rows(cluster)) for cluster in (main, second, third)] == [{"shop"}, {"second"}, {"third"}]
 

@@ -1,0 +1,68 @@
+"""The warnings of `up` and `run` about what may still lead to the old ports of a project that has new ones."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Mapping, Sequence
+
+import attrs
+
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.loading.inherited import inherited_variables
+from swarmtui.commands.loading.loaded_project import ChosenPorts, LoadedProject
+from swarmtui.commands.ports.unmoved import describe_typed_ports, describe_unmoved, find_unmoved
+from swarmtui.objects.image_label import with_container
+from swarmtui.objects.specs import ServiceSpec
+from swarmtui.parsing.tables import join_names
+
+_ADDRESS_WORD = re.compile(r"PORT|HOST|SERVER|ADDR|URL|URI|DSN|localhost|127\.0\.0\.1")
+
+
+async def describe_old_ports(context: Context, project: LoadedProject, services: Iterable[ServiceSpec]) -> list[str]:
+    """Return the warnings for these services of the project, which have the new numbers."""
+    file = project.file
+    ports = project.ports
+    assert file is not None
+    assert ports is not None
+    inherited = inherited_variables(file, project.env_file.parent, context.place.environment)
+    inherited = _without_unrelated(inherited, inherited_variables(file, project.env_file.parent, shell={}))
+    found = (
+        unmoved
+        for spec in services
+        for unmoved in find_unmoved(spec, ports.table, inherited, ports.services.values(), file.builds.get(spec.name))
+    )
+    return [*describe_unmoved(found), *await _describe_holders(context, ports)]
+
+
+async def describe_old_ports_of_run(
+    context: Context, project: LoadedProject, service: ServiceSpec, command: Sequence[str], overrides: Mapping[str, str]
+) -> list[str]:
+    """Return the warnings for `run`. A `command` replaces the service's own, and no health check runs."""
+    assert project.ports is not None
+    container = service.task_template.container_spec
+    variables = (*container.env, *(f"{name}={value}" for name, value in overrides.items()))
+    container = attrs.evolve(container, args=() if command else container.args, env=variables, healthcheck=None)
+    as_run = with_container(service, container)
+    typed = describe_typed_ports(project.ports.table, as_run.task_template, command)
+    return [*typed, *await describe_old_ports(context, project, [as_run])]
+
+
+def _without_unrelated(inherited: Mapping[str, str], dot_env: Mapping[str, str]) -> dict[str, str]:
+    """Leave out the shell's variables that are not about addresses, such as `HISTSIZE=5000`."""
+    return {
+        name: value for name, value in inherited.items() if name in dot_env or _ADDRESS_WORD.search(f"{name}={value}")
+    }
+
+
+async def _describe_holders(context: Context, ports: ChosenPorts) -> list[str]:
+    """Return a warning for each program that holds old ports, but only from the command that chooses their numbers."""
+    ports_by_holder: dict[str, dict[int, str]] = {}
+    for change in ports.table.tcp_changes:
+        if change.new in ports.new_numbers and await context.machine.is_port_open(change.old):
+            holder = context.machine.describe_port_holder(change.old) or "another program"
+            ports_by_holder.setdefault(holder, {})[change.old] = f"{change.old} of {change.service}"
+    return [
+        f"{holder} holds the old {'port' if len(held) == 1 else 'ports'} {join_names(list(held.values()))}; "
+        "a port in your code, in a configuration file or in a library's defaults still leads there"
+        for holder, held in ports_by_holder.items()
+    ]

@@ -1,0 +1,205 @@
+"""Names the settings that may still lead to an old port, after those that are certainly addresses have been changed.
+
+A warning never shows a value, which may hold a password.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from enum import Enum, auto
+from typing import TYPE_CHECKING
+
+from msgspec import Struct
+
+from swarmtui.objects.moved_ports.address_text import (
+    ENGINE_HOSTS,
+    assignments_in,
+    is_this_machine,
+    ports_in,
+    simple_commands,
+)
+from swarmtui.objects.moved_ports.table import (
+    PortChange,
+    PortTable,
+    reachable_host_names,
+    task_variables,
+    uses_host_network,
+)
+from swarmtui.objects.specs import ServiceSpec, TaskSpec
+from swarmtui.parsing.tables import join_names
+
+if TYPE_CHECKING:  # `exec` does not load the project's parsers
+    from swarmtui.project.compose.build import Build
+
+ALL_INTERFACES = ("0.0.0.0", "::", "[::]")
+_NAME_WITHOUT_PORT = re.compile(r"[\w.-]++(?!:\d)")
+
+
+class Source(Enum):
+    VARIABLE = auto()
+    COMMAND = auto()
+    BUILD_ARGUMENT = auto()
+
+
+class Reason(Enum):
+    """Why a setting has not followed the new numbers."""
+
+    UNKNOWN_FORM = auto()  # as in `-p 5432`
+    CANNOT_CHANGE = auto()  # it is built into an image, or a container may mean itself
+    UNKNOWN_SCHEME = auto()  # a URL of this machine has no port
+
+
+class Setting(Struct, frozen=True):
+    name: str
+    text: str
+    source: Source
+    variables: Mapping[str, str]  # they may have the host of `DB_PORT`
+
+
+class Unmoved(Struct, frozen=True):
+    """A setting of `service` that may lead to an old port. `change` is None if it does not say to which."""
+
+    service: str
+    setting: str
+    source: Source
+    reason: Reason
+    change: PortChange | None = None
+
+
+def find_unmoved(
+    spec: ServiceSpec,
+    table: PortTable,
+    inherited: Mapping[str, str],
+    project_services: Iterable[ServiceSpec],
+    build: Build | None = None,
+) -> Iterator[Unmoved]:
+    """Yield each setting with an old number that is not plainly another machine's, or a local URL without a port.
+
+    `spec` has the table's numbers, and the `inherited` variables do not have them yet.
+    """
+    task = spec.task_template
+    variables = task_variables(task, table.with_new_variables(task, inherited))
+    settings = list(_settings(task, variables, build))
+    caller = _Caller(spec, settings, project_services)
+    changes = table.tcp_changes
+    for setting in settings:
+        for host, port in _ports_of_setting(setting, task):
+            if not port and changes and caller.reaches_this_machine(host, setting):
+                yield Unmoved(spec.name, setting.name, setting.source, Reason.UNKNOWN_SCHEME)
+            for change in changes:
+                if change.old == port and (reason := caller.why_unmoved(host, change, setting)):
+                    yield Unmoved(spec.name, setting.name, setting.source, reason, change)
+
+
+def describe_unmoved(found: Iterable[Unmoved]) -> dict[str, int]:
+    """Return the warnings, each with its old port or 0. Services with the same settings share one, as for `.env`."""
+    settings_by_service: dict[tuple[PortChange | None, Reason, str], dict[str, None]] = {}
+    for unmoved in found:
+        settings_by_service.setdefault((unmoved.change, unmoved.reason, unmoved.service), {})[unmoved.setting] = None
+    groups: dict[tuple[PortChange | None, Reason, str], list[str]] = {}
+    for (change, reason, service), settings in settings_by_service.items():
+        groups.setdefault((change, reason, ", ".join(settings)), []).append(service)
+    return {
+        _warning(change, reason, settings, services): change.old if change else 0
+        for (change, reason, settings), services in groups.items()
+    }
+
+
+def describe_typed_ports(table: PortTable, task: TaskSpec, command: Sequence[str]) -> list[str]:
+    """Return a warning for each old port in a command that the user has typed, which is run as it is."""
+    if not uses_host_network(task):
+        return []
+    found = list(ports_in(" ".join(command), task_variables(task, {})))
+    return [
+        f"the command has port {change.old}, but {change.service} is at {change.new} in this checkout"
+        for change in table.tcp_changes
+        if any(port == change.old and _may_mean_service(host, change) for host, port in found)
+    ]
+
+
+class _Caller:
+    """Judges an address from where a service runs. In a container, `localhost` is the container itself."""
+
+    def __init__(self, spec: ServiceSpec, settings: Sequence[Setting], project_services: Iterable[ServiceSpec]) -> None:
+        self._task = spec.task_template
+        self._names = {name for setting in settings for name in _NAME_WITHOUT_PORT.findall(setting.text.lower())}
+        self._own_ports = _ports_inside_containers([spec])
+        self._container_ports = _ports_inside_containers(project_services)
+
+    def reaches_this_machine(self, host: str, setting: Setting) -> bool:
+        is_on_this_machine = uses_host_network(self._task) or setting.source is Source.BUILD_ARGUMENT
+        return host in ENGINE_HOSTS or (is_on_this_machine and is_this_machine(host))
+
+    def why_unmoved(self, host: str, change: PortChange, setting: Setting) -> Reason | None:
+        """Return None if the old number, at this host, does not mean the published port."""
+        is_built = setting.source is Source.BUILD_ARGUMENT
+        if uses_host_network(self._task):
+            reason = Reason.CANNOT_CHANGE if is_built else Reason.UNKNOWN_FORM
+            return reason if _may_mean_service(host, change) else None
+        if host:
+            is_local = host in ENGINE_HOSTS or (is_this_machine(host) and host not in ALL_INTERFACES)
+            return Reason.CANNOT_CHANGE if is_local else None
+        if change.old in self._own_ports:
+            return None
+        if is_built:
+            return Reason.CANNOT_CHANGE
+        if any(name.lower() in self._names for name in reachable_host_names(change, self._task)):
+            return Reason.UNKNOWN_FORM
+        return None if change.old in self._container_ports else Reason.CANNOT_CHANGE
+
+
+def _may_mean_service(host: str, change: PortChange) -> bool:
+    """Whether a process that uses the old number at this host may mean the published port."""
+    return host in ("", change.service.lower(), *ENGINE_HOSTS) or is_this_machine(host)
+
+
+def _ports_inside_containers(services: Iterable[ServiceSpec]) -> Collection[int]:
+    containers = (spec for spec in services if spec.task_template.is_container)
+    return {port.target_port for spec in containers for port in spec.endpoint_spec.ports}
+
+
+def _settings(task: TaskSpec, variables: Mapping[str, str], build: Build | None) -> Iterator[Setting]:
+    for name, value in variables.items():
+        if name != "PORT":  # the port on which the service itself listens
+            yield Setting(name, f"{name}={value}", Source.VARIABLE, variables)
+    yield Setting("the command", _command_line(task), Source.COMMAND, variables)
+    check = task.container_spec.healthcheck
+    if check is not None and uses_host_network(task):  # a container checks its own ports
+        yield Setting("the health check", " ".join(check.test), Source.COMMAND, variables)
+    arguments = _build_arguments(build)
+    for name, value in arguments.items():
+        yield Setting(f"the build argument {name}", f"{name}={value}", Source.BUILD_ARGUMENT, arguments)
+
+
+def _ports_of_setting(setting: Setting, task: TaskSpec) -> Iterator[tuple[str, int]]:
+    if setting.source is not Source.VARIABLE or not setting.name.endswith("PORT"):
+        yield from ports_in(setting.text, setting.variables)
+        return
+    for command in simple_commands(_command_line(task)):  # each may set the DB_HOST that goes with DB_PORT
+        yield from ports_in(setting.text, {**setting.variables, **assignments_in(command)})
+
+
+def _command_line(task: TaskSpec) -> str:
+    return " ".join((*task.container_spec.command, *task.container_spec.args))
+
+
+def _build_arguments(build: Build | None) -> dict[str, str]:
+    if build is None:
+        return {}
+    return {name: build.variables.get(name, "") if value is None else value for name, value in build.args.items()}
+
+
+def _warning(change: PortChange | None, reason: Reason, settings: str, services: Sequence[str]) -> str:
+    names = join_names(services)
+    verb = "has" if len(services) == 1 else "have"
+    if change is None:
+        problem = f"{names} {verb} a URL of this machine without a port in {settings}, which cannot follow a new port"
+        return f"{problem}; if it means a service of the project, write the file's port into it"
+    problem = f"{change.service} has a new port instead of {change.old}, but {names} still {verb} {change.old}"
+    if reason is Reason.UNKNOWN_FORM:
+        advice = f"if it means that port, write it as HOST:{change.old}, or read it from a variable such as DB_PORT"
+    else:
+        result = f"a client on this machine that uses it does not reach this checkout's {change.service}"
+        advice = f"it cannot be changed there, so {result}"
+    return f"{problem} in {settings}; {advice}"
