@@ -38,6 +38,7 @@ OPTIONAL = frozenset(
         "Service.image_id",
         "Service.previous_image_id",
         "Service.restarted",
+        "Service.unused_image_id",
         "Service.update_status",
         "ListRecords.omit_values",  # only saves time
         "PowerNode.order",  # only groups faults in the console

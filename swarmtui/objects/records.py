@@ -85,6 +85,7 @@ class Service(_Object):
     skipped_dependencies: tuple[str, ...] = ()  # those that `up --no-deps` left out; until the next `up` or `stop`
     image_id: str = ""  # the pinned image of `spec` (`objects.image_pins`)
     previous_image_id: str = ""  # the pinned image of `previous_spec`
+    unused_image_id: str = ""  # `image_id`, if that is a built image from which no container has been created yet
     container_token: str = ""  # a stopped container is reused only while this is unchanged (`objects.renewal`)
     volumes_token: str = ""  # part of the names of its anonymous volumes
 

@@ -19,7 +19,7 @@ import attrs
 from swarmtui.commands.apply.file_specs import with_file_digest, without_file_labels
 from swarmtui.commands.apply.steps import Action, RunAgain, ServiceDecision
 from swarmtui.objects.identifiers import new_id
-from swarmtui.objects.image_pins import built_image, uses_same_image, with_current_image
+from swarmtui.objects.image_pins import built_image, uses_same_image, with_current_image, with_unused_pin
 from swarmtui.objects.matching import with_slots_revived
 from swarmtui.objects.operations import Create, Update
 from swarmtui.objects.records import Service, Task
@@ -50,7 +50,7 @@ def _with_built_image(service: Service, decision: ServiceDecision) -> Service:
     """Pin the image that was just built, because another checkout may reuse its name before a task starts."""
     if service.image_id or decision.action is Action.LEAVE or not uses_same_image(service.spec, decision.file):
         return service
-    return attrs.evolve(service, image_id=built_image(decision.file))
+    return with_unused_pin(service, built_image(decision.file))
 
 
 def _changed(service: Service, spec: ServiceSpec, run_again: RunAgain) -> Service:

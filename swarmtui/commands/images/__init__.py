@@ -1,5 +1,6 @@
 """Builds, pulls and pushes a project's images with the docker command.
 
 `provide` decides what `up` and `run` need, `build` and `transfer` run docker, and `build_context` keeps the cluster's
-data out of images. `build_lock` keeps two checkouts from building under one name at once.
+data out of images. `build_lock` keeps two checkouts from building under one name at once. `unused_pins` passes
+the result of `build` on to the services that have had no container.
 """

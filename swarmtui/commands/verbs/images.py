@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from contextlib import ExitStack
+
 import attrs
 from msgspec.structs import replace
 
@@ -11,7 +13,7 @@ from swarmtui.commands.framework.output import Column, Listing, Note, Row
 from swarmtui.commands.images.build import tagged_image, with_built_images
 from swarmtui.commands.images.pull_policy import never_pulled_images
 from swarmtui.commands.images.transfer import built_images, local_images, pull_images, run_docker_per_image, used_images
-from swarmtui.commands.loading.project import read_project
+from swarmtui.commands.loading.project import load_project, read_project
 from swarmtui.commands.machine.docker_command import docker_output
 from swarmtui.commands.options.compose import SERVICES, parse_pull_policy
 from swarmtui.commands.options.project import FILE_OPTIONS
@@ -44,7 +46,8 @@ def _service_selection(arguments: Arguments) -> UpOptions:
 async def run_build(context: Context, arguments: Arguments) -> None:
     options = _service_selection(arguments)
     file, directory = read_project(context, options)
-    cluster_file, _ = read_project(context, attrs.evolve(options, takes_new_name=False))
+    project = load_project(context, attrs.evolve(options, takes_new_name=False))
+    assert project.file is not None
     if not built_images(file):
         context.out.show(Note("no services to build"))
     switches = {"no_cache": "--no-cache", "pull_base": "--pull", "quiet": "--quiet"}
@@ -56,11 +59,18 @@ async def run_build(context: Context, arguments: Arguments) -> None:
         flags.append("--quiet")
     elif progress:
         context = _with_build_progress(context, progress)
-    await with_built_images(context, file, directory, rebuild=True, message_type=Note, flags=flags)
     # If the project was renamed, its cluster still uses the images with the old name. Build those too, or the next `up`
     # would run the old build.
-    if built_images(cluster_file) != built_images(file):
-        await with_built_images(context, cluster_file, directory, rebuild=True, message_type=Note, flags=flags)
+    if built_images(project.file) != built_images(file):
+        await with_built_images(context, file, directory, rebuild=True, message_type=Note, flags=flags)
+    with ExitStack() as locks:
+        built = await with_built_images(
+            context, project.file, directory, rebuild=True, message_type=Note, flags=flags, kept_locks=locks
+        )
+        if built_images(built) and not project.is_copy and context.machine.is_running(project.directory):
+            from swarmtui.commands.images.unused_pins import replace_unused_pins  # loads the client
+
+            await replace_unused_pins(context, project.directory, built.services.values())
     if arguments.get_flag("push"):
         await run_push(context, arguments)
 

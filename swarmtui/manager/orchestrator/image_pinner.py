@@ -24,7 +24,10 @@ class ImagePinner(Reconciler):
 
     def on_change(self, change: Change, moment: Moment) -> None:
         task = change.after
-        if isinstance(task, Task) and _runs_other_image(task, self.store.get(Service, task.service_id)):
+        if not isinstance(task, Task):
+            return
+        service = self.store.get(Service, task.service_id)
+        if _runs_other_image(task, service) or _is_first_use(task, service):
             self.mark_dirty([task.service_id])
 
     def rescan(self, moment: Moment) -> None:
@@ -34,7 +37,12 @@ class ImagePinner(Reconciler):
         service = self.store.get(Service, key)
         reported = (task for task in self.store.tasks(service_id=key) if task.status.image_id)
         newest = max(reported, key=creation_order, default=None)
-        if service is None or newest is None or not _runs_other_image(newest, service):
+        if service is None or newest is None:
+            return None
+        if _is_first_use(newest, service):
+            used = attrs.evolve(with_pending_status(service), unused_image_id="")
+            return Decision((key,), (Update(used, version=service.version),))
+        if not _runs_other_image(newest, service):
             return None
         pinned = attrs.evolve(with_pending_status(service), image_id=newest.status.image_id)
         image_name = service.spec.task_template.container_spec.image
@@ -45,6 +53,11 @@ class ImagePinner(Reconciler):
             else ()
         )
         return Decision((key,), (Update(pinned, version=service.version),), narrations)
+
+
+def _is_first_use(task: Task, service: Service | None) -> bool:
+    """Whether the task's container is the first of the image that was built for its service."""
+    return service is not None and task.status.image_id != "" and task.status.image_id == service.unused_image_id
 
 
 def _runs_other_image(task: Task, service: Service | None) -> bool:

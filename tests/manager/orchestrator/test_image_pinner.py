@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import attrs
 
+from swarmtui.objects.image_pins import has_unused_pin, with_unused_pin
 from swarmtui.objects.states import UpdateState
 from swarmtui.objects.updates import apply_restart, with_newer_image
 from tests.manager.minicluster import MiniCluster, Program
@@ -60,3 +61,12 @@ def test_a_missing_pinned_image_is_replaced_and_logged_once(cluster: MiniCluster
     report(cluster, "B")
     assert web(cluster).image_id == "B"
     assert sum("its image A is gone" in text for text in cluster.logged) == 1
+
+
+def test_a_built_image_is_unused_until_a_task_reports_it(cluster: MiniCluster) -> None:
+    start_old_version(cluster)
+    change_service(cluster, lambda service: with_unused_pin(service, "A"), 1.0)
+    assert has_unused_pin(web(cluster))
+    report(cluster, "A")
+    change_service(cluster, scale(0), 5.0)
+    assert (web(cluster).image_id, has_unused_pin(web(cluster))) == ("A", False)

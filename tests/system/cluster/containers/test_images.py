@@ -183,3 +183,29 @@ def test_checkouts_that_build_at_the_same_moment_each_run_their_own_image(projec
     finally:
         for checkout in checkouts:
             ended(checkout)
+
+
+def test_after_build_only_a_service_without_a_container_runs_its_checkouts_new_image(project: RealCluster) -> None:
+    def write(checkout: RealCluster, version: str) -> None:
+        (checkout.directory / "Dockerfile").write_text(f"FROM {IMAGE}\nCOPY version /version\n")
+        (checkout.directory / "version").write_text(version)
+        (checkout.directory / "compose.yaml").write_text("""
+x-box: &box {image: built-later, command: sleep 999, stop_signal: SIGKILL}
+services:
+  used: {<<: *box, build: .}
+  unused: {<<: *box, deploy: {replicas: 0}}
+""")
+
+    write(project, "old")
+    project.run("up", "-d")
+    project.run("scale", "used=0")
+    for version in ("between", "new"):
+        write(project, version)
+        project.run("build")
+    other = RealCluster(project.directory.with_name(f"{project.directory.name}-other"))
+    other.directory.mkdir()
+    other.environment = project.environment
+    write(other, "other")
+    other.run("build")
+    project.run("scale", "used=1", "unused=1")
+    assert [project.run("exec", name, "cat", "/version").stdout for name in ("used", "unused")] == ["old", "new"]
