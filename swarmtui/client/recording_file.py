@@ -103,6 +103,12 @@ class RecordingReader:
             raise RecordingError(f"{path} is not a recording; create one with: swarmtui record FILE")
         self.manifest: Manifest = manifest
 
+    def take_damage(self) -> str:
+        """Return `damage` and clear it, so that it is reported only once."""
+        damage = self.damage
+        self.damage = ""
+        return damage
+
     def items(self, classes: Mapping[str, type]) -> Iterator[tuple[float, Any]]:
         """Yield the time and object of each complete line of these classes."""
         try:

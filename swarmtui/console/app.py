@@ -335,7 +335,7 @@ class ConsoleApp(ShareableApp):
         snapshot = self.view().snapshot if self.state.held_view else self.state.live_snapshot()
         self.state.output_follower.follow(target, snapshot, *more)
         self.main_screen.output_view.following = True
-        self.state.travel.output = self.state.model.output
+        self.state.travel.unfreeze_output(self.state.model.output)
 
     def action_show_details(self) -> None:
         self._page_keys.show_details()

@@ -133,16 +133,14 @@ class LessonApp(ConsoleApp):
         notes: bool = False,
         **options: Any,
     ) -> None:
-        super().__init__(manifest, backend, **options)
         self.course = Course(lesson, player.variables)
+        super().__init__(manifest, backend, **options)
         self._referee = referee or Referee(player)
         self.panel = LessonPanel(self.course, player, self._referee, self.key_hint, notes=notes)
         self.message_pane = MessagePane(id="messages")
         self.sequel: Sequel | None = None
         self._earlier_answers = answers
         self._pictures: dict[int, PagePicture] = {}  # as each page was when it was turned, by its index
-        # A question such as "Quorum will be lost" would give the answer away.
-        self.dispatcher.asks_first = not lesson.is_exercise
         self._pane = RAFT  # the pane that the lesson selected last
         self._is_filtered = False
         if not lesson.cluster.services:  # a single manager would otherwise open on the empty list of services
@@ -166,7 +164,8 @@ class LessonApp(ConsoleApp):
         )
 
     def make_dispatcher(self, context: KeyContext) -> LessonDispatcher:
-        return LessonDispatcher(context)
+        # A question such as "Quorum will be lost" would give an exercise's answer away.
+        return LessonDispatcher(context, asks_first=not self.course.lesson.is_exercise)
 
     @on(Ready)
     async def _begin_lesson(self) -> None:
@@ -353,7 +352,7 @@ class LessonApp(ConsoleApp):
             self._turn_page()
 
     async def _run_steps_and_turn_page(self, page: Page) -> None:
-        self._player.is_patient = not self.panel.is_automatic
+        self._player.set_patient(not self.panel.is_automatic)
         try:
             for step in page.steps:
                 if step.commands or step.exercise:

@@ -51,7 +51,7 @@ class OutputFollower:
             services = list(dict.fromkeys(task.service for task in tasks))[:SWARM_SERVICES_MAX]
             tasks = [task for task in tasks if task.service in services]
         tasks = tasks[:FOLLOWED_TASKS_MAX]
-        self._output.left_out = sum(not task.past for task in all_tasks) - sum(not task.past for task in tasks)
+        self._output.set_left_out(sum(not task.past for task in all_tasks) - sum(not task.past for task in tasks))
         sources = [(task.node, task.id) for task in tasks]
         is_changed = sources != self._sources or restart
         self._sources = sources

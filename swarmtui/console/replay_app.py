@@ -15,7 +15,7 @@ from swarmtui.commands.framework.output import Document, Line, Note, Output
 from swarmtui.console.actions.context import KeyContext
 from swarmtui.console.actions.dispatch import CommandDispatcher
 from swarmtui.console.app import ConsoleApp
-from swarmtui.console.backend import LazyBackend
+from swarmtui.console.backend import Backend, LazyBackend
 from swarmtui.console.history.replay import Replay
 from swarmtui.console.history.travel import NoSuchMoment
 from swarmtui.console.keys.commands import Invocation
@@ -23,6 +23,7 @@ from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
 from swarmtui.console.state import ConsoleState
 from swarmtui.console.terminal.running import run_on_terminal
 from swarmtui.console.terminal.screen_files import save_screen, screen_text
+from swarmtui.objects.manifest import Manifest
 
 if TYPE_CHECKING:
     from swarmtui.console.share.presenter import Share
@@ -40,6 +41,14 @@ class ReplayDispatcher(CommandDispatcher):
 class ReplayState(ConsoleState):
     """The state of a replay, where the held moment takes the place of the live cluster."""
 
+    travel: Replay
+
+    def __init__(
+        self, manifest: Manifest, backend: Backend, *, reader: RecordingReader, at: str, **options: Any
+    ) -> None:
+        super().__init__(manifest, backend, **options)
+        self.travel = Replay(reader, self.now, at=at, utc=self.utc)
+
     def live_snapshot(self) -> ClusterSnapshot:
         return self.travel.hold().snapshot
 
@@ -50,6 +59,8 @@ class ReplayState(ConsoleState):
 class ReplayApp(ConsoleApp):
     """The console on a recording. Raises NoSuchMoment if `at` is not in it."""
 
+    state: ReplayState
+
     STATE_CLASS = ReplayState
     IS_REPLAY: ClassVar[bool] = True
     BINDINGS: ClassVar[list[BindingType]] = [
@@ -58,8 +69,8 @@ class ReplayApp(ConsoleApp):
     ]
 
     def __init__(self, reader: RecordingReader, at: str = "", **options: Any) -> None:
-        super().__init__(reader.manifest, LazyBackend(None), watch=True, **options)
-        self.state.travel = self.replay = Replay(reader, self.state.now, at=at, utc=self.state.utc)
+        super().__init__(reader.manifest, LazyBackend(None), watch=True, reader=reader, at=at, **options)
+        self.replay = self.state.travel
 
     def make_dispatcher(self, context: KeyContext) -> CommandDispatcher:
         return ReplayDispatcher(context)
@@ -70,9 +81,7 @@ class ReplayApp(ConsoleApp):
 
     def paint(self) -> None:
         super().paint()
-        damage = self.replay.reader.damage
-        self.replay.reader.damage = ""
-        if damage:
+        if damage := self.replay.reader.take_damage():
             self.notify(damage, severity="warning")
 
     def action_speed(self, steps: int) -> None:
@@ -99,8 +108,7 @@ def replay(request: OpenReplay, out: Output, share: Share | None = None) -> int:
         return app.return_code or 0
     app.replay.continue_reading(math.inf)
     # Print this warning afterwards, so that it does not cover the frame.
-    damage = reader.damage
-    reader.damage = ""
+    damage = reader.take_damage()
     try:
         text = asyncio.run(_render_frame(app, request, request.frame))
     except OSError as error:

@@ -61,7 +61,7 @@ class StoryPlayer:
 
     def close(self) -> None:
         if (playback := self._playback) is not None:
-            playback.travel.held = playback.returns_to
+            playback.travel.return_to(playback.returns_to)
         self._last_playback = None
 
     def tick(self) -> None:

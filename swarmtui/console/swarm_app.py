@@ -50,7 +50,7 @@ class SwarmDispatcher(CommandDispatcher):
             if not await self._app.push_screen_wait(Confirm(question)):
                 self._context.echo("", "echo")
                 return None
-            self._state.travel.held = None
+            self._state.travel.go_live()
             with self._running(shown):
                 answer = await self._link.run(invocation.words, answer.question)
         return CommandResult(shown, answer, began)

@@ -62,7 +62,7 @@ class TourApp(LessonApp):
     def __init__(self, *arguments: Any, loops: bool = False, **options: Any) -> None:
         super().__init__(*arguments, **options)
         self.autoplay = Autoplay(loops)
-        self.panel.is_automatic = True
+        self.panel.set_automatic(True)
         self._replayed_entry = 0
 
     @on(events.Ready)
@@ -84,14 +84,14 @@ class TourApp(LessonApp):
                 self.course.rewind()
             case Cue.RESTART:
                 self.action_restart()
-        self.panel.is_automatic = self.autoplay.is_playing
+        self.panel.set_automatic(self.autoplay.is_playing)
 
     def intercept_input(self, event: events.Event) -> bool:
         """Detect the user taking over. The first key only stops the tour; otherwise K would also kill a node."""
         if isinstance(event, events.Key | events.MouseDown | events.Paste) and not event.is_forwarded:
             was_playing = self.autoplay.is_playing
             self.autoplay.stop_for_user(self.state.now())
-            self.panel.is_automatic = False
+            self.panel.set_automatic(False)
             if was_playing and isinstance(event, events.Key) and event.key not in self._offered_keys():
                 return True
         return super().intercept_input(event)

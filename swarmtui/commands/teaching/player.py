@@ -64,6 +64,9 @@ class Player:
         self._run_command = run_command
         self._remembered: dict[str, str] = {}  # the values that steps have saved with `remember`, by their new names
 
+    def set_patient(self, is_patient: bool) -> None:
+        self.is_patient = is_patient
+
     async def run_client(self, cluster: Cluster, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
         """Until cancelled, run the requests that outlast their step, and poll each manager's value of the key."""
         async with trio.open_nursery() as nursery:

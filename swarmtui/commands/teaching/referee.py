@@ -51,6 +51,9 @@ class Referee:
         self.is_testing = True
         self.feedback = ""
 
+    def dismiss_feedback(self) -> None:
+        self.feedback = ""
+
     async def play(self, step: LessonStep, cluster: Cluster, *, plays_solution: bool = False) -> None:
         """Return once the step is done or solved. Raises CommandFailed or RuleBroken."""
         self.is_testing = False

@@ -209,7 +209,7 @@ class DeveloperKeys:
             return
         self._state.drain_buffer()
         self._state.model.output.clear()
-        self._state.travel.output = self._state.model.output
+        self._state.travel.unfreeze_output(self._state.model.output)
         self._screen.output_view.follow(True)
 
     def toggle_wrap(self) -> None:

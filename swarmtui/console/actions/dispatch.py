@@ -69,12 +69,12 @@ class CommandResult(NamedTuple):
 class CommandDispatcher:
     """Runs the commands of keys and of the `:` line."""
 
-    def __init__(self, context: KeyContext) -> None:
+    def __init__(self, context: KeyContext, *, asks_first: bool = True) -> None:
         self._context = context
         self._app = context.app
         self._state = context.state
         self._order = CommandOrder()
-        self.asks_first = True  # whether a risky command needs confirmation
+        self._asks_first = asks_first  # whether a risky command needs confirmation
         self.up_arguments: tuple[str, ...] = ()  # the project arguments of the `up` that opened the console
 
     def submit(self, invocation: Invocation, *, typed: bool = False) -> None:
@@ -168,7 +168,7 @@ class CommandDispatcher:
         from swarmtui.console.actions.risk import predict  # keeps start-up fast
 
         prediction = predict(invocation, self._state.model, self._state.live_snapshot())
-        if self.asks_first and prediction is not None and prediction.may_ask:
+        if self._asks_first and prediction is not None and prediction.may_ask:
             await self._state.backend.catch_up()
 
     def _would_wait_for_leader(self, invocation: Invocation) -> bool:
@@ -233,7 +233,7 @@ class CommandDispatcher:
         if self.refuse_if_read_only(prediction.command.words):
             return False
         answered = None
-        while self.asks_first:
+        while self._asks_first:
             question = self._question(invocation, typed)
             if question is None or question == answered:
                 break
@@ -242,7 +242,7 @@ class CommandDispatcher:
             if not await self._app.push_screen_wait(dialog):
                 return False
             answered = dialog.question
-        self._state.travel.held = None
+        self._state.travel.go_live()
         return True
 
     def _question(self, invocation: Invocation, typed: bool, *, is_open: bool = False) -> Question | None:

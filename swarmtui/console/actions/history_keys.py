@@ -70,7 +70,7 @@ class HistoryKeys:
         """Raises NoStory, or NoSuchMoment if the story needs the nodes' journals."""
         travel = self._state.travel
         if returns_to is None:  # the view may have been held while the journals were read
-            travel.held = None
+            travel.go_live()
         story = choose_story(self._context)
         if not is_in_history(story, travel):
             if self._is_reading_journals:

@@ -9,6 +9,7 @@ from swarmtui.console.history.packed import gc_suspended
 from swarmtui.console.history.timeline import MARKER, Timeline
 from swarmtui.console.history.typed_time import parse_time_offset
 from swarmtui.console.model.fold import Model
+from swarmtui.console.model.output_buffer import OutputBuffer
 from swarmtui.console.view import HeldView, TimeView
 from swarmtui.objects.events import Event
 from swarmtui.util.durations import clock_text
@@ -51,7 +52,18 @@ class Travel:
         if self.held is None:
             self.hold()
         else:
-            self.held = None
+            self.go_live()
+
+    def go_live(self) -> None:
+        self.held = None
+
+    def return_to(self, held: HeldView | None) -> None:
+        """Show an earlier value of `held` again."""
+        self.held = held
+
+    def unfreeze_output(self, live_output: OutputBuffer) -> None:
+        """Show the output as it is now, even in a held view, because the user has cleared it or chosen another."""
+        self.output = live_output
 
     def hold(self) -> HeldView:
         """Freeze the view at the present, unless it is held already. Return the held view."""

@@ -54,6 +54,9 @@ class OutputBuffer:
         self._last_orders: dict[tuple[str, str], float] = {}  # by (task ID, stream)
         self._now: float | None = None
 
+    def set_left_out(self, count: int) -> None:
+        self.left_out = count
+
     def observe_clock(self, now: float) -> None:
         """Record the current time. If the clock was set back, move everything so far back with it."""
         step_s = 0.0 if self._now is None else self._now - now

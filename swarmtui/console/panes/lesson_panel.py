@@ -95,6 +95,9 @@ class LessonPanel(Vertical):
     def compose(self) -> ComposeResult:
         yield from (self.text, self.answer)
 
+    def set_automatic(self, is_automatic: bool) -> None:
+        self.is_automatic = is_automatic
+
     def begin_steps(self) -> None:
         """Show the progress of the page's steps, until `reset_for_next_page`."""
         self.is_busy = True
@@ -145,12 +148,12 @@ class LessonPanel(Vertical):
         return self.turn is not None and bool(self.help_position or self._referee.feedback)
 
     def show_task(self) -> None:
-        self._referee.feedback = ""
+        self._referee.dismiss_feedback()
         self.help_position = 0
 
     def show_next_help(self) -> None:
         if self.turn is not None:
-            self._referee.feedback = ""
+            self._referee.dismiss_feedback()
             self.help_position = (self.help_position + 1) % len(help_labels(self.turn))
 
     def show(self, view: View, picture: ClientPicture) -> None:

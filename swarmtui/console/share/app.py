@@ -40,4 +40,4 @@ class ShareableApp(BaseApp):
 
     def action_toggle_share(self) -> None:
         if self.share is not None:
-            self.share.is_hidden = not self.share.is_hidden
+            self.share.toggle_hidden()

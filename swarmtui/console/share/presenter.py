@@ -29,6 +29,9 @@ class Share:
     def viewer_count(self) -> int:
         return self._server.viewers
 
+    def toggle_hidden(self) -> None:
+        self.is_hidden = not self.is_hidden
+
     def publish(self, frame: ScreenFrame) -> None:
         self._token.run_sync_soon(self._server.publish, frame)
 
