@@ -7,14 +7,24 @@ state and is not a fault.
 from __future__ import annotations
 
 import secrets
-from collections.abc import Awaitable, Callable, Collection, Mapping
+from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from contextlib import suppress
+from functools import partial
 
 import trio
 from msgspec.structs import replace
 
 from swarmtui.client.power import carry_out
-from swarmtui.client.power_plan import RestartTask, Revive, Start, Stop, plan_power, why_no_task_runs, with_time_limit
+from swarmtui.client.power_plan import (
+    RestartTask,
+    Revive,
+    Start,
+    Step,
+    Stop,
+    plan_power,
+    why_no_task_runs,
+    with_time_limit,
+)
 from swarmtui.commands.framework.command import (
     YES,
     Arguments,
@@ -37,6 +47,7 @@ from swarmtui.commands.query.target_effects import pause_effect, power_off_effec
 from swarmtui.commands.query.targets import (
     NodeTarget,
     ServiceTarget,
+    TargetKind,
     TaskTarget,
     as_command_errors,
     current_tasks,
@@ -59,6 +70,7 @@ from swarmtui.commands.waiting.stop_start import (
 )
 from swarmtui.commands.waiting.stop_timeout import stop_with_timeout
 from swarmtui.health.obstacles import is_coming_up
+from swarmtui.objects.records import Service
 from swarmtui.objects.run_state import RunState
 from swarmtui.util.errors import ExpectedError
 from swarmtui.wire.host_calls import PowerAction
@@ -82,57 +94,126 @@ _PARAMETERS_WITH_OPTIONAL_TARGETS: Mapping[str, tuple[Parameter, ...]] = {
 
 async def _apply_action(context: Context, arguments: Arguments, action: PowerAction) -> None:
     """Apply `action` to every target, continuing after failures."""
-    words = arguments.get_texts("targets")
-    node_ids = {node.name: node.id for node in context.cluster.manifest.nodes}
-    are_all_nodes = words and all(word in node_ids for word in words)
-    if are_all_nodes:  # Nodes can be controlled without a manager, so the view is optional.
+    if arguments.get_texts("targets"):
+        await _apply_to_named_targets(context, arguments, action)
+    else:
+        await _apply_to_all_services(context, arguments, action)
+
+
+async def _apply_to_named_targets(context: Context, arguments: Arguments, action: PowerAction) -> None:
+    words: Sequence[str] = arguments.get_texts("targets")
+    node_names = {node.name for node in context.cluster.manifest.nodes}
+    if node_names.issuperset(words):
         view = await _try_fetch_view(context)
     else:
         view = await _fetch_full_view(context)
-    restarts = Restarts(context)
-    awaited: list[AwaitedService] = []
-    skipped: Collection[str] = ()
-    if not words and view is not None and action in _START_ACTIONS:
-        skipped = services_to_skip(context, view)
+    if view is not None and action in ("stop", *_START_ACTIONS):
+        words = in_dependency_order(words, action, view)
+    run = _PowerRun(context, arguments, action, view)
+    await for_each(context, words, run.apply, afterwards=run.finish)
 
-    # The faults of one command share an ID, so that `undo` ends them together.
-    order_id = secrets.token_hex(4) if len(words) > 1 else ""
 
-    async def apply_to_target(word: str) -> None:
-        target = NodeTarget(node_ids[word], word) if view is None else resolve(word, view)
-        timeout_s = arguments.if_declared(TIMEOUT)
-        if timeout_s is not None and not isinstance(target, ServiceTarget):
-            raise WrongUsage(f"--timeout applies only to services; {target.name} is a {target.kind}")
-        if isinstance(target, NodeTarget) and action in _START_ACTIONS:
-            await _start_node(context, target.name, action)
-        elif isinstance(target, NodeTarget):
-            await context.cluster.host.power(target.name, action, for_s=arguments.if_declared(FOR), order=order_id)
-        elif view and isinstance(target, ServiceTarget) and action == "restart" and not target.service.stopped:
-            await restarts.request(target.service, view)
-            return  # `restarts` shows the name, once the restart is accepted
+async def _apply_to_all_services(context: Context, arguments: Arguments, action: PowerAction) -> None:
+    view = await _fetch_full_view(context)
+    skipped = services_to_skip(context, view) if action in _START_ACTIONS else ()
+    run = _PowerRun(context, arguments, action, view, skipped)
+    await for_all_services(context, action, run.apply, skipped=skipped, afterwards=run.finish)
+
+
+class _PowerRun:
+    """One run of a command: call `apply` for each target, and then `finish`.
+
+    `view` is None if no manager has answered, and every target is then a node's name. `skipped` names the finished
+    services that must not be started along the way.
+    """
+
+    def __init__(
+        self,
+        context: Context,
+        arguments: Arguments,
+        action: PowerAction,
+        view: TargetView | None,
+        skipped: Collection[str] = (),
+    ) -> None:
+        self._context = context
+        self._action = action
+        self._view = view
+        self._skipped = skipped
+        self._words = arguments.get_texts("targets")
+        self._timeout_s = arguments.if_declared(TIMEOUT)
+        self._for_s = arguments.if_declared(FOR)
+        # The faults of one command share an ID, so that `undo` ends them together.
+        self._order_id = secrets.token_hex(4) if len(self._words) > 1 else ""
+        self._restarts = Restarts(context)
+        self._awaited: list[AwaitedService] = []
+
+    async def apply(self, word: str) -> None:
+        if self._view is None:
+            await self._apply_to_node(word)
+            return
+        target = resolve(word, self._view)
+        match target:
+            case NodeTarget():
+                await self._apply_to_node(target.name)
+            case ServiceTarget():
+                await self._apply_to_service(target, self._view)
+            case TaskTarget():
+                await self._apply_to_task(target, self._view)
+
+    async def finish(self) -> None:
+        """Wait for the restarts, and report on every service that was started."""
+        restarted = await self._restarts.wait()
+        await end_wait(self._context, [*self._awaited, *restarted], is_restart=self._action == "restart")
+
+    async def _apply_to_node(self, name: str) -> None:
+        self._refuse_timeout(name, TargetKind.NODE)
+        if self._action in _START_ACTIONS:
+            await _start_node(self._context, name, self._action)
         else:
-            for_s = arguments.if_declared(FOR)
-            if for_s is not None and action == "stop":
-                raise WrongUsage(f"stop --for applies only to nodes; {target.name} is a {target.kind}")
-            # Restarting a stopped scheduled job also runs it at once. Without names, only resume its schedule.
-            target_action = "start" if action == "restart" and not words else action
+            await self._context.cluster.host.power(name, self._action, for_s=self._for_s, order=self._order_id)
+        self._context.out.show(Line(name))
 
-            async def apply() -> None:
-                awaited.extend(await _apply_to_service_or_task(context, view, target, target_action, skipped, for_s))
+    async def _apply_to_service(self, target: ServiceTarget, view: TargetView) -> None:
+        self._refuse_timed_stop(target.name, target.kind)
+        if self._action == "restart" and not target.service.stopped:
+            await self._restarts.request(target.service, view)  # shows the name, once the restart is accepted
+            return
+        # Restarting a stopped scheduled job also runs it at once. Without names, only resume its schedule.
+        action = "start" if self._action == "restart" and not self._words else self._action
+        carry_out_action = partial(self._carry_out, action, target, view)
+        await stop_with_timeout(self._context, self._timeout_s, carry_out_action, target.id)
+        self._context.out.show(Line(target.name))
 
-            await stop_with_timeout(context, timeout_s, apply, target.id)
-        context.out.show(Line(target.name))
+    async def _apply_to_task(self, target: TaskTarget, view: TargetView) -> None:
+        self._refuse_timeout(target.name, target.kind)
+        self._refuse_timed_stop(target.name, target.kind)
+        await self._carry_out(self._action, target, view)
+        self._context.out.show(Line(target.name))
 
-    async def finish() -> None:
-        awaited.extend(await restarts.wait())
-        await end_wait(context, awaited, is_restart=action == "restart")
+    async def _carry_out(self, action: PowerAction, target: TaskTarget | ServiceTarget, view: TargetView) -> None:
+        """Carry out the action as `cluster.host.power` does, and then wait for its effect."""
+        context = self._context
+        with as_command_errors():
+            step = plan_power(view, target, action, context.wall(), self._skipped)
+            if isinstance(step, Start) and step.stopped_dependencies:
+                # This command may have started those dependencies since it fetched the view. So plan with a new one.
+                step = plan_power(await _fetch_full_view(context), target, action, context.wall(), self._skipped)
+            spec = None
+            if isinstance(step, Start):
+                for dependency in step.stopped_dependencies:
+                    context.out.show(Note(f"starting {dependency.name}, which {target.name} depends on"))
+                spec = await spec_for_restart(context, step.service)
+            written = await carry_out(context.cluster, view, with_time_limit(step, view, self._for_s), spec)
+        started = await _wait_for_effect(context, view, target, step, written)
+        self._awaited.extend(started)
 
-    if words:
-        has_order = action in ("stop", *_START_ACTIONS)
-        ordered = in_dependency_order(words, action, view) if view is not None and has_order else words
-        await for_each(context, ordered, apply_to_target, afterwards=finish)
-    else:
-        await for_all_services(context, action, apply_to_target, skipped=skipped, afterwards=finish)
+    def _refuse_timeout(self, name: str, kind: TargetKind) -> None:
+        if self._timeout_s is not None:
+            raise WrongUsage(f"--timeout applies only to services; {name} is a {kind}")
+
+    def _refuse_timed_stop(self, name: str, kind: TargetKind) -> None:
+        if self._action == "stop" and self._for_s is not None:
+            raise WrongUsage(f"stop --for applies only to nodes; {name} is a {kind}")
 
 
 async def _fetch_full_view(context: Context) -> TargetView:
@@ -160,31 +241,10 @@ async def _start_node(context: Context, name: str, action: PowerAction) -> None:
         raise Reworded(error, f"{error.problem}; {advice}") from None
 
 
-async def _apply_to_service_or_task(
-    context: Context,
-    view: TargetView | None,
-    target: TaskTarget | ServiceTarget,
-    action: PowerAction,
-    skipped: Collection[str],
-    for_s: float | None,
+async def _wait_for_effect(
+    context: Context, view: TargetView, target: TaskTarget | ServiceTarget, step: Step, written: Service | None
 ) -> list[AwaitedService]:
-    """Carry out the action as `cluster.host.power` does, and then wait for its effect.
-
-    `skipped` names the finished services that must not be started along the way. After `for_s`, the action is undone.
-    """
-    if view is None:  # cannot happen: without a view, every target is a node
-        raise CommandFailed(f"no such node: {target.name}")
-    with as_command_errors():
-        step = plan_power(view, target, action, context.wall(), skipped)
-        if isinstance(step, Start) and step.stopped_dependencies:
-            # The view has stopped dependencies, but this command may have started them since. So plan with a new one.
-            step = plan_power(await _fetch_full_view(context), target, action, context.wall(), skipped)
-        spec = None
-        if isinstance(step, Start):
-            for dependency in step.stopped_dependencies:
-                context.out.show(Note(f"starting {dependency.name}, which {target.name} depends on"))
-            spec = await spec_for_restart(context, step.service)
-        written = await carry_out(context.cluster, view, with_time_limit(step, view, for_s), spec)
+    """Wait for a step's effect, and return the services that it started. `written` is the record that it changed."""
     match step:
         case Stop(service):
             await wait_until_stopped(context, service, hint_command=f"swarmtui service ps {service.name}")
