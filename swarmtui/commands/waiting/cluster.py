@@ -30,7 +30,7 @@ from swarmtui.commands.waiting.dependencies import is_any_service_running, unfin
 from swarmtui.commands.waiting.env_notes import outdated_env_notes
 from swarmtui.commands.waiting.jobs import next_run_text
 from swarmtui.commands.waiting.polling import PORT_TAKEN_TIMEOUT_S, NewExits, Poller, ReadyTimer
-from swarmtui.commands.waiting.ports import PortWait, starting_webs, wait_until_started
+from swarmtui.commands.waiting.ports import PortFindings, PortWait, starting_webs, wait_until_started
 from swarmtui.commands.waiting.startup import OFF, explain_lost_node, fail_if_cluster_stopped, is_retryable
 from swarmtui.commands.waiting.stop_start import start_lost_services
 from swarmtui.datadir.markers.moved_ports import read_port_table
@@ -142,6 +142,7 @@ class HealthWait:
     )
     _ready_timer: ReadyTimer = attrs.field(factory=ReadyTimer, init=False)
     _port_wait: PortWait = attrs.field(init=False)
+    _ports: PortFindings = attrs.field(factory=PortFindings, init=False)  # of the last poll that looked at them
     # When each trouble with a published port was first seen, keyed by its text.
     _port_trouble_since: dict[str, float] = attrs.field(factory=dict, init=False)
     _new_exits: NewExits = attrs.field(init=False)
@@ -180,7 +181,7 @@ class HealthWait:
         crashed = (trouble for trouble in troubles if trouble.kind is not TroubleKind.UNREACHABLE)
         lacking_port = {trouble.service for trouble in crashed if PROGRAM_FINDS_PORT_TAKEN in trouble.text.lower()}
         lacking_port |= troubled & {port.service for port in seen.report.published if port.is_taken}
-        seen_taken = [taken for taken in self._port_wait.taken if taken.service in troubled]
+        seen_taken = [taken for taken in self._ports.taken if taken.service in troubled]
         for taken in seen_taken:
             self._context.out.show(Note(silent_port_trouble(taken).text))
         lacking_port -= {taken.service for taken in seen_taken}
@@ -273,7 +274,7 @@ class HealthWait:
             self._context.out.show(Note(text))
         self._report_port_holders(seen, lasting)
         problems = seen.poll.list_problems(seen.report, lasting)
-        optional_ports = self._port_wait.optional_ports(problems)
+        optional_ports = self._ports.optional_ports(problems)
         return HealthOutcome(seen.poll.status, problems, seen.lost_nodes, lasting, optional_ports, seen.notes)
 
     async def _start_lost_services(self, states: Sequence[_ServiceState]) -> bool:
@@ -334,10 +335,10 @@ class HealthWait:
             return reasons
         if not all(self._is_stable(task) for task in seen.tasks if task.status.state is TaskState.RUNNING):
             return ["tasks are not stable yet"]
-        await self._port_wait.poll([state.verdict for state in seen.states], seen.report)
-        if self._port_wait.is_observing:
+        self._ports = await self._port_wait.poll([state.verdict for state in seen.states], seen.report)
+        if self._ports.is_observing:
             self._on_progress(trio.current_time())
-        return self._port_wait.reasons
+        return self._ports.reasons
 
     def _describe_unready(self, seen: _Observation) -> list[str]:
         """Describe everything that is not ready yet, but may still become so."""
@@ -373,7 +374,7 @@ class HealthWait:
     def _progress_line(self, state: _ServiceState) -> ProgressLine:
         name = state.service.name
         quiet = self._options.quiet_pull
-        for silent in self._port_wait.awaited:
+        for silent in self._ports.awaited:
             if silent.service == name:
                 return ProgressLine(name, SlotMark.MOVING, "waiting", f"for it to listen on port {silent.port}")
         return service_line(
@@ -396,7 +397,7 @@ class HealthWait:
             if status.state is TaskState.COMPLETE and status.error and status.timestamp >= self._began_at:
                 yield f"{task.name} exited: {status.error}"
         yield from (next_run_text(service) for service in tables.services if job_status_of(service).next_at)
-        yield from self._port_wait.harmless_conflicts
+        yield from self._ports.harmless_conflicts
         for state in seen.states:
             yield from _notes_on_success(state.verdict, self._began_at, seen.poll.time)
 

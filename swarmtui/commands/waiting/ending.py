@@ -17,7 +17,7 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Note, WaitProgress
 from swarmtui.commands.waiting.cluster_poll import ClusterPoll, poll_cluster
 from swarmtui.commands.waiting.polling import Poller
-from swarmtui.commands.waiting.ports import PortWait, starting_webs, wait_until_started
+from swarmtui.commands.waiting.ports import PortFindings, PortWait, starting_webs, wait_until_started
 from swarmtui.commands.waiting.step_limit import outside_step_limit
 from swarmtui.health.headline import headline
 from swarmtui.health.notes import HealthNote, find_notes
@@ -89,17 +89,18 @@ class _Ending:
         self._stack = stack
         self._names = {service.name for service in services}
         self._last_progress = {service.name: service.last_progress for service in services if service.last_progress}
-        self._port_wait = PortWait(context, only_servers=True)
 
     async def wait_and_report(self, *, is_restart: bool) -> None:
+        port_wait = PortWait(self._context, only_servers=True)
+        ports = PortFindings()
         async for _ in Poller():
             poll, host = await self._poll()
             if host is None:
                 break
-            await self._port_wait.poll(poll.verdicts, host)
-            if not self._port_wait.reasons:
+            ports = await port_wait.poll(poll.verdicts, host)
+            if not ports.reasons:
                 break
-            self._show_awaited_port()
+            self._show_awaited_port(ports)
         webs = starting_webs(poll.verdicts, host) if host and is_restart else []
         if known_servers := [web for web in webs if web.has_listened]:
             await wait_until_started(self._context, known_servers)
@@ -108,7 +109,7 @@ class _Ending:
         problems = poll.list_problems(host)
         if not self._stack:
             problems = [problem for problem in problems if _concerns_services(problem, poll)]
-        self._report(problems, notes)
+        self._report(ports, problems, notes)
 
     async def _poll(self) -> tuple[ClusterPoll, HostReport | None]:
         """Poll the cluster, and leave out the services of other commands."""
@@ -118,21 +119,21 @@ class _Ending:
         verdicts = [verdict for verdict in poll.verdicts if verdict.service.name in self._names]
         return replace(poll, verdicts=verdicts), host
 
-    def _show_awaited_port(self) -> None:
-        for port in self._port_wait.awaited:
+    def _show_awaited_port(self, ports: PortFindings) -> None:
+        for port in ports.awaited:
             if progress := self._last_progress.get(port.service):
                 text = f"Waiting for {port.task} to listen on port {port.port}"
                 self._context.out.show(replace(progress, done=False, text=text))
                 return
 
-    def _report(self, problems: Sequence[Problem], notes: Sequence[HealthNote]) -> None:
+    def _report(self, ports: PortFindings, problems: Sequence[Problem], notes: Sequence[HealthNote]) -> None:
         out = self._context.out
-        optional_ports = self._port_wait.optional_ports(problems)
+        optional_ports = ports.optional_ports(problems)
         reported_names = {problem.subject for problem in problems} | {port.service for port in optional_ports}
         for name, progress in self._last_progress.items():
             if name not in reported_names:
                 out.show(progress)
-        for text in (*self._port_wait.harmless_conflicts, *describe_ports(optional_ports, notes), *map(str, problems)):
+        for text in (*ports.harmless_conflicts, *describe_ports(optional_ports, notes), *map(str, problems)):
             out.show(Note(text))
         if problems or optional_ports:
             out.show(Note(describe_success(self.success, problems, optional_ports)))
