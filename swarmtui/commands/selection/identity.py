@@ -144,52 +144,62 @@ def read_identity(
     context: Context, directory: Path, cluster: Manifest, selection: Selection | None = None
 ) -> ProjectIdentity:
     """Compare the command with the cluster that it selected. `selection` has its files, if they were selected too."""
-    options = context.place.project
     base = directory.parent
-    # Files and variables cannot contradict --cluster, nor the built-in default cluster.
-    is_selected = bool(explicit_selector(context)) or base == context.machine.default_base()
-    is_named = bool(options.name) and options.name in (cluster.name, cluster.compose_project)  # by -p
-    is_task = bool(context.place.selector) and directory.name != DIRECTORY_NAME  # its credentials have no project
-    names_files = bool(options.paths) or (selection is not None and selection.is_named)
-    selects_only_cluster = not names_files and (is_selected or is_named)
-    if is_task or selects_only_cluster:
+    if _names_only_the_cluster(context, directory, cluster, selection):
         return ProjectIdentity(cluster=cluster.name, base=base)
     selection = files_in_compose(context, selection or select_files_of(context, directory), cluster)
-    stated = None if is_selected else stated_name(context, selection, cluster)
     kept_files = read_kept_files(directory, cluster)
-    remainder = read_remainder(directory)
-    is_left_by_run = remainder is not None and remainder.manifest.id == cluster.id and remainder.is_named_by_run
+    is_left_by_run = _is_left_by_run(directory, cluster)
     is_named_by_run = kept_files.is_named_by_run or is_left_by_run
-    if stated is None and is_named_by_run and not is_selected:
-        stated = StatedName(entered_project(context, base).name, NameSource.DIRECTORY)
-    # The cluster's own file is the first of those that it keeps.
-    first_kept_paths = [os.path.realpath(base / name) for name in kept_files.names[:1]]
-    has_own_file = (
-        any(os.path.realpath(path) in first_kept_paths for path in selection.files) and selection.base == base
-    )
-    if stated is not None and stated.is_name_of(cluster, base.name):
-        stated = None
-    is_renamed = (
-        stated is not None and not is_named_by_run and _is_in_own_file(stated, selection, base, kept_files.names)
-    )
-    is_second_file = selection.origin is FileOrigin.NAMED and selection.base == base and not has_own_file
-    included_file = None if options.paths else Surroundings(context, options.env_files).file_below(directory)
-    if selection.origin is FileOrigin.NAMED_LINK:
-        has_other_files = True
-    elif selection.origin is FileOrigin.NAMED:
-        has_other_files = not has_own_file
-    else:
-        has_other_files = defaults_are_another_project(context, selection, cluster)
+
+    name = _differing_name(context, selection, cluster, base, is_named_by_run=is_named_by_run)
+    is_renamed = name is not None and not is_named_by_run and _is_in_own_file(name, selection, base, kept_files.names)
+    has_own_file = _has_own_file(selection, base, kept_files.names)
     return ProjectIdentity(
         cluster=cluster.name,
         base=base,
-        other_name=None if is_renamed else stated,
-        new_name=stated if is_renamed else None,
-        names_second_file=is_second_file,
+        other_name=None if is_renamed else name,
+        new_name=name if is_renamed else None,
+        included_file=_included_file(context, directory),
+        has_other_files=_means_other_files(context, selection, cluster, has_own_file=has_own_file),
+        names_second_file=selection.origin is FileOrigin.NAMED and selection.base == base and not has_own_file,
         is_left_by_run=is_left_by_run,
-        included_file=included_file,
-        has_other_files=has_other_files,
     )
+
+
+def _names_only_the_cluster(context: Context, directory: Path, cluster: Manifest, selection: Selection | None) -> bool:
+    """Whether the command names this cluster and no files, so that there is nothing to compare."""
+    options = context.place.project
+    if context.place.selector and directory.name != DIRECTORY_NAME:
+        return True  # a task's credentials, which have no project
+    if options.paths or (selection is not None and selection.is_named):
+        return False
+    is_named_with_p = bool(options.name) and options.name in (cluster.name, cluster.compose_project)
+    return is_named_with_p or _is_selected_directly(context, directory.parent)
+
+
+def _is_selected_directly(context: Context, base: Path) -> bool:
+    """Whether this is the cluster of --cluster, or the built-in default. Files and variables cannot contradict that."""
+    return bool(explicit_selector(context)) or base == context.machine.default_base()
+
+
+def _is_left_by_run(directory: Path, cluster: Manifest) -> bool:
+    remainder = read_remainder(directory)
+    return remainder is not None and remainder.manifest.id == cluster.id and remainder.is_named_by_run
+
+
+def _differing_name(
+    context: Context, selection: Selection, cluster: Manifest, base: Path, *, is_named_by_run: bool
+) -> StatedName | None:
+    """Return the name of the project that the command means, unless that is the cluster's."""
+    if _is_selected_directly(context, base):
+        return None
+    name = stated_name(context, selection, cluster)
+    if name is None and is_named_by_run:
+        name = StatedName(entered_project(context, base).name, NameSource.DIRECTORY)
+    if name is None or name.is_name_of(cluster, base.name):
+        return None
+    return name
 
 
 def _is_in_own_file(stated: StatedName, selection: Selection, base: Path, kept_names: Sequence[str]) -> bool:
@@ -200,6 +210,32 @@ def _is_in_own_file(stated: StatedName, selection: Selection, base: Path, kept_n
     kept_paths = tuple(Path(os.path.normpath(base / name)) for name in kept_names)
     is_kept = source.file in kept_names and base / source.file not in selection.piped
     return is_kept and selection.files[: len(kept_paths)] == kept_paths
+
+
+def _has_own_file(selection: Selection, base: Path, kept_names: Sequence[str]) -> bool:
+    """Whether the command reads the cluster's own file, which is the first of those that it keeps."""
+    if not kept_names or selection.base != base:
+        return False
+    own_path = os.path.realpath(base / kept_names[0])
+    return any(os.path.realpath(path) == own_path for path in selection.files)
+
+
+def _included_file(context: Context, directory: Path) -> Path | None:
+    """Return the project file between the working directory and the cluster, unless the command names its files."""
+    options = context.place.project
+    if options.paths:
+        return None
+    return Surroundings(context, options.env_files).file_below(directory)
+
+
+def _means_other_files(context: Context, selection: Selection, cluster: Manifest, *, has_own_file: bool) -> bool:
+    match selection.origin:
+        case FileOrigin.NAMED_LINK:
+            return True
+        case FileOrigin.NAMED:
+            return not has_own_file
+        case _:
+            return defaults_are_another_project(context, selection, cluster)
 
 
 def defaults_are_another_project(context: Context, selection: Selection, cluster: Manifest) -> bool:
