@@ -1,6 +1,7 @@
 """`run`, which executes one command in a service's environment. Start with `plan`.
 
-prepare       gathers the facts, asks `plan` for the steps, and carries them out
-dependencies  keeps the service's dependencies running meanwhile
-wrong_server  warns if the command connects to another server than the project's
+prepare           gathers the facts, asks `plan` for the steps, and carries them out
+dependencies      keeps the service's dependencies running meanwhile
+wrong_server      warns if the command connects to another server than the project's
+connection_watch  follows its connections for that
 """

@@ -1,0 +1,86 @@
+"""Follows the connections of the program of `run`. All of its processes descend from this one."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Mapping
+from contextlib import suppress
+
+import trio
+
+from swarmtui.agent.processes.port_holders import cluster_of_process
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.output import Note
+from swarmtui.commands.loading.loaded_project import LoadedProject
+from swarmtui.datadir.host_info import is_same_directory
+from swarmtui.datadir.port_watchers import PortWatcher, run_watcher_name
+from swarmtui.health.wrong_server import describe_wrong_connection
+from swarmtui.host.ports.wrong_server.lost_ports import LostPort
+from swarmtui.host.ports.wrong_server.scan import ConnectionScan
+from swarmtui.objects.addresses import LOOPBACK
+from swarmtui.platforms import sock_diag
+from swarmtui.platforms.processes import pid_and_ancestors
+from swarmtui.platforms.sock_diag import Address
+from swarmtui.util.threads import run_in_thread
+from swarmtui.wire.host_calls import WrongConnection
+
+SCAN_INTERVAL_S = 0.2
+PORTABLE_SCAN_INTERVAL_S = 2.0  # without `sock_diag`, each scan reads all processes
+CALLER = "the command"
+
+
+class ConnectionWatch:
+    """Warns once of each of the `lost_ports` to which the program connects. `service` is the one that it runs as."""
+
+    def __init__(
+        self, context: Context, project: LoadedProject, service: str, lost_ports: Mapping[int, LostPort]
+    ) -> None:
+        self._context = context
+        self._directory = project.directory
+        self._service = service
+        self._unreported = dict(lost_ports)
+        self._scan = ConnectionScan()
+        self._watcher = PortWatcher(run_watcher_name(os.getpid()))
+        self._watcher.watch(lost_ports)
+
+    def close(self) -> None:
+        self._watcher.close()
+
+    async def run(self) -> None:
+        while self._unreported:
+            await trio.sleep(SCAN_INTERVAL_S if sock_diag.is_available() else PORTABLE_SCAN_INTERVAL_S)
+            self.warn_of_told_callers()
+            with suppress(OSError):  # out of descriptors
+                for _, address in await run_in_thread(self._scan.find_callers, set(self._unreported), _identify):
+                    self._warn(address)
+
+    def warn_of_told_callers(self) -> None:
+        for port in sorted(caller.port for caller in self._watcher.take()):
+            self._warn((LOOPBACK, port))
+
+    def _warn(self, address: Address) -> None:
+        port = address[1]
+        holder = self._scan.describe_holder(address, self._is_own_listener) if port in self._unreported else ""
+        if not holder:
+            return
+        lost = self._unreported.pop(port)
+        self._watcher.watch(self._unreported)
+        connection = WrongConnection(
+            service=self._service,
+            task=CALLER,
+            port=port,
+            meant_service=lost.service,
+            holder=holder,
+            since=self._context.wall(),
+            new_port=lost.new_port,
+            can_move=lost.can_move,
+        )
+        self._context.out.show(Note(describe_wrong_connection(connection)))
+
+    def _is_own_listener(self, pid: int) -> bool:
+        directory = cluster_of_process(pid)
+        return bool(_identify(pid)) or (directory is not None and is_same_directory(directory, self._directory))
+
+
+def _identify(pid: int) -> str:
+    return CALLER if os.getpid() in pid_and_ancestors(pid) else ""
