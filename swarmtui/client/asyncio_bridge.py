@@ -6,12 +6,14 @@ import asyncio
 from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Iterator
 from concurrent.futures import Future
 from contextlib import AbstractAsyncContextManager, asynccontextmanager, contextmanager, suppress
+from functools import partial
 from typing import Any, cast
 
 from swarmtui.client.cluster import Cluster
 from swarmtui.client.errors import ClientError
 from swarmtui.client.locks.asyncio_block import CancellableBlock
 from swarmtui.client.locks.fence import Fence, guarding_fences, holder_block, loss_error
+from swarmtui.client.locks.reusable import AsyncLock
 from swarmtui.client.proxy import END, BlockingProxy, BlockingStream
 from swarmtui.client.trio_thread import TrioThread
 
@@ -68,8 +70,11 @@ class _AsyncioBridge:
     def iterate(self, stream: BlockingStream) -> AsyncIterator[Any]:
         return _AsyncioGenerator(stream, self.check_locks)
 
+    def lock(self, make_context: Callable[[], AbstractAsyncContextManager[Fence]]) -> AsyncLock:
+        return AsyncLock(partial(self._hold, make_context))
+
     @asynccontextmanager
-    async def lock(self, make_context: Callable[[], AbstractAsyncContextManager[Fence]]) -> AsyncIterator[Any]:
+    async def _hold(self, make_context: Callable[[], AbstractAsyncContextManager[Fence]]) -> AsyncIterator[Any]:
         """Hold a lock in the trio thread, and cancel the body of the `async with` block if the lock is lost."""
         self.check_locks()
         body = CancellableBlock()

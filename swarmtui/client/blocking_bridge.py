@@ -6,10 +6,12 @@ import threading
 from collections.abc import Awaitable, Callable, Generator, Iterator
 from concurrent.futures import FIRST_COMPLETED, Future, wait
 from contextlib import AbstractAsyncContextManager, contextmanager
+from functools import partial
 from typing import Any
 
 from swarmtui.client.blocking import BlockingCluster
 from swarmtui.client.locks.fence import Fence, holder_block, loss_error
+from swarmtui.client.locks.reusable import BlockingLock
 from swarmtui.client.proxy import END, BlockingStream
 from swarmtui.client.trio_thread import TrioThread
 
@@ -78,8 +80,11 @@ class _BlockingBridge:
         self.thread.start(stream.wait_until_started).done.result()
         return items
 
+    def lock(self, make_context: Callable[[], AbstractAsyncContextManager[Fence]]) -> BlockingLock:
+        return BlockingLock(partial(self._hold, make_context))
+
     @contextmanager
-    def lock(self, make_context: Callable[[], AbstractAsyncContextManager[Fence]]) -> Iterator[Fence]:
+    def _hold(self, make_context: Callable[[], AbstractAsyncContextManager[Fence]]) -> Iterator[Fence]:
         lost: Future[None] = Future()
         held_locks = self._locks.held
         hold = self.thread.hold(make_context(), lambda: lost.set_result(None))

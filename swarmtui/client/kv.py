@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import AsyncGenerator, Awaitable, Iterable, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager, suppress
+from functools import partial
 
 from swarmtui.client.arguments import as_bytes, as_text, as_version
 from swarmtui.client.atomic_write import AtomicWrite, describe_conflict, found_version, no_such_key
@@ -16,6 +17,7 @@ from swarmtui.client.locks.fence import Fence, guarding_fences
 from swarmtui.client.locks.guarded_writes import write_guarded
 from swarmtui.client.locks.holding import Locks
 from swarmtui.client.locks.lease import GRACE_S
+from swarmtui.client.locks.reusable import AsyncLock
 from swarmtui.client.lookups import Lookups
 from swarmtui.client.replicated_state import ReplicatedState
 from swarmtui.objects.one_put import OnePut
@@ -171,7 +173,7 @@ class Keys:
         A write of keys in the block is applied only while the lock is held, and otherwise raises LockLost. `holder`
         becomes the value of the key `locks/NAME`.
         """
-        return self._locks.hold(name, timeout_s, ttl_s, grace_s, holder)
+        return AsyncLock(partial(self._locks.hold, name, timeout_s, ttl_s, grace_s, holder))
 
     def watch(self, prefix: str = "", *, after: int = 0) -> AsyncGenerator[KeyChange]:
         """Yield changes to keys with this prefix in order, starting now or after version `after`. If the history is no

@@ -148,7 +148,7 @@ def _bridge_method(method: Callable[..., Any], bridge: Bridge) -> Callable[..., 
         if isinstance(result, AsyncGenerator):
             return bridge.iterate(BlockingStream(bridge.thread, result))
         if isinstance(result, AbstractAsyncContextManager):
-            return bridge.lock(work)  # as a decorator, a lock needs a new context for each call
+            return bridge.lock(work)  # it needs a new context for each block
         return result
 
     return call_through_bridge

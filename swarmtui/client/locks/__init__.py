@@ -1,6 +1,7 @@
 """A lock for applications: `async with cluster.kv.lock("deploy") as fence`.
 
     holding          a lock's block from beginning to end; start here
+    reusable         the object that the user enters, and can enter again
     claim            the keys of a lock and their rules, without I/O
     acquiring        takes the holder's key, or waits in the queue for it
     lease            renews the lease that those keys depend on, and releases it

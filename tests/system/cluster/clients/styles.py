@@ -104,13 +104,22 @@ class _AwaitableKeys:
 
         return call
 
-    @asynccontextmanager
-    async def lock(self, name, **options):
-        with self._keys.lock(name, **options) as fence:
-            yield fence
+    def lock(self, name, **options):
+        return _AwaitableLock(self._keys.lock(name, **options))
 
     def watch(self, prefix):
         return _AwaitableChanges(self._keys.watch(prefix))
+
+
+class _AwaitableLock:
+    def __init__(self, lock):
+        self._lock = lock
+
+    async def __aenter__(self):
+        return self._lock.__enter__()
+
+    async def __aexit__(self, *error):
+        return self._lock.__exit__(*error)
 
 
 class _AwaitableChanges:

@@ -13,6 +13,7 @@ import signal
 import sys
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 
 import pytest
@@ -506,6 +507,40 @@ def test_a_lock_decorates_a_function_for_every_call(other):
         return other.kv.get("locks/job").version
 
     assert token() < token()
+    with ThreadPoolExecutor(3) as pool:
+        assert len(set(pool.map(lambda _: token(), range(3)))) == 3
+
+
+@pytest.mark.any_user
+@in_styles(Trio, Asyncio)
+async def test_a_decorated_function_is_called_from_several_tasks(style, kv, other):
+    versions = []
+
+    @kv.lock("job")
+    async def note_version():
+        versions.append((await kv.get("locks/job")).version)
+
+    async with style.background() as start:
+        start(note_version)
+        start(note_version)
+    assert versions[0] < versions[1]
+
+
+@pytest.mark.any_user
+@in_every_style
+async def test_a_lock_is_entered_again_after_its_block_but_not_during_it(style, kv, other):
+    lock = kv.lock("job", timeout_s=0)
+    async with lock as first:
+        with pytest.raises(RuntimeError, match="this lock object is already in use"):
+            async with lock:
+                pass
+        await kv.put("key", "still held", fence=first)
+    with other.kv.lock("job"), pytest.raises(LockHeld):
+        async with lock:
+            pass
+    async with lock as second:
+        assert second.version > first.version
+        assert first.left_s() <= 0 < second.left_s()
 
 
 @pytest.mark.any_user
