@@ -99,7 +99,12 @@ def _merge(base: Located, later: Located, path: KeyPath) -> Located:
 
 
 def find_by_path(table: Mapping[str, T], path: KeyPath) -> T | None:
-    """Return the table's entry whose pattern matches `path`. A `*` matches any one key."""
+    """Return the table's entry whose pattern matches `path`. A `*` matches any one key.
+
+    A job has the keys of a service, so the patterns of `services` match it too.
+    """
+    if path[:1] == ("jobs",):
+        path = ("services", *path[1:])
     for pattern, entry in table.items():
         if pattern.count(".") + 1 == len(path) and all(map(_matches, pattern.split("."), path)):
             return entry

@@ -7,6 +7,7 @@ reported together in one `InvalidClusterFile`, each with its line, its key and a
     [raft]             heartbeat, election_timeout, snapshot_every, keep_entries, disk_reserve, hurry
     [nodes.NAME]       role, address, availability, labels
     [services.NAME]    the keys of a Compose service (`compose`)
+    [jobs.NAME]        as in Compose (`jobs`)
     [networks.NAME]    as in Compose
     [secrets.NAME], [configs.NAME]    the source of each value (`compose.secrets`)
 
@@ -46,6 +47,7 @@ from swarmtui.project.compose.secrets import ValueSource, read_sources
 from swarmtui.project.compose.service import ReadFile, ServiceInputs, read_service
 from swarmtui.project.compose.volumes import check_declared_volumes, protected_volumes, volume_names
 from swarmtui.project.file_text import FileText
+from swarmtui.project.jobs import Job, read_jobs, refuse_dependencies_on_jobs, with_jobs_as_services, with_key_of_job
 from swarmtui.project.loader import ProjectReader, is_cluster_file
 from swarmtui.project.normalize.services import ProjectServices, normalize_services, with_relative_source_paths
 from swarmtui.project.timing_profiles import PROFILES, Profile
@@ -92,6 +94,7 @@ class ClusterFile:
     sources: tuple[ValueSource, ...] = ()  # sources of the secrets and configs
     has_explicit_nodes: bool = True  # whether nodes were given, by name or by count; if not, the defaults apply
     inactive_services: tuple[str, ...] = ()  # defined but not selected, such as those of an inactive profile
+    jobs: Mapping[str, Job] = {}  # the services, also inactive ones, that the file has under `jobs`
     builds: Mapping[str, Build] = {}  # images to build, by service
     service_profiles: frozenset[str] = frozenset()  # every profile that a service names
     protected_volumes: frozenset[str] = frozenset()  # see `compose.volumes.protected_volumes`
@@ -158,12 +161,15 @@ def parse_project(
     inputs = ServiceInputs(environment, read_file, for_all)
     root = Located({}, SourceFile(""))
     services = ProjectServices()
+    jobs: dict[str, Job] = {}
     cluster_file = None
     with problems.collecting():
         root = reader.read(files)
         if name_override:
             cluster = root.get("cluster") or root.with_value({})
             root = root.with_entries(cluster=cluster.with_entries(name=name_override))
+        jobs = read_jobs(root, problems)
+        root = with_jobs_as_services(root, jobs)
         check_declared_volumes(root, problems)
         protected = protected_volumes(root)
         names_by_key = volume_names(root)
@@ -174,22 +180,26 @@ def parse_project(
         if not services.names and not may_be_empty and not is_cluster_file(root.source):
             reasons = (_no_services_message(services.inactive), *map(provider_warning, services.provided))
             raise InvalidClusterFile("", "; ".join(reasons))
-        tables = root.without("volumes").plain()  # their settings are now in the mounts
+        tables = root.without("volumes", "jobs").plain()  # their settings are now in the mounts and the services
         cluster_file = _read_cluster(tables, name, managers, workers, inputs, problems, _default_manager_count(root))
+        refuse_dependencies_on_jobs(cluster_file.services, jobs, problems)
     if cluster_file is None or problems.errors:
-        raise combine_errors(problems.first_per_key(), root, len(reader.names) > 1)
+        errors = [with_key_of_job(error, jobs) for error in problems.first_per_key()]
+        raise combine_errors(errors, root, len(reader.names) > 1)
     notes = [
         *reader.notes,
         *inputs.notes,
         *shared_port_notes(cluster_file.services),
         *start_first_notes(cluster_file.services),
     ]
+    notes += (warning for name, job in jobs.items() if name in cluster_file.services for warning in job.warnings)
     notes += map(provider_warning, services.provided)
     notes += ignored_key_warnings(problems.skipped, cluster_file.services)
     return attrs.evolve(
         cluster_file,
         sources=tuple(_with_variable_value(source, root) for source in cluster_file.sources),
         inactive_services=services.inactive,
+        jobs=jobs,
         protected_volumes=protected,
         volume_names=names_by_key,
         builds=services.builds,

@@ -34,8 +34,8 @@ FILES_MAX = 5000  # per project; a file counts each time it is included
 INCLUDE_DEPTH_MAX = 100
 ENV_FILE = ".env"
 
-_COMPOSE_KEYS = ("name", "version", "services", "include", "networks", "volumes", "secrets", "configs", "models")
-_SECTIONS = ("services", "networks", "volumes", "secrets", "configs")  # the sections taken from an included file
+_SECTIONS = ("services", "jobs", "networks", "volumes", "secrets", "configs")  # those taken from an included file
+_COMPOSE_KEYS = ("name", "version", "include", "models", *_SECTIONS)
 _REMOTE_PREFIXES = ("https://", "http://", "git://", "ssh://", "oci://", "git@")
 _COMMANDS = ("command", "entrypoint", "healthcheck.test")
 _COMMAND_PATHS = {*_COMMANDS, *(f"{EXTENSION_KEY}.{key}" for key in _COMMANDS)}
@@ -139,7 +139,7 @@ class ProjectReader:
     # ---- variables ----
 
     def _interpolate_tree(self, entry: Located, path: tuple[str, ...]) -> Located:
-        is_command = path[:1] == ("services",) and ".".join(path[2:]) in _COMMAND_PATHS
+        is_command = path[:1] in (("services",), ("jobs",)) and ".".join(path[2:]) in _COMMAND_PATHS
         if entry.merge is Merge.REMOVE or is_command:
             return entry
         if isinstance(entry.value, dict):

@@ -43,7 +43,9 @@ def reset_to_file(service: Service, file: ServiceSpec) -> tuple[ServiceSpec, tup
 def find_orphans(services: Iterable[Service], file: ClusterFile, stack: str = "") -> list[Service]:
     """Return the services that came from this file or stack, which no longer has them."""
     outside_file = outside_file_of(file.services.values())
-    declared = {*file.services, *file.inactive_services}
+    # A stored service that has become a manual job would otherwise keep its schedule, or its tasks, unnoticed.
+    manual_jobs = {name for name, job in file.jobs.items() if job.is_manual}
+    declared = {*file.services, *(name for name in file.inactive_services if name not in manual_jobs)}
     return [service for service in services if is_from(service, stack, outside_file) and service.name not in declared]
 
 

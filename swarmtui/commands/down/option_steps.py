@@ -39,7 +39,7 @@ def _read_cluster_project(context: Context, directory: Path, options: DownOption
     place = attrs.evolve(context.place, selector=str(directory))
     if context.place.selector or place.project.name:  # COMPOSE_FILE may be another project's
         place = attrs.evolve(place, environment={**place.environment, COMPOSE_FILE: ""})
-    up_options = UpOptions(profile=options.profiles, names=options.services, no_deps=True)
+    up_options = UpOptions(profile=options.profiles, names=options.services, no_deps=True, with_manual_jobs=True)
     return read_project(attrs.evolve(context, place=place), up_options)[0]
 
 

@@ -77,12 +77,13 @@ def read_rules(context: Context, selection: Selection, cluster: Manifest) -> tup
 def read_file_rules(context: Context, selection: Selection, cluster: Manifest) -> Rules:
     """Return what these files use and protect, even without their required variables. Raises CommandFailed."""
     try:
-        file = read_cluster_project(context, selection, cluster)
+        file = read_cluster_project(context, selection, cluster, with_manual_jobs=True)
     except CommandFailed as error:
         if _may_name_another_project(context, selection):
             raise
         try:
-            file = read_cluster_project(_with_required_variables(context, selection), selection, cluster)
+            with_variables = _with_required_variables(context, selection)
+            file = read_cluster_project(with_variables, selection, cluster, with_manual_jobs=True)
         except CommandFailed:
             raise error from None
     return attrs.evolve(rules_of_services(file.services, selection.directory), protected=file.protected_volumes)

@@ -29,7 +29,7 @@ from swarmtui.project.compose.service import ServiceInputs
 from swarmtui.project.file_text import FileText, is_yaml
 from swarmtui.project.naming import choose_project_name
 from swarmtui.project.normalize.services import ALL_PROFILES
-from swarmtui.project.selection import select_services
+from swarmtui.project.selection import select_services, without_manual_jobs
 
 
 @attrs.frozen
@@ -41,6 +41,7 @@ class Choice:
     is_stack: bool = False
     awaited: str = ""  # the service of --exit-code-from; its profiles are enabled too
     may_be_empty: bool = False  # whether every service may be in an inactive profile
+    with_manual_jobs: bool = False  # only for a command that will not apply them to a cluster
 
 
 class ProjectTexts(Struct, frozen=True):
@@ -135,7 +136,8 @@ def read_project_files(
     if entered != directory:
         file = _with_paths_beside_link(file, directory, entered)
     notes = (*texts.notes, *file.notes, *_unknown_profiles(project, file))
-    return _select_services(attrs.evolve(file, notes=notes), choice)
+    file = _select_services(attrs.evolve(file, notes=notes), choice)
+    return file if choice.with_manual_jobs else without_manual_jobs(file)
 
 
 def read_unselected_services(project: ResolvedProject, selected: ClusterFile) -> list[ServiceSpec]:
@@ -145,13 +147,15 @@ def read_unselected_services(project: ResolvedProject, selected: ClusterFile) ->
     """
     if not selected.inactive_services:
         return []
+    choice = Choice(with_manual_jobs=True)
     with suppress(CommandFailed):
-        whole_file = read_project_files(replace(project, profiles=(ALL_PROFILES,)), Choice(), selected.name)
+        whole_file = read_project_files(replace(project, profiles=(ALL_PROFILES,)), choice, selected.name)
         return [whole_file.services[name] for name in selected.inactive_services]
     services = []
     for name in selected.inactive_services:
         with suppress(CommandFailed):
-            services.append(read_project_files(project, Choice(services=(name,)), selected.name).services[name])
+            file = read_project_files(project, attrs.evolve(choice, services=(name,)), selected.name)
+            services.append(file.services[name])
     return services
 
 
@@ -196,6 +200,8 @@ def _select_services(file: ClusterFile, choice: Choice) -> ClusterFile:
             raise CommandFailed(
                 f"no such service: {name}; {typo_hint(name, [*file.services, *file.inactive_services])}"
             )
+        if name in file.jobs and file.jobs[name].is_manual and not choice.with_manual_jobs:
+            raise CommandFailed(f"{name} is a job without a schedule; run it with: swarmtui run {name}")
     services = select_services(file.services, choice.services, choice.no_deps)
     unselected = [name for name in file.services if name not in services]
     return attrs.evolve(file, services=services, inactive_services=(*file.inactive_services, *unselected))

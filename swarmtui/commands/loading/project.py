@@ -183,7 +183,12 @@ def _read_files(
     stated = stated_name(context, selection)
     name_of_directory = compose_name(entered_project(context, selection.base).name)
     project_name = compose_name(stated.name) if stated is not None else name_of_directory
-    choice = Choice(services=options.names, no_deps=options.no_deps, awaited=options.exit_code_from)
+    choice = Choice(
+        services=options.names,
+        no_deps=options.no_deps,
+        awaited=options.exit_code_from,
+        with_manual_jobs=options.with_manual_jobs,
+    )
     resolved = resolve_project(context, selection, options.profile)
     return SelectedFiles(
         file=read_project_files(resolved, choice, name, options.managers, options.workers, cluster),
@@ -239,7 +244,10 @@ def _existing_manifest(context: Context, base: Path) -> Manifest | None:
     return None
 
 
-def read_cluster_project(context: Context, selection: Selection, cluster: Manifest) -> ClusterFile:
+def read_cluster_project(
+    context: Context, selection: Selection, cluster: Manifest, *, with_manual_jobs: bool = False
+) -> ClusterFile:
     """Read a cluster's selected files with the command's profiles and variables. Raises CommandFailed."""
     resolved = resolve_project(context, selection)
-    return read_project_files(resolved, Choice(may_be_empty=True), cluster.name, existing=cluster)
+    choice = Choice(may_be_empty=True, with_manual_jobs=with_manual_jobs)
+    return read_project_files(resolved, choice, cluster.name, existing=cluster)

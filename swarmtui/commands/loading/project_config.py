@@ -23,7 +23,8 @@ STANDARD_OUTPUT = 1
 
 async def show_config(context: Context, arguments: Arguments) -> None:
     """Print the project as a cluster.toml on stdout, and any notes on stderr."""
-    project = load_project(context, attrs.evolve(UpOptions.from_arguments(arguments), takes_new_name=True))
+    options = attrs.evolve(UpOptions.from_arguments(arguments), takes_new_name=True, with_manual_jobs=True)
+    project = load_project(context, options)
     if project.file is None or not project.paths:
         raise CommandFailed(f"{NO_PROJECT}; specify one with -f")
     _refuse_redirect_to_input(project.paths[0])
@@ -47,7 +48,7 @@ def _requested_names(file: ClusterFile, arguments: Arguments) -> list[str] | Non
     ]
     volumes = {mount.source for container in containers for mount in container.mounts if mount.type is MountType.VOLUME}
     if arguments.get_flag("services"):
-        return list(file.services)
+        return [name for name in file.services if name not in file.jobs]
     if arguments.get_flag("images"):
         return sorted({container.image for container in containers})
     if arguments.get_flag("profiles"):

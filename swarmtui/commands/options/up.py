@@ -64,6 +64,7 @@ class UpOptions:
 
     # Set by other commands, and not from the command line
     for_run: bool = False  # `run` is starting a service's dependencies
+    with_manual_jobs: bool = False  # the command reads the project without starting it, as `build` does
     # If the file's `name` has changed since the cluster was created, the cluster keeps its old name. With this, the
     # project is read under the new name.
     takes_new_name: bool = False

@@ -40,7 +40,8 @@ def _with_build_progress(context: Context, progress: str) -> Context:
 
 def _service_selection(arguments: Arguments) -> UpOptions:
     options = UpOptions.from_arguments(arguments)
-    return attrs.evolve(options, no_deps=not arguments.if_declared(INCLUDE_DEPS), takes_new_name=True)
+    no_deps = not arguments.if_declared(INCLUDE_DEPS)
+    return attrs.evolve(options, no_deps=no_deps, takes_new_name=True, with_manual_jobs=True)
 
 
 async def run_build(context: Context, arguments: Arguments) -> None:

@@ -7,6 +7,7 @@ overrides them, and the program can use the cluster's keys and locks. What happe
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from contextlib import AsyncExitStack
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -55,16 +56,46 @@ VARIABLES = option(
 
 
 async def run_run(context: Context, arguments: Arguments) -> None:
-    from swarmtui.commands.run.prepare import prepared_for_run  # slow to import
+    from swarmtui.commands.run.earlier_jobs import find_earlier_jobs, keeping_input_and_output  # slow to import
 
     name = arguments.get_text("service")
-    options = UpOptions.from_arguments(arguments)
+    options = attrs.evolve(UpOptions.from_arguments(arguments), with_manual_jobs=True)
     project = _load_with_service(context, options, name)
+    earlier_jobs = find_earlier_jobs(project.file, name, no_deps=options.no_deps)
+    async with AsyncExitStack() as dependencies:  # they keep running until the last job has ended
+        for job in earlier_jobs:
+            prepared = await _prepare(context, options, job, _load_with_service(context, options, job), dependencies)
+            with keeping_input_and_output():
+                code = await _run_one_off(context, _arguments_of_earlier_job(arguments, job), prepared)
+            if code:
+                raise CommandFailed(f"{job} exited with {code}, and {name} depends on it")
+        if earlier_jobs:  # they may have created the cluster
+            project = _load_with_service(context, options, name)
+        prepared = await _prepare(context, options, name, project, dependencies)
+        if code := await _run_one_off(context, arguments, prepared):
+            raise FailedWith("", code)
+
+
+def _arguments_of_earlier_job(arguments: Arguments, job: str) -> Arguments:
+    """Drop the command and the options that change it. Those for the project and its images stay."""
+    dropped = Arguments.of((VARIABLES, *COMMAND_OPTIONS, *OVERRIDES)).values
+    return Arguments({**arguments.values, **dropped, "service": job, "command": ()})
+
+
+async def _prepare(
+    context: Context, options: UpOptions, name: str, project: LoadedProject, dependencies: AsyncExitStack
+) -> LoadedProject:
+    """Provide what the service needs until `dependencies` is closed, and return the project to run it with."""
+    from swarmtui.commands.run.prepare import prepared_for_run  # slow to import
+    from swarmtui.project.selection import without_manual_jobs
+
     if project.existing_cluster is not None and project.existing_cluster.is_temporary:
-        await _run_one_off(context, arguments, await _without_file_services(context, project, name))
-        return
-    async with prepared_for_run(context, options, name, project, no_deps=arguments.get_flag("no_deps")) as prepared:
-        await _run_one_off(context, arguments, prepared)
+        return await _without_file_services(context, project, name)
+    if project.file is not None:
+        project = project.with_file(without_manual_jobs(project.file, kept=[name]))
+    options = attrs.evolve(options, with_manual_jobs=False)  # these are passed to the `up` of the dependencies
+    preparing = prepared_for_run(context, options, name, project, no_deps=options.no_deps)
+    return await dependencies.enter_async_context(preparing)
 
 
 async def _without_file_services(context: Context, project: LoadedProject, name: str) -> LoadedProject:
@@ -80,7 +111,8 @@ async def _without_file_services(context: Context, project: LoadedProject, name:
     return project.with_file(attrs.evolve(project.file, services={}))
 
 
-async def _run_one_off(context: Context, arguments: Arguments, project: LoadedProject) -> None:
+async def _run_one_off(context: Context, arguments: Arguments, project: LoadedProject) -> int:
+    """Run the command, and return its exit code."""
     from swarmtui.commands.interactive.one_off import Project
 
     name = arguments.get_text("service")
@@ -121,9 +153,7 @@ async def _run_one_off(context: Context, arguments: Arguments, project: LoadedPr
         is_own_command = not command and arguments.get(ENTRYPOINT) is None
         publishes = is_own_command or arguments.get_flag("service_ports")
         request = RunOverrides(command, overrides, wants_terminal(arguments), publishes)
-        if code := await run_container(context, service, request, one_off_project):
-            raise FailedWith("", code)
-        return
+        return await run_container(context, service, request, one_off_project)
     from swarmtui.commands.run.wrong_server import ports_to_watch, warning_of_wrong_servers
 
     lost_ports = {} if arguments.get_flag("no_deps") else ports_to_watch(context, project, deployed)
@@ -141,8 +171,7 @@ async def _run_one_off(context: Context, arguments: Arguments, project: LoadedPr
         directory = str(Path(program.cwd, arguments.get_text("workdir")))
         async with warning_of_wrong_servers(context, project, name, lost_ports):
             code = await context.machine.run_program(program.argv, environment, grace_s, directory=directory)
-    if code:
-        raise FailedWith("", code)
+    return code
 
 
 async def _warn_of_other_checkouts(

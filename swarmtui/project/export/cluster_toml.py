@@ -14,6 +14,7 @@ from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.project.compose.build import Build
 from swarmtui.project.compose.keys import SERVICE_KEYS
 from swarmtui.project.compose.networks import NETWORK_KEYS
+from swarmtui.project.jobs import TRANSLATED_KEYS, Job
 
 DECLARED_KEYS = ("name", "driver", "driver_opts", "labels")
 
@@ -48,8 +49,14 @@ def effective_tables(file: ClusterFile) -> dict[str, Any]:
     sections = ("raft", "nodes", "networks", "secrets", "configs")
     other_sections = {key: _keep_float_spelling(file.tables[key]) for key in sections if file.tables.get(key)}
     services, volumes = with_declared_volumes(services)
-    tables = {"cluster": cluster, **other_sections, "volumes": volumes, "services": services}
+    tables = {"cluster": cluster, **other_sections, "volumes": volumes}
+    tables["services"] = {name: service for name, service in services.items() if name not in file.jobs}
+    tables["jobs"] = {name: _as_job(services[name], job) for name, job in file.jobs.items() if name in services}
     return {key: table for key, table in tables.items() if table}
+
+
+def _as_job(service: Mapping[str, Any], job: Job) -> dict[str, Any]:
+    return {key: item for key, item in service.items() if key not in TRANSLATED_KEYS} | {"triggers": job.triggers}
 
 
 def _keep_float_spelling(value: Any) -> Any:

@@ -120,7 +120,7 @@ def build_swarm_file(
             escape_dollars(_resolve_unquoted(tables, (), translation)),
             (*reader.notes, *inputs.notes, *translation.notes),
             project,
-            omitted_services=frozenset(services.keys() - tables["services"].keys()),
+            omitted_services=frozenset({*services, *_section(root, "jobs")} - tables["services"].keys()),
             built_services=frozenset(key for key, service in services.items() if service.get("build")),
             completion_dependencies=dependencies,
             sources=tuple(translation.sources),
@@ -172,6 +172,8 @@ def _translate_tables(
         with translation.problems.collecting():
             translated = translate_service(name, container, translation)
             services[name] = drop_unsupported(translated, SERVICE, f"services.{name}", translation)
+    for name in _section(root, "jobs"):
+        translation.notes.append(f"{name} is left out: Docker Swarm does not run Compose's jobs")
     if not services and not translation.problems.errors:
         raise InvalidClusterFile("", "none of its services is a container, and Docker needs an image for each")
     has_cluster_settings = any(_section(root, key).keys() - {"name"} for key in ("cluster", "raft", "nodes"))
