@@ -72,7 +72,7 @@ def output_fields(command: Command, arguments: Arguments, *, on_docker: bool) ->
             from swarmtui.commands.options.up import UpOptions  # only `up` needs it
 
             if UpOptions.from_arguments(arguments).in_foreground:
-                return OutputFields(_UP, (_NAME, _TASK_OUTPUT, _CLUSTER))
+                return OutputFields(_UP, (_NAME, _TASK_OUTPUT, (*_CLUSTER, FAILURES_FIELD)))
             return OutputFields(_UP, (_NAME,))
         case "down":
             return OutputFields(_NAME if arguments.get_texts("names") else _CLUSTER, (_NAME,))

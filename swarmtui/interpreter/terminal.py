@@ -109,7 +109,7 @@ class Terminal:
             case Inspection():
                 self._write_inspection(item)
             case Line():
-                self._write_value({item.field: item.text, **item.more_fields}, item.text)
+                self._write_line(item)
             case Note():
                 self._write_error(one_line(with_selection(item.text, self.selection)))
             case Failure():
@@ -157,6 +157,12 @@ class Terminal:
 
     def close(self) -> None:
         self._live.close()
+
+    def _write_line(self, line: Line) -> None:
+        value = {line.field: line.text, **line.more_fields}
+        if own_failures := value.get(FAILURES_FIELD):  # the errors that were printed have led to these
+            value[FAILURES_FIELD] = [*self._failure_texts, *own_failures]
+        self._write_value(value, line.text)
 
     def _write_document(self, item: Document) -> None:
         is_for_people = self.form.style in (Style.TABLE, Style.PLAIN)

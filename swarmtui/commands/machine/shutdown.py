@@ -35,8 +35,8 @@ async def shut_down(
     out.show(down_line(name))
 
 
-def down_line(name: str) -> Line:
-    return cluster_line(f"{name} is down", name, "down")
+def down_line(name: str, **fields: object) -> Line:
+    return cluster_line(f"{name} is down", name, "down", **fields)
 
 
 async def stop_cluster(

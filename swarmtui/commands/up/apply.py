@@ -109,10 +109,10 @@ async def apply_and_wait(
         advice = await quorum_advice(context.cluster)
         if advice:
             reasons += f"; {advice}"
-    raise CommandFailed(
-        f"not healthy after {limit_s:g} s: {reasons}",
-        advice="the cluster is still running; check it with: swarmtui status",
-    )
+    problem = f"not healthy after {limit_s:g} s: {reasons}"
+    if deployment.options.awaits_exit:  # the command is going to stop the cluster
+        raise CommandFailed(problem)
+    raise CommandFailed(problem, advice="the cluster is still running; check it with: swarmtui status")
 
 
 async def _apply_file(

@@ -11,7 +11,7 @@ import trio
 
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.errors import CommandFailed, SomeFailed
-from swarmtui.commands.framework.output import Document, Failure, Item, Note, Output
+from swarmtui.commands.framework.output import Document, Failure, Item, Note, Output, cluster_line
 from swarmtui.commands.interactive.local_terminal import SIGNALED
 from swarmtui.commands.logs.task_output import LOG_OPTIONS, show_logs
 from swarmtui.commands.machine.shutdown import down_line, stop_cluster
@@ -79,6 +79,7 @@ async def stay_in_foreground(context: Context, deployment: Deployment, start: St
     stopping = trio.Event()
     applied = trio.Event()
     exit_code = 1 if options.awaits_exit else 0
+    failure = "the cluster was stopped before the awaited task exited"  # the reason if `exit_code` is not 0
     fail_safe = attrs.evolve(context, out=_FailSafeOutput(context.out, stopping.set))
     quiet = attrs.evolve(fail_safe, out=_QuietOnShutdown(fail_safe.out, stopping))
     started_at = context.wall()
@@ -127,17 +128,19 @@ async def stay_in_foreground(context: Context, deployment: Deployment, start: St
             await trio.sleep(LOG_RETRY_S)
 
     async def watch_signals(signals: AsyncIterator[int]) -> None:
-        nonlocal exit_code
+        nonlocal exit_code, failure
         async for number in signals:
             if options.awaits_exit and not stopping.is_set():
                 exit_code = SIGNALED + number
+                failure = f"interrupted by {signal.Signals(number).name}"
             stopping.set()
 
     async def watch_exits(connected: Context) -> None:
-        nonlocal exit_code, keeps_running
+        nonlocal exit_code, failure, keeps_running
         service_exit_code = await exits.watch(connected)
         if not stopping.is_set():
             exit_code = service_exit_code
+            failure = exits.failure
             keeps_running = not options.awaits_exit  # as in Compose, the end of an attached service stops no other
             stopping.set()
 
@@ -160,10 +163,18 @@ async def stay_in_foreground(context: Context, deployment: Deployment, start: St
             else:
                 await stop_project(context, fail_safe.out, deployment)
             nursery.cancel_scope.cancel()
-        if not keeps_running:  # only now, because the cancelled nursery prints the lines that it has held back
-            fail_safe.out.show(down_line(deployment.manifest.name))
+        # The result comes only now, because the cancelled nursery prints the lines that it has held back.
+        failures = [failure] if exit_code else []
+        _show_result(fail_safe.out, deployment.manifest.name, failures, keeps_running=keeps_running)
     if exit_code:
         raise SomeFailed(exit_code)
+
+
+def _show_result(out: Output, name: str, failures: list[str], *, keeps_running: bool) -> None:
+    if not keeps_running:
+        out.show(down_line(name, Failures=failures))
+    elif failures:
+        out.show(cluster_line(f"{name} is running, but {failures[0]}", name, "up", Failures=failures))
 
 
 async def stop_project(context: Context, out: Output, deployment: Deployment) -> None:

@@ -31,6 +31,7 @@ class ExitWatcher:
     _since: float
     _options: UpOptions
     cannot_start: bool = attrs.field(default=False, init=False)  # set if the project did not become healthy
+    failure: str = attrs.field(default="", init=False)  # why `watch` has returned a code other than 0
     _reported_task_ids: set[str] = attrs.field(factory=set, init=False)
     _new_exits: NewExits = attrs.field(init=False)
 
@@ -56,6 +57,8 @@ class ExitWatcher:
                 self._reported_task_ids.add(task.id)
                 context.out.show(Line(_describe_exit(task, tables)))
         if (code := awaited_exit_code(self._options, ended, tables)) is not None:
+            if code:
+                self.failure = self._describe_failure(ended, tables)
             return code
         if self._options.attach and not self._options.awaits_exit:
             return self._attached_exit_code(ended, tables)
@@ -67,9 +70,18 @@ class ExitWatcher:
         else:
             will_never_exit = self._options.abort_on_container_exit or self._options.abort_on_container_failure
         if will_never_exit:
-            context.out.show(Note(f"{service or 'the project'} cannot start"))
+            self.failure = f"{service or 'the project'} cannot start"
+            context.out.show(Note(self.failure))
             return 1
         return None
+
+    def _describe_failure(self, ended: Sequence[Task], tables: TableSnapshot) -> str:
+        """Name the first awaited task that has failed. A job's run can also fail without one, by losing a task."""
+        awaited = (task for task in ended if _is_awaited(self._options, task))
+        failed = [task for task in awaited if task.status.state is not TaskState.COMPLETE]
+        if not failed:
+            return f"{self._options.exit_code_from} has not completed its run"
+        return _describe_exit(min(failed, key=lambda task: task.status.timestamp), tables)
 
     def _attached_exit_code(self, ended: Sequence[Task], tables: TableSnapshot) -> int | None:
         """Return the exit code of `up --attach`, or None to keep watching.
@@ -85,6 +97,7 @@ class ExitWatcher:
             return 0
         started = {task.service_name for task in (*ended, *filter(has_process, tables.tasks))}
         if self.cannot_start and not awaited & started:
+            self.failure = f"{', '.join(sorted(awaited))} cannot start"
             return 1
         return None
 

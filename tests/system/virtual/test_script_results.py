@@ -98,6 +98,30 @@ async def test_the_last_object_says_why_up_has_failed(world, service, options, r
     assert any(reason in failure for failure in result["Failures"]), result
 
 
+@pytest.mark.parametrize(
+    ("option", "state"),
+    [("--exit-code-from test", "down"), ("--abort-on-container-exit", "down"), ("--attach test", "up")],
+)
+@simulated
+async def test_a_foreground_up_that_cannot_start_ends_with_its_failures(world, option, state):
+    compose(world, db=NEVER_HEALTHY, test={"command": "true", "depends_on": {"db": {"condition": "service_healthy"}}})
+    result = await failed_result(world, f"up {option} --wait-timeout 5")
+    timeout, consequence = result["Failures"]
+    assert result["State"] == state
+    assert timeout.startswith("not healthy after 5 s")
+    assert ("still running" in timeout) is (state == "up")
+    assert consequence.endswith("cannot start")
+
+
+@pytest.mark.parametrize(("command", "failures"), [("true", []), ("false", ["test.1 exited with code 1"])])
+@simulated
+async def test_a_foreground_up_ends_with_the_failure_of_the_awaited_task(world, command, failures):
+    compose(world, test={"command": command})
+    result = await world.run("up --exit-code-from test --format json")
+    assert result.code == len(failures)
+    assert json.loads(result.out.splitlines()[-1])["Failures"][-1:] == failures
+
+
 @simulated
 async def test_a_refused_up_prints_only_its_error(world):
     world.write("compose.yaml", "services: [")
