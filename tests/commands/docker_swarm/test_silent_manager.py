@@ -174,13 +174,14 @@ def test_a_deploy_whose_first_change_is_refused_is_not_partly_deployed(shell, fa
 
 
 @pytest.mark.slow
-def test_a_deploy_that_docker_rejects_halfway_ends_with_its_result(shell, fake_swarm):
-    def reject_services(request):
-        if request.path == "/services/create":
+@pytest.mark.parametrize("path", ["/secrets/create", "/networks/create", "/services/create"])
+def test_a_deploy_ends_with_its_result_whichever_change_docker_rejects(shell, fake_swarm, path):
+    def reject(request):
+        if request.path == path:
             return 400, {"message": "no such thing"}
         return answer_for_docker(fake_swarm, request)
 
-    fake_swarm.intercept = reject_services
+    fake_swarm.intercept = reject
     result = json.loads(shell(f"--write {DEPLOY} --format json", expect=1).out.splitlines()[-1])
     assert result["Healthy"] is False
     assert "no such thing" in result["Problems"][0]["cause"]

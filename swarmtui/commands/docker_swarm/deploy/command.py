@@ -41,7 +41,7 @@ from swarmtui.commands.docker_swarm.deploy.plan import (
 from swarmtui.commands.docker_swarm.deploy.ports import label_port_changes
 from swarmtui.commands.docker_swarm.deploy.preview import Preview, preview_deploy
 from swarmtui.commands.docker_swarm.deploy.report import DeployReport
-from swarmtui.commands.docker_swarm.deploy.result import partial_deploy_problem, result_line
+from swarmtui.commands.docker_swarm.deploy.result import failed_change_problem, result_line
 from swarmtui.commands.docker_swarm.deploy.secrets import (
     ValueChanges,
     ValueReader,
@@ -59,7 +59,7 @@ from swarmtui.commands.selection.files import PIPED_NAME
 from swarmtui.commands.stack.files import Translated, translate_project
 from swarmtui.docker_swarm import credentials
 from swarmtui.docker_swarm.engine import version_numbers
-from swarmtui.docker_swarm.errors import SwarmError
+from swarmtui.docker_swarm.errors import SwarmError, SwarmRefused
 from swarmtui.docker_swarm.redaction import redacted
 from swarmtui.health.stalled_update import repeated_deploy_warning
 from swarmtui.objects.stacks import check_stack_name
@@ -107,14 +107,12 @@ async def deploy(context: Context, arguments: Arguments) -> None:
     watch = StackWatch(context.swarm, stack, context.out, known_credentials, quiet=arguments.get_flag("quiet"))
     await watch.record_earlier_tasks()
     context.interrupted = "no service was changed"
-    await set_labels(context.swarm, prepared.values.relabelled)
-    earlier_changes = context.swarm.changes_sent
+    with _result_on_failure(context, arguments, stack):
+        await set_labels(context.swarm, prepared.values.relabelled)
     try:
-        with _warning_of_partial_deploy(context, stack):
+        with _result_on_failure(context, arguments, stack), _warning_of_partial_deploy(context, stack):
             await _execute_deploy(context, arguments, prepared)
     except (CommandFailed, SwarmError) as error:
-        if context.swarm.changes_sent != earlier_changes and not arguments.get_flag("detach"):
-            context.out.show(result_line(stack, [partial_deploy_problem(stack, error)], (), has_failed=True))
         raise Reworded(error, f"{error}; {context.interrupted}") from None
     if not arguments.get_flag("detach"):
         context.interrupted = (
@@ -124,6 +122,19 @@ async def deploy(context: Context, arguments: Arguments) -> None:
         migrations = set(map(prepared.plan.full_name, project.file.awaited_services))
         released = find_released_services(prepared.plan, project.file, prepared.report.services)
         await watch.wait(names, arguments.get(DEPLOY_TIMEOUT) or DEFAULT_TIMEOUT_S, migrations, released)
+
+
+@contextmanager
+def _result_on_failure(context: Context, arguments: Arguments, stack: str) -> Iterator[None]:
+    """Show the deploy's result if Docker rejects a change of the body, or if the body fails after it has sent one."""
+    earlier_changes = context.swarm.changes_sent
+    try:
+        yield
+    except (CommandFailed, SwarmError) as error:
+        is_rejected = isinstance(error, CommandFailed | SwarmRefused)
+        if (is_rejected or context.swarm.changes_sent != earlier_changes) and not arguments.get_flag("detach"):
+            context.out.show(result_line(stack, [failed_change_problem(stack, error)], (), has_failed=True))
+        raise
 
 
 @contextmanager

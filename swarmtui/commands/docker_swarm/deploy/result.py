@@ -30,7 +30,7 @@ def unfinished_problem(state: SlotProgress, limit_s: float, swarm_name: str) -> 
     return Problem(ProblemKind.SERVICE, state.name, "UNFINISHED", cause, next_step)
 
 
-def partial_deploy_problem(stack: str, error: Exception) -> Problem:
+def failed_change_problem(stack: str, error: Exception) -> Problem:
     """Return the problem of a deploy that has failed before its wait, but after it had sent a change."""
     return Problem(ProblemKind.SERVICE, stack, "FAILED", str(error), "deploy it again to finish")
 
