@@ -12,7 +12,8 @@
     redaction    hides credentials, environment values and join tokens
     fields       reads Engine JSON in which any field may be missing
     specs        converts that JSON to specs
-    records      converts it to nodes, services and tasks; `health_checks` asks a container what its task does not say
+    records      converts it to nodes, services and tasks
+    end_causes   adds why a task's container has ended, which `container_ends` asks its node
     quorum       the managers, and whether a majority is reachable
     snapshot     the whole swarm at one moment
     poller       keeps a snapshot up to date

@@ -13,9 +13,9 @@ from contextlib import aclosing, asynccontextmanager, suppress
 from http import HTTPStatus
 from typing import Any
 
-import msgspec
 import trio
 
+from swarmtui.docker_swarm.container_ends import ContainerEnds
 from swarmtui.docker_swarm.engine import RESPONSE_LIMIT_S, Query, SwarmEngine, version_numbers
 from swarmtui.docker_swarm.engine_info import EngineInfo
 from swarmtui.docker_swarm.errors import (
@@ -72,6 +72,7 @@ class DockerSwarm:
         self.write = write
         self.changes_sent = 0  # also by the docker command, but without those that Docker has refused
         self._failover = Failover(name, [SwarmEngine(context) for context in dict.fromkeys(name.split(","))])
+        self.container_ends = ContainerEnds(self._failover)
         self._network_names: dict[str, str] = {}  # cached, because Docker cannot rename a network
         self._socket_parent = ""
 
@@ -190,11 +191,6 @@ class DockerSwarm:
     async def get_unredacted(self, path: str, query: Query = None) -> Any:
         """Return unredacted JSON for comparisons. It must never be displayed."""
         return await self._read(path, query)
-
-    async def inspect_container(self, context: str, container_id: str, shape: type[msgspec.Struct]) -> Any:
-        """Return the fields that `shape` declares, unredacted. Only the context of the container's node has them."""
-        engine = self._engine_of(context)
-        return await engine.request_json("GET", f"/containers/{container_id}/json", shape=shape)
 
     async def nodes(self) -> tuple[Node, ...]:
         builder = SnapshotBuilder()

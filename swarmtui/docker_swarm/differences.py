@@ -121,6 +121,8 @@ def _task_change(old: Task | None, new: Task, node: str) -> str:
     status = new.status
     if old and (old.status.state, old.status.error) == (status.state, status.error):
         return ""
+    if old and old.status.state is status.state and status.state.is_terminal:  # only its cause has been added
+        return ""
     if status.state < TaskState.RUNNING and not status.error:
         return ""
     place = f" on {node}" if node else ""

@@ -19,7 +19,9 @@ import attrs
 import trio
 
 from swarmtui.docker_swarm.client import DockerSwarm, filters
+from swarmtui.docker_swarm.container_ends import INSPECT_LIMIT_S
 from swarmtui.docker_swarm.differences import Differences, SwarmRecord
+from swarmtui.docker_swarm.end_causes import with_end_causes
 from swarmtui.docker_swarm.errors import NoSwarmLeader, SwarmError, SwarmUnreachable
 from swarmtui.docker_swarm.snapshot import Snapshot, SnapshotBuilder
 from swarmtui.objects.events import Event
@@ -112,6 +114,16 @@ class SwarmPoller:
                     await self._wake.wait()
                 pause_s = min(2 * pause_s, timing.retry_max_s) if is_unreachable else timing.interval_s
 
+    async def follow_container_ends(self) -> NoReturn:
+        """Add why containers have ended to the later snapshots. Run this beside `run`, so that no poll waits for it."""
+        ends = self._swarm.container_ends
+        while True:
+            await trio.sleep(self._timing.interval_s)
+            if snapshot := self._last.snapshot:
+                ends.keep_only(snapshot.tasks)
+                if await ends.ask_about_new(snapshot.tasks, INSPECT_LIMIT_S):
+                    self.poll_soon()
+
     async def _poll(self) -> Snapshot:
         swarm = self._swarm
         builder = self._builder
@@ -133,7 +145,7 @@ class SwarmPoller:
             self._active_until |= dict.fromkeys(changed_ids, now + timing.active_s)
         if not swarm.is_verified:
             await self._timed_request("info", swarm.verify())
-        return builder.build(swarm.cluster, swarm.now())
+        return with_end_causes(builder.build(swarm.cluster, swarm.now()), swarm.container_ends)
 
     async def _timed_request(self, name: str, request: Awaitable[T], is_typical: bool = True) -> T:
         """Await a request, and diagnose it if it is overdue. Without a leader, Docker takes 20 s to return an error.

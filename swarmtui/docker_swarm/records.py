@@ -35,7 +35,7 @@ from swarmtui.objects.records import (
 )
 from swarmtui.objects.slots.lifecycle import creation_order, ended_by_itself
 from swarmtui.objects.specs import EndpointSpec, GlobalMode, ReplicatedJobMode, ServiceSpec, TaskSpec
-from swarmtui.objects.states import NodeRole, NodeState, RestartCondition, TaskState, UpdateState
+from swarmtui.objects.states import NodeRole, NodeState, RestartCondition, TaskCause, TaskState, UpdateState
 
 DOCKER_RESTART_DELAY_S = 5.0
 AS_UPDATE_STATES = {
@@ -43,6 +43,7 @@ AS_UPDATE_STATES = {
     UpdateState.ROLLBACK_PAUSED: UpdateState.PAUSED,
     UpdateState.ROLLBACK_COMPLETED: UpdateState.COMPLETED,
 }
+DOCKER_START_FAILED = "starting container failed"  # begins the error of a task whose program never ran
 NAME_ID_LENGTH = 6
 TEMPLATES_CACHED_MAX = 2048
 
@@ -308,6 +309,7 @@ def _task_status(status: JsonFields) -> TaskStatus:
         exit_code=status["ContainerStatus"].get("ExitCode", 0) if has_exited else None,
         ports=read_ports(status["PortStatus"]),
         container_id=status["ContainerStatus"].text("ContainerID"),
+        cause=TaskCause.NOT_STARTED.value if status.text("Err").startswith(DOCKER_START_FAILED) else "",
     )
 
 

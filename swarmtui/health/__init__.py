@@ -25,5 +25,6 @@ Callers bring the facts, which they get by polling, from event streams or from a
     problems       all of that as one list, which is empty if the cluster is healthy
     polled_facts   the facts for that list, from a poll
     notes          facts about ports that stand beside that list
+    last_exit      the note on why a Docker swarm's task has ended, if no problem says so
     headline       the list in a word or two
 """

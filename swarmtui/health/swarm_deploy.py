@@ -81,6 +81,7 @@ class DeployedService:
         self._exit_counts = Counter[str]()  # by slot; counted here because Docker deletes old tasks
         self._last_exit_at = -math.inf
         self._last_error = ""
+        self._last_advice = ""
         self._has_last_exit_run = False  # whether that task's program was started at all
         self._running_polls = Counter[str]()  # by task ID
         self._unstarted_at: dict[str, float] = {}  # the last poll that saw each task before its start
@@ -139,6 +140,8 @@ class DeployedService:
             advice = f"{KEEP_MIGRATION_ADVICE}, and deploy again"
         elif self._is_migration:
             advice = migration_advice(kind, service, verdict.convergence)
+        elif kind is TroubleKind.ROLLED_BACK and self._last_advice:
+            advice = self._last_advice
         else:
             trouble = Trouble(self.name, kind, text, _advice(kind, verdict), Wording.NAMED)
             return with_swarm_advice(trouble, service, verdict.tasks, verdict.convergence)
@@ -174,6 +177,7 @@ class DeployedService:
                 self._exit_counts[slots[task.id]] += 1
             self._last_exit_at = now
             self._last_error = task.status.error or "exit code 0"
+            self._last_advice = task.status.advice
             self._has_last_exit_run = task_exit.ran
 
     def _record_run(self, verdict: ServiceVerdict) -> None:
@@ -232,9 +236,10 @@ class DeployedService:
         if state is UpdateState.UPDATING:
             return _Decision(SlotMark.MOVING, "update in progress")
         tasks = _exited_servers(verdict)
-        if any(self._check_failures.get(task.id) for task in tasks):
+        if stopped := next((task for task in tasks if self._check_failures.get(task.id)), None):
             reason = "Docker has stopped it for failing its health check, and will not restart it"
-            return _Decision(SlotMark.FAILED, reason, TroubleKind.UNHEALTHY)
+            cause = f": {stopped.status.error}" if stopped.status.error else ""
+            return _Decision(SlotMark.FAILED, reason + cause, TroubleKind.UNHEALTHY)
         if tasks and all(map(self._has_likely_failed_check, tasks)):
             reason = "it has ended for good, and was never seen to pass its health check"
             return _Decision(SlotMark.FAILED, reason, TroubleKind.EXITED)

@@ -18,7 +18,7 @@ from swarmtui.objects.causes import why_unhealthy
 from swarmtui.objects.health import is_paused, is_unhealthy
 from swarmtui.objects.records import Service, Task, UpdateStatus
 from swarmtui.objects.slots.account import SlotAccount
-from swarmtui.objects.slots.crash_loops import failure_hint, find_crash_loop, list_exits
+from swarmtui.objects.slots.crash_loops import end_advice, failure_hint, find_crash_loop, list_exits
 from swarmtui.objects.states import RestartCondition
 from swarmtui.objects.updates import Phase, current_update, is_automatic_rollback, phase_of
 
@@ -152,7 +152,8 @@ def paused_update_advice(service: Service, convergence: Convergence) -> str:
         # On Docker, resuming replaces only outdated tasks, so it would not retry the failed ones.
         hint = failure_hint(service, convergence.accounts)
         return f"{hint}; {rollback_advice}try again with: swarmtui service update --force {name}"
-    return f"{rollback_advice}resume with: swarmtui service update {name}"
+    steps = (end_advice(convergence.accounts), f"{rollback_advice}resume with: swarmtui service update {name}")
+    return "; ".join(filter(None, steps))
 
 
 def find_rollback_since(service: Service, since: float) -> Trouble | None:
@@ -189,7 +190,11 @@ def exited_server_trouble(service: Service, convergence: Convergence) -> Trouble
     else:
         return None
     detail = f"exited with code 0 and will not be restarted, but {why_needed}"
-    return Trouble(name, TroubleKind.EXITED, detail, f"see: swarmtui logs {name}", Wording.DID)
+    finals = (slot.final.status for slot in convergence.accounts if slot.final is not None and not slot.failure)
+    if cause := next((status.error for status in finals if status.advice and status.error), ""):
+        detail += f"; Docker stopped it because {cause}"
+    advice = end_advice(convergence.accounts) or f"see: swarmtui logs {name}"
+    return Trouble(name, TroubleKind.EXITED, detail, advice, Wording.DID)
 
 
 def stopped_container_trouble(service: Service, convergence: Convergence) -> Trouble | None:

@@ -13,6 +13,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from swarmtui.health.convergence import Convergence, compute_convergence
+from swarmtui.health.last_exit import last_exit_note
 from swarmtui.health.notes import HealthNote, find_task_notes
 from swarmtui.health.ports import port_troubles
 from swarmtui.health.stalled_update import stalled_update_trouble, unreported_update_note
@@ -115,7 +116,11 @@ def find_swarm_notes(verdicts: Iterable[ServiceVerdict], now: float) -> tuple[He
     for verdict in verdicts:
         if note := unreported_update_note(verdict.service, verdict.convergence, verdict.tasks, verdict.nodes, now):
             notes.append(note)
-        notes += find_task_notes(verdict.service, verdict.convergence, now)
+        task_notes = find_task_notes(verdict.service, verdict.convergence, now)
+        notes += task_notes
+        exit_note = last_exit_note(verdict.service, verdict.slots)
+        if exit_note and not task_notes and verdict.trouble(now) is None:
+            notes.append(exit_note)
     return tuple(notes)
 
 

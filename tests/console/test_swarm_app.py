@@ -26,6 +26,7 @@ from swarmtui.objects.specs import NodeSpec
 from swarmtui.objects.states import NodeState
 from tests.commands.docker_swarm.shell import writes
 from tests.console.support.real_terminal import on_terminal
+from tests.docker_swarm.fake_containers import check_runs, end_containers, inspections
 from tests.docker_swarm.fake_engine import force_new_cluster
 from tests.docker_swarm.real_swarm import real_swarm
 from tests.support.real_engine.container_engine import why_unavailable
@@ -135,6 +136,21 @@ def test_a_split_is_shown_for_as_long_as_both_sides_answer(console, fake_nodes, 
         await screen.shows("HEALTHY")
 
     console(scene, size=size, contexts="n1,n2,n3")
+
+
+@pytest.mark.slow
+def test_why_a_container_ended_is_asked_once_and_shown_without_the_checks_output(console, fake_swarm):
+    async def scene(screen):
+        with fake_swarm.changed:
+            fake_swarm.add_crashes("solo", run_s=2, delay_s=5, ended_in_s=0)
+            end_containers(fake_swarm, "solo", check_runs((127, "swordfish")))
+        text = await screen.shows("solo", "its health check's program is missing", "{{json .State.Health}}")
+        assert "swordfish" not in text
+        await screen.type("status")
+        await screen.shows("solo CRASHING, leader n1")
+        assert list(inspections(fake_swarm).values()) == [1, 1, 1]
+
+    console(scene)
 
 
 @pytest.mark.slow

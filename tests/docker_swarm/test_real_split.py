@@ -47,7 +47,9 @@ def test_returned_managers_stop_changes_until_they_have_left(tmp_path):
         n2.kill()
         n3.docker("swarm", "init", "--force-new-cluster", "--advertise-addr", n3.ip)
         eventually(lambda: has_managers(n3, 1), "the recovery")
-        assert status(project)["headline"] != "SPLIT"
+        for name in ("n1", "n2"):  # otherwise Docker may take them back
+            eventually(lambda name=name: not n3.run("node", "rm", "--force", name).returncode, "the removal")
+        assert status(project)["headline"] == "HEALTHY"
         n1.start()
         n2.start()
         eventually(lambda: "Leader" in roles(n1) and "Leader" in roles(n2), "the old managers to elect a leader")

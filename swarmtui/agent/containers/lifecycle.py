@@ -31,7 +31,6 @@ from swarmtui.agent.containers.request import ContainerPlan
 from swarmtui.agent.containers.reuse import ReusedContainer, StoppedContainers
 from swarmtui.agent.containers.synced_files import copy_synced_files
 from swarmtui.agent.containers.volumes import ensure_volumes, kill_abandoned_writers
-from swarmtui.agent.launcher.cgroups import out_of_memory_text
 from swarmtui.agent.launcher.client import Child, LauncherLink, LauncherLost, LauncherRefused
 from swarmtui.agent.task.environment import TaskEnvironment
 from swarmtui.agent.task.executor import Exit, OnProgress, TaskAction, TaskFailed
@@ -41,6 +40,7 @@ from swarmtui.engine.labels import RUN, TASK
 from swarmtui.engine.signal_numbers import signal_number
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.specs import HealthConfig, PortConfig
+from swarmtui.util.out_of_memory import out_of_memory_text
 
 KILL_LIMIT_S = 5.0  # how long to wait for the exit after SIGKILL
 REMOVE_LIMIT_S = 10.0

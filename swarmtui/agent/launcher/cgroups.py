@@ -80,12 +80,6 @@ def enforcement_methods() -> dict[str, str]:
     return {name: f"cgroup v{parents[name][0]}" if name in parents else WATCHING for name in RESOURCES}
 
 
-def out_of_memory_text(limit_bytes: int) -> str:
-    megabytes = limit_bytes / 1024**2
-    size = f"{megabytes / 1024:.4g} GB" if megabytes >= 1024 else f"{megabytes:.4g} MB"
-    return f"out of memory (limit {size})" if limit_bytes else "out of memory"
-
-
 class Cgroup:
     """One task's cgroup: a directory per resource in version 1, or a single directory in version 2.
 

@@ -13,9 +13,10 @@ import sys
 from collections.abc import Callable, Iterator
 
 from swarmtui.agent.launcher import usage
-from swarmtui.agent.launcher.cgroups import CPU, MEMORY, PIDS, Cgroup, Limits, find_parent_cgroups, out_of_memory_text
+from swarmtui.agent.launcher.cgroups import CPU, MEMORY, PIDS, Cgroup, Limits, find_parent_cgroups
 from swarmtui.agent.launcher.trees import send_signal
 from swarmtui.platforms.process_table import Process, ProcessTable
+from swarmtui.util.out_of_memory import out_of_memory_text
 
 POLL_INTERVAL_S = 0.1
 POLL_CPU_SHARE_MAX = 0.05  # the share of one core that polling may use; the interval grows to stay below it

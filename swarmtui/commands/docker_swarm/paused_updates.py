@@ -6,7 +6,6 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from swarmtui.docker_swarm.client import DockerSwarm
-from swarmtui.docker_swarm.health_checks import read_check_failures
 from swarmtui.health.verdict import ServiceVerdict, judge_services
 
 
@@ -32,5 +31,5 @@ async def resumed_update_warnings(swarm: DockerSwarm, services: Iterable[Mapping
 async def _has_succeeded(swarm: DockerSwarm, verdict: ServiceVerdict) -> bool:
     if not verdict.convergence.has_done_its_work:
         return False
-    check_failures = await read_check_failures(swarm, verdict.completed_tasks)
+    check_failures = await swarm.container_ends.read_check_failures(verdict.completed_tasks)
     return not any(check_failures.values())

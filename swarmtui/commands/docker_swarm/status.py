@@ -12,6 +12,7 @@ from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.output import Document
 from swarmtui.commands.query.status_text import format_status, status_json
 from swarmtui.docker_swarm.client import DockerSwarm
+from swarmtui.docker_swarm.end_causes import with_end_causes
 from swarmtui.docker_swarm.errors import NoSwarmLeader
 from swarmtui.docker_swarm.snapshot import Snapshot
 from swarmtui.health.assessment import Quorum
@@ -38,8 +39,17 @@ async def show(context: Context, arguments: Arguments) -> None:
     except NoSwarmLeader as error:
         document = _status_without_leader(context.swarm, error)
     else:
-        document = _status_with_leader(context.swarm, snapshot)
+        document = _status_with_leader(context.swarm, await _with_causes_of_failures(context.swarm, snapshot))
     context.out.show(document)
+
+
+async def _with_causes_of_failures(swarm: DockerSwarm, snapshot: Snapshot) -> Snapshot:
+    """Ask the nodes why containers have ended, but only for the services that have a problem or a note."""
+    verdicts = judge_services(snapshot.services, snapshot.tasks, snapshot.nodes)
+    _, problems = judge_swarm(swarm, snapshot, verdicts)
+    names = {problem.subject for problem in problems} | {note.subject for note in list_notes(swarm, snapshot, verdicts)}
+    await swarm.container_ends.ask_about_new(task for task in snapshot.tasks if task.service_name in names)
+    return with_end_causes(snapshot, swarm.container_ends)
 
 
 def _status_with_leader(swarm: DockerSwarm, snapshot: Snapshot) -> Document:

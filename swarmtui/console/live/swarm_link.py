@@ -79,6 +79,7 @@ class SwarmLink:
         self._sink = sink
         async with trio.open_nursery() as nursery:
             self._output = SwarmOutput(self.swarm, sink, nursery)
+            nursery.start_soon(self.poller.follow_container_ends)
             if self.swarm.has_several_contexts:
                 nursery.start_soon(self._watch_for_split)
             await self.poller.run(self._emit_update)

@@ -29,7 +29,7 @@ from swarmtui.objects.jobs import JobRun, describe_job, run_progress
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.reported_ends import ReportedEnds
 from swarmtui.objects.slots.account import SlotAccount
-from swarmtui.objects.slots.crash_loops import find_crash_loop
+from swarmtui.objects.slots.crash_loops import end_advice, find_crash_loop
 from swarmtui.objects.specs import GlobalMode
 from swarmtui.objects.states import TaskCause, TaskState
 from swarmtui.objects.updates import with_brief_message
@@ -240,7 +240,10 @@ def _add_trouble_to_row(row: ServiceRow, verdict: ServiceVerdict, trouble: Troub
             causes = (update.cause, missing_cause(service, service.update_status.message, verdict.convergence))
             update = replace(update, cause=_with_brief_errors(": ".join(filter(None, causes)), service, tasks))
             text = update.text
-        return attrs.evolve(row, state=ServiceState.IN_TROUBLE, text=text, trouble=trouble, update=update)
+        advice = as_console_advice(end_advice(verdict.slots))
+        return attrs.evolve(
+            row, state=ServiceState.IN_TROUBLE, text=text, trouble=trouble, update=update, advice=advice
+        )
     loop = find_crash_loop(verdict.slots, now) if row.wanted else None
     if loop:  # the tasks keep exiting with code 0
         return attrs.evolve(row, state=ServiceState.RESTARTING, text=loop.text(now))

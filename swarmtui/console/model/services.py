@@ -93,6 +93,7 @@ class ServiceRow:
     reads_input: bool = False
     uses_zones: bool = False  # whether it is spread by the nodes' zones, or constrained to some
     update: UpdateProgress | None = None
+    advice: str = ""  # on a Docker swarm: the next step after the exit that has caused its trouble
 
     @property
     def short_name(self) -> str:

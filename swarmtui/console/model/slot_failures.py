@@ -65,4 +65,5 @@ def _describe_end(task: Task) -> str:
         return "unhealthy"
     if status.ended_by_user:
         return "killed" if status.exit_code else "stopped"
-    return "no start" if status.exit_code is None else f"exit {status.exit_code}"
+    has_run = status.exit_code is not None and cause_of(status) != TaskCause.NOT_STARTED
+    return f"exit {status.exit_code}" if has_run else "no start"

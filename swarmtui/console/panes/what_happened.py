@@ -141,6 +141,8 @@ class WhatHappenedPane(FramedPane, can_focus=True):
                 return _node_problem_rows(snapshot, banner, width, room)
             return _draw_paragraph("◐", [one_line(f"{waiting.service} {waiting.error}")], "warn", width, room)
         text = one_line(f"{service.name}: {service.text}")
+        if service.advice:
+            return _draw_paragraph("✗", [text, one_line(service.advice)], "error", width, min(room, WARNING_ROWS_MAX))
         return _draw_paragraph("✗", [text], "error", width, min(room, NOTICE_ROWS_MAX))
 
     def _is_shown_by_strip(self, service: ServiceRow, snapshot: ClusterSnapshot) -> bool:

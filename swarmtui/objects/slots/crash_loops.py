@@ -14,10 +14,11 @@ from collections.abc import Iterable, Sequence
 from msgspec import Struct
 
 from swarmtui.objects.quantities import SECOND_NS
-from swarmtui.objects.records import FailureStreak, Service
+from swarmtui.objects.records import FailureStreak, Service, Task
 from swarmtui.objects.slots.account import SlotAccount
 from swarmtui.objects.slots.exits import STREAK_ENDS_AFTER_S, TaskExit
-from swarmtui.objects.slots.lifecycle import is_running
+from swarmtui.objects.slots.lifecycle import ended_by_itself, is_running
+from swarmtui.objects.slots.outcomes import has_completed
 from swarmtui.objects.states import TaskState
 
 WINDOW_S = STREAK_ENDS_AFTER_S
@@ -139,4 +140,15 @@ def failure_hint(service: Service, slots: Sequence[SlotAccount]) -> str:
     exits = list_exits(slots)
     if exits and not exits[-1].ran:
         return f"see: swarmtui service ps --no-trunc {service.name}"
-    return f"see: swarmtui logs {service.name}"
+    return end_advice(slots) or f"see: swarmtui logs {service.name}"
+
+
+def end_advice(slots: Iterable[SlotAccount]) -> str:
+    last = last_ended_task(slots)
+    return last.status.advice if last is not None else ""
+
+
+def last_ended_task(slots: Iterable[SlotAccount]) -> Task | None:
+    """Return the attempt that failed last, or else the one that completed last."""
+    ended = (task for slot in slots for task in slot.attempts if ended_by_itself(task))
+    return max(ended, key=lambda task: (not has_completed(task), task.status.timestamp), default=None)

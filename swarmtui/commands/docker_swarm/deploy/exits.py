@@ -11,6 +11,7 @@ import trio
 from msgspec.structs import replace
 
 from swarmtui.docker_swarm.client import DockerSwarm
+from swarmtui.docker_swarm.container_ends import has_exited
 from swarmtui.docker_swarm.errors import SwarmError
 from swarmtui.docker_swarm.logs import SwarmLogLine, open_logs
 from swarmtui.docker_swarm.redaction import redacted_output
@@ -38,7 +39,7 @@ class TaskExits:
         for task in tasks:
             if task.status.state is TaskState.RUNNING:
                 running_ids.add(task.id)
-            elif _has_exited(task) and task.id not in self._earlier_exit_ids:
+            elif has_exited(task) and task.id not in self._earlier_exit_ids:
                 self._exited[task.id] = task
         # A task is `starting` until it is healthy. But one that exits with 0 passes through `running` regardless, so a
         # single poll proves nothing.
@@ -75,12 +76,6 @@ def with_suspected_check(trouble: Trouble, check: SuspectedCheck | None) -> Trou
     is_unhealthy = check.is_proven and trouble.kind in (TroubleKind.CRASHING, TroubleKind.FAILED)
     kind = TroubleKind.UNHEALTHY if is_unhealthy else trouble.kind
     return replace(trouble, kind=kind, detail=f"{trouble.detail}; {check.text}")
-
-
-def _has_exited(task: Task) -> bool:
-    """Whether the task's container has exited, other than on request or by completing a job."""
-    states = (TaskState.FAILED,) if task.job_iteration else (TaskState.FAILED, TaskState.COMPLETE)
-    return task.status.state in states and bool(task.status.container_id)
 
 
 def _task_name(task: Task) -> str:

@@ -8,6 +8,7 @@ from collections.abc import Collection
 import attrs
 
 from swarmtui.docker_swarm.client import DockerSwarm
+from swarmtui.docker_swarm.end_causes import with_end_causes
 from swarmtui.docker_swarm.snapshot import Snapshot, SnapshotBuilder
 from swarmtui.health.verdict import ServiceVerdict, judge_service
 from swarmtui.objects.records import Service, Task
@@ -30,6 +31,8 @@ async def poll_stack(swarm: DockerSwarm, stack: str, names: Collection[str]) -> 
     # Read the services again, so that a rollback is noticed: it makes old tasks look up to date.
     await swarm.read_services(builder, with_counts=False)
     snapshot = builder.build(swarm.cluster, swarm.now())
+    await swarm.container_ends.ask_about_new(snapshot.tasks)
+    snapshot = with_end_causes(snapshot, swarm.container_ends)
     services = (service for service in snapshot.services if service.id in service_ids)
     return snapshot, [judge_deployed_service(service, snapshot, current_ids) for service in services]
 

@@ -23,7 +23,6 @@ from swarmtui.commands.framework.errors import CommandFailed, TryLater
 from swarmtui.commands.framework.output import Failure, Line, Note, Output
 from swarmtui.docker_swarm.client import DockerSwarm, filters
 from swarmtui.docker_swarm.errors import SwarmError
-from swarmtui.docker_swarm.health_checks import read_check_failures
 from swarmtui.docker_swarm.records import read_task_state
 from swarmtui.docker_swarm.snapshot import Snapshot
 from swarmtui.health.notes import HealthNote
@@ -157,7 +156,7 @@ class StackWatch:
     async def _find_suspected_checks(self, names: Collection[str]) -> dict[str, SuspectedCheck]:
         """Return the health checks that may have ended the last tasks of these services, by service."""
         tasks = [task for task in map(self._exits.last_exit, names) if task and self._exits.describe_health_check(task)]
-        check_failures = await read_check_failures(self._swarm, tasks)
+        check_failures = await self._swarm.container_ends.read_check_failures(tasks)
         return {
             task.service_name: SuspectedCheck(self._exits.describe_health_check(task), task.id in check_failures)
             for task in tasks
@@ -215,7 +214,7 @@ class StackWatch:
                 service.restart_timers()
             verdict = verdicts[service.name]
             if tasks := service.tasks_to_inspect(verdict):
-                service.record_inspection(tasks, await read_check_failures(self._swarm, tasks))
+                service.record_inspection(tasks, await self._swarm.container_ends.read_check_failures(tasks))
             states.append(service.observe(verdict, polled_at, _last_healthy_at(services)))
         return states
 

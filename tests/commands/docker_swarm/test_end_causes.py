@@ -1,0 +1,118 @@
+"""What `status` and a deploy say about why a container has ended."""
+
+import pytest
+
+from swarmtui.commands.docker_swarm.deploy.wait import StackWatch
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.output import CollectedOutput
+from swarmtui.docker_swarm.client import connect
+from tests.commands.docker_swarm.shell import Shell
+from tests.docker_swarm.fake_containers import check_runs, end_containers, inspections
+
+pytestmark = pytest.mark.slow
+
+MISSING = "its health check's program is missing"
+NOT_STARTED = 'starting container failed: exec: "gunicorn": executable file not found in $PATH'
+
+
+@pytest.fixture
+def crashing(shell, fake_swarm):
+    fake_swarm.add_crashes("solo", run_s=2, delay_s=5, ended_in_s=-1)
+
+
+def only_problem(shell):
+    (status,) = shell("status --format json").json
+    (problem,) = status["problems"]
+    return problem
+
+
+@pytest.mark.parametrize(
+    ("state", "cause"),
+    [
+        ({"OOMKilled": True}, "out of memory"),
+        (check_runs((127, "sh: curl: not found")), MISSING),
+        (check_runs((-1, 'exec: "curl": executable file not found in $PATH')), MISSING),
+        (check_runs((-1, 'exec: "/bin/curl": stat /bin/curl: no such file or directory')), MISSING),
+        (check_runs((127, ""), (-1, "cannot exec in a stopped container")), MISSING),
+        (check_runs((1, "executable file not found")), "its health check failed with exit code 1"),
+        (check_runs((-1, "Health check exceeded timeout (1s)")), "its health check timed out or could not run"),
+        ({"Health": {"Status": "unhealthy", "FailingStreak": 0, "Log": [{"ExitCode": 127}]}}, "exit 137"),
+        ({"OOMKilled": False}, "exit 137"),
+        (None, "exit 137"),
+    ],
+)
+def test_status_gives_the_containers_cause_and_keeps_its_word(shell, fake_swarm, crashing, state, cause):
+    end_containers(fake_swarm, "solo", state)
+    problem = only_problem(shell)
+    assert problem["word"] == "CRASHING"
+    assert problem["cause"].endswith(f" s: {cause}")
+    assert (problem["next_step"] == "see: swarmtui --docker prod logs solo") is (cause == "exit 137")
+    assert set(inspections(fake_swarm).values()) == {1}
+
+
+def test_a_checks_output_is_left_to_a_docker_command(shell, fake_swarm, crashing):
+    end_containers(fake_swarm, "solo", check_runs((7, "cannot log in with swordfish")))
+    said = "".join(shell("status") + shell("status --format json"))
+    assert "see: docker --context prod inspect --format '{{json .State.Health}}' " in said
+    assert "swordfish" not in said
+
+
+@pytest.mark.parametrize(
+    ("contexts", "exit_code", "next_step"),
+    [
+        ("n2", 137, "a context for n1 in --docker would tell why it ended; for its output, use: swarmtui --docker n2"),
+        ("n2", 1, "see: swarmtui --docker n2 logs solo"),
+        ("n2,n1", 137, "free some memory on its node"),
+    ],
+)
+def test_the_node_that_would_tell_is_named(
+    fake_swarm, crashing, fake_nodes, monkeypatch, contexts, exit_code, next_step
+):
+    end_containers(fake_nodes[0], "solo", {"OOMKilled": True}, exit_code)
+    assert only_problem(Shell(contexts, monkeypatch))["next_step"].startswith(next_step)
+
+
+def test_a_service_that_has_recovered_costs_no_request(shell, fake_swarm):
+    fake_swarm.add_crashes("solo", run_s=2, delay_s=5, ended_in_s=-3600)
+    end_containers(fake_swarm, "solo", {"OOMKilled": True})
+    (waiting,) = (task for task in fake_swarm.tasks_of("solo") if task["DesiredState"] == "ready")
+    waiting["DesiredState"] = "running"
+    waiting["Status"]["State"] = "running"
+    assert "HEALTHY" in shell("status").out
+    assert not inspections(fake_swarm)
+
+
+@pytest.mark.parametrize(("run_s", "exit_code"), [(90, 137), (2, 0)])
+def test_a_note_gives_the_cause_if_the_exits_are_no_crash_loop(shell, fake_swarm, run_s, exit_code):
+    fake_swarm.add_crashes("solo", run_s, delay_s=5, ended_in_s=-1)
+    end_containers(fake_swarm, "solo", check_runs((127, "")), exit_code)
+    (status,) = shell("status --format json").json
+    (note,) = status["notes"]
+    assert status["headline"] == "solo 0/1"
+    assert f"{MISSING}; add that program" in note["text"]
+
+
+def test_a_program_that_is_not_in_the_image_is_not_starting(shell, fake_swarm, crashing):
+    end_containers(fake_swarm, "solo", {}, 127, NOT_STARTED)
+    problem = only_problem(shell)
+    assert problem["word"] == "NOT STARTING"
+    assert problem["next_step"] == "see: swarmtui --docker prod service ps --no-trunc solo"
+    assert not inspections(fake_swarm)
+
+
+@pytest.mark.parametrize(
+    ("state", "error", "word", "cause"),
+    [({"OOMKilled": True}, "", "CRASHING", "(137): out of memory"), ({}, NOT_STARTED, "NOT STARTING", "$PATH")],
+)
+async def test_a_deploy_gives_the_cause_and_asks_once(fake_swarm, state, error, word, cause):
+    fake_swarm.add_service("shop_web", stack="shop")
+    fake_swarm.add_crashes("shop_web", run_s=2, delay_s=5, ended_in_s=-1)
+    end_containers(fake_swarm, "shop_web", state, error=error)
+    out = CollectedOutput()
+    async with connect("prod") as swarm:
+        with pytest.raises(CommandFailed):
+            await StackWatch(swarm, "shop", out, (), quiet=True).wait(["shop_web"], 60)
+    (problem,) = out.items[-1].more_fields["Problems"]
+    assert problem["word"] == word
+    assert problem["cause"].endswith(cause)
+    assert set(inspections(fake_swarm).values()) <= {1}
