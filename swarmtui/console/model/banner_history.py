@@ -30,6 +30,20 @@ class BannerHistory:
         if len(self._rows) > ROWS_MAX:
             del self._rows[min(self._rows, key=lambda key: self._rows[key].since)]
 
+    def write_note(
+        self,
+        moment: float,
+        text: str,
+        ink: str,
+        *more: str,
+        faults: tuple[int, ...] = (),
+        nodes: tuple[str, ...] = (),
+        task: str = "",
+    ) -> None:
+        """Write a row that has nothing to measure. Its key is (`moment`, `text`)."""
+        row = Banner((text, *more), settled=True, ink=ink, since=moment, faults=faults, nodes=nodes, task=task)
+        self.write((moment, text), row)
+
     def take_in_progress(self) -> set[float]:
         """Return the times of the unsettled rows that were written since the last call.
 
@@ -43,6 +57,10 @@ class BannerHistory:
     def remove(self, key: Hashable) -> None:
         """Remove a row so that another can replace it, for example when its command has affected one more node."""
         self._rows.pop(key, None)
+
+    def clear(self) -> None:
+        self._rows.clear()
+        self._in_progress_times.clear()
 
     def row(self, key: Hashable) -> Banner | None:
         return self._rows.get(key)

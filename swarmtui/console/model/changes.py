@@ -139,7 +139,7 @@ class Changes:
                 changes += self._node_changes(self._nodes.get(node.id), node, now)
             for node_id in sorted(self._nodes.keys() - nodes.keys()):
                 name = self._nodes[node_id].name
-                self._incident_tracker.write_note(now, f"{name} left the swarm", "good", nodes=(name,))
+                self._incident_tracker.banners.write_note(now, f"{name} left the swarm", "good", nodes=(name,))
         self._services = services
         self._nodes = nodes
         self._tasks = records.records_of(Task)
@@ -160,11 +160,11 @@ class Changes:
         ]
         removed = [service for service in self._services.values() if service.id not in services]
         if created:
-            self._incident_tracker.write_note(
+            self._incident_tracker.banners.write_note(
                 created[0].created_at or now, f"{_service_names(created)} created", "good"
             )
         if removed:
-            self._incident_tracker.write_note(now, f"{_service_names(removed)} removed", "good")
+            self._incident_tracker.banners.write_note(now, f"{_service_names(removed)} removed", "good")
 
     def _service_changes(self, before: Service, service: Service, now: float) -> Iterator[Change]:
         moment = service.updated_at or now
@@ -184,7 +184,7 @@ class Changes:
         moment = node.updated_at or now
         is_manager = node.spec.role is NodeRole.MANAGER
         if before is None and not is_manager:
-            self._incident_tracker.write_note(
+            self._incident_tracker.banners.write_note(
                 moment, f"{node.name} joined as a worker → the quorum is unchanged", "good", nodes=(node.name,)
             )
         elif before is None or before.spec.role is not node.spec.role:
@@ -195,9 +195,9 @@ class Changes:
                 yield RoleChange(moment, node, "demoted to a worker")
         if before is not None and before.status.state is not node.status.state:
             if node.status.state is NodeState.DOWN:
-                self._incident_tracker.record_down(node.name, node.status.message, moment)
+                self._incident_tracker.down_rows.record_down(node.name, node.status.message, moment)
             elif node.status.state is NodeState.READY:
-                self._incident_tracker.record_ready(node.name, moment)
+                self._incident_tracker.down_rows.record_ready(node.name, moment)
 
     def update(self, state: Callable[[], ClusterState]) -> None:
         """Rewrite the row of each open change, and stop following those that are settled."""

@@ -35,6 +35,14 @@ class Drain:
             if has_left and task.is_running and task.node not in self.nodes:
                 self.replaced_after_s.setdefault(task.name, task.since - self.began)
 
+    def record_moves(self, moves: Sequence[TaskMove]) -> None:
+        """Keep the moves of the tasks in `slots`."""
+        task_ids = set(self.slots.values())
+        self.moves = tuple(move for move in moves if move.old_id in task_ids)
+
+    def close(self) -> None:
+        self.closed = True
+
     def banner(self, assessment: ClusterAssessment) -> Banner:
         parts = [f"{' '.join(self.nodes)} drained → {self._tasks_text()}"]
         moves = [move for move in self.moves if move.name in self.replaced_after_s]

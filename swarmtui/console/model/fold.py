@@ -102,8 +102,7 @@ class Model:
     # ------------------------------------------------------------------------------------------------------- fold
 
     def apply_observation(self, observation: observations.Observation, now: float) -> None:
-        if now < self.incident_tracker.opened_at:
-            self.incident_tracker.opened_at = now
+        self.incident_tracker.observe_clock(now)
         self._dispatch_observation(observation, now)
         if abs(now - self._state_recorded_at) >= RECORD_STATE_INTERVAL_S:
             self._record_state(now)
@@ -302,7 +301,7 @@ class Model:
         if self.swarm is None and not change.more:
             self.changes.apply_records(self.records, lambda: self.state(now), now)
             self.incident_tracker.record_moves(self.moves.moves)
-        if self.incident_tracker.current is not None and not self.incident_tracker.current.closed:
+        if self.incident_tracker.open_row is not None:
             state = self.state(now)
             self.incident_tracker.record_tasks(state)
             self.incident_tracker.update(state.assessment)
@@ -465,7 +464,7 @@ class Model:
             sides=assessment.partition_sides,
             writes=self.write_rate.counts,
             connections=self.connections.seconds,
-            outages=tuple(self.incident_tracker.outages.items()),
+            outages=tuple(self.incident_tracker.outages.end_by_start.items()),
             leaders=tuple((span.name, span.term, span.led_at) for span in self.leaderships.started_since(0.0)),
             capabilities=self.capabilities,
         )

@@ -16,6 +16,7 @@ from swarmtui.objects.events.data import FaultAction, HostFault, PowerChange
 from swarmtui.objects.fault_kinds import FaultKind, traits_of
 from swarmtui.wire.host_calls import FaultReport, HostReport, Power
 
+HEARD_LATE_S = 1.0  # nodes may react to a fault or its healing this long before the host reports it
 POWER_BY_NAME = {power.value: power for power in Power}
 
 

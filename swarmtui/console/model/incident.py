@@ -139,6 +139,14 @@ class Incident:
                 continue
             self.replaced_after_s.setdefault(task.name, max(0.001, task.since - self.began))
 
+    def record_moves(self, moves: Sequence[TaskMove]) -> None:
+        """Keep the moves of the tasks in `slots`."""
+        task_ids = set(self.slots.values())
+        self.moves = tuple(move for move in moves if move.old_id in task_ids)
+
+    def close(self) -> None:
+        self.closed = True
+
     def banner(self, assessment: ClusterAssessment) -> Banner:
         quorum = assessment.quorum
         heading = self._heading()

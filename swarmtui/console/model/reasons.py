@@ -9,8 +9,9 @@ import attrs
 from swarmtui.console.model.cluster_assessment import ClusterAssessment
 from swarmtui.console.model.cluster_snapshot import Banner
 from swarmtui.console.model.drain import Drain
+from swarmtui.console.model.host_changes import HEARD_LATE_S
 from swarmtui.console.model.incident import Incident
-from swarmtui.console.model.incident_tracker import HEARD_LATE_S, SETTLES_AFTER_S, Measured
+from swarmtui.console.model.incident_tracker import SETTLES_AFTER_S, Measured
 from swarmtui.console.model.recovery import Recovery
 from swarmtui.explain.elections import describe_leaderless_terms, describe_win, find_win
 from swarmtui.explain.entries import describe_truncations, is_truncation

@@ -87,6 +87,9 @@ class Recovery:
             if self.outage_began is not None and span.wrote_at is not None:
                 self.outage_s = span.wrote_at - self.outage_began
 
+    def close(self) -> None:
+        self.closed = True
+
     def banner(self, assessment: ClusterAssessment, catch_ups: CatchUps) -> Banner:
         quorum = assessment.quorum
         cut_off = self._cut_off_text(assessment)
