@@ -1,13 +1,12 @@
 """Connects the console to a running cluster. One trio task observes each of these sources:
 
     each node   its status report, then a stream of marks (brief status updates) and events
-    records     a stream of the stored cluster, nodes, services and tasks from the most up-to-date manager,
-                switching if it falls behind or goes silent
+    records     a stream of the stored records from the most up-to-date manager (`records_follower`)
     the host    its events, and its report of processes and faults: after each event, and twice a second during a fault
     ports       the host's counts of connections, for each second with traffic
-    the log     the ranges that the screen needs, one request per node at a time
-    output      a stream for each followed task
-    usage       CPU and memory of the running tasks, every two seconds while they change
+    the log     the ranges that the screen needs, one request per node at a time (`log_requests`)
+    output      a stream for each followed task (`output_streams`)
+    usage       CPU and memory of the running tasks, every two seconds while they change (`usage`)
 
 Failures are reported as observations and retried until `stop` is called.
 """
@@ -15,7 +14,6 @@ Failures are reported as observations and retried until `stop` is called.
 from __future__ import annotations
 
 import contextlib
-import time
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from functools import partial
 from pathlib import Path
@@ -30,6 +28,7 @@ from swarmtui.commands.machine.machine import ThisMachine
 from swarmtui.console.backend import EXIT_UNAVAILABLE, Sink
 from swarmtui.console.live.log_requests import LogRequests
 from swarmtui.console.live.output_streams import OutputStreams
+from swarmtui.console.live.records_follower import RecordsFollower
 from swarmtui.console.live.trio_host import TrioHost, TrioStopped
 from swarmtui.console.live.usage import report_usage
 from swarmtui.console.model.observations import (
@@ -41,9 +40,7 @@ from swarmtui.console.model.observations import (
     NodeLost,
     NodesSeen,
     Observation,
-    RecordsSeen,
 )
-from swarmtui.console.model.record_cache import RecordCache
 from swarmtui.explain.event_fields import event_subtype
 from swarmtui.interpreter.answer import Answer
 from swarmtui.interpreter.captured_run import console_command_names, run_captured
@@ -53,10 +50,9 @@ from swarmtui.objects.events.data import EventName
 from swarmtui.objects.manifest import NodeEntry
 from swarmtui.util.exception_groups import primary_error
 from swarmtui.wire.host_calls import ConnectionCounts, HostReport, WatchConnections
-from swarmtui.wire.node_calls import GetStatus, Mark, NodeReport, Observe, RecordsChanged, WatchRecords
+from swarmtui.wire.node_calls import GetStatus, Mark, NodeReport, Observe
 from swarmtui.wire.rpc import CallFailed
 
-TABLES = ("cluster", "node", "service", "task")
 RETRY_S = 0.2
 STARTING_RETRY_S = 0.1
 RETRY_MAX_S = 1.0
@@ -65,8 +61,6 @@ REPORT_TIMEOUT_S = 2.0
 HOST_POLL_S = 0.5
 HOST_IDLE_POLL_S = 2.0  # while the report stays the same and has no faults, whose counters change without an event
 HOST_POLL_MAX_S = 3.0  # the longest backoff while the host does not respond
-SOURCE_CHECK_S = 0.25  # the minimum time between two checks for a better source of records
-SOURCE_SILENT_S = 2.5  # a manager that has been silent for this long is not used as the source
 
 Failure = (ClientError, CallFailed)
 
@@ -80,24 +74,20 @@ class ClusterLink:
     def __init__(
         self, directory: Path, *, role: str = "admin", starting: Callable[[], Awaitable[None]] | None = None
     ) -> None:
-        self._starting = starting
-        self._records = RecordCache()
         self._directory = directory
         self._role = role
+        self._starting = starting  # None once the cluster has started
         self._trio = TrioHost(self._on_trio_exit)
+        self._failure = ""  # why the trio run has crashed
+        self._records_follower = RecordsFollower(self._emit)
+        self._host_changed = trio.Event()  # makes `_poll_host` ask for a report at once
+        self._host_polled = trio.Event()  # makes `_follow_nodes` read the manifest again
+
+        # Set by `observe`.
         self._sink: Sink | None = None
         self._cluster: Cluster | None = None
-        self._failure = ""  # why the trio run has crashed
-        self._marks: dict[str, tuple[Mark, float]] = {}  # each node's latest status update, and when it arrived
         self._log_requests: LogRequests | None = None
         self._outputs: OutputStreams | None = None
-        self._host_changed = trio.Event()
-        self._host_polled = trio.Event()
-        self._mark_received = trio.Event()  # wakes `_follow_records` when a node's status arrives
-        self._records_source = ""  # the manager from which the records are streamed
-        self._records_scope = trio.CancelScope()
-        self._records_received = trio.Event()
-        self._source_checked_at = 0.0
 
     # ---------------------------------------------------------------------------------------------- from the screen
 
@@ -164,10 +154,9 @@ class ClusterLink:
     async def _catch_up(self, cluster: Cluster) -> None:
         with trio.move_on_after(REPORT_TIMEOUT_S), contextlib.suppress(*Failure):
             self._emit(HostSeen(await cluster.host.report()))
-            if self._records_source:
-                await self._fetch_report(cluster, self._records_source)
-                self._records_scope.cancel()  # a new stream begins with all records as they are now
-                await self._records_received.wait()
+            if source := self._records_follower.source:
+                await self._fetch_report(cluster, source)
+                await self._records_follower.refresh()
 
     def _emit(self, observation: Observation) -> None:
         if self._sink is not None:
@@ -178,7 +167,7 @@ class ClusterLink:
         self._cluster = None
         if error is not None:
             self._failure = f"the console's connection failed: {_describe_error(primary_error(error))}"
-            for node in self._marks:
+            for node in self._records_follower.heard_nodes:
                 self._emit(NodeLost(node, self._failure))
 
     async def observe(self, sink: Sink) -> None:
@@ -189,17 +178,20 @@ class ClusterLink:
             self._log_requests = LogRequests(cluster, self._emit, nursery)
             self._outputs = OutputStreams(cluster, self._emit, nursery)
             nursery.start_soon(self._follow_nodes, cluster, nursery)
-            nursery.start_soon(self._follow_records, cluster)
+            nursery.start_soon(self._records_follower.run, cluster)
             nursery.start_soon(self._follow_host, cluster)
             nursery.start_soon(self._poll_host, cluster)
             nursery.start_soon(self._follow_connections, cluster)
-            nursery.start_soon(report_usage, ThisMachine(), cluster, self._records, self._emit, self._role == "admin")
+            records = self._records_follower.records
+            nursery.start_soon(report_usage, ThisMachine(), cluster, records, self._emit, self._role == "admin")
             if self._starting is not None:
                 await self._starting()
                 self._starting = None
 
     async def _on_connected(self, cluster: Cluster, nursery: trio.Nursery) -> None:
         self._cluster = cluster
+
+    # ------------------------------------------------------------------------------------------------------------ nodes
 
     async def _follow_nodes(self, cluster: Cluster, nursery: trio.Nursery) -> None:
         """Keep one observer task running for each node in the manifest.
@@ -225,7 +217,7 @@ class ClusterLink:
     async def _observe_until_removed(self, scope: trio.CancelScope, cluster: Cluster, node: str) -> None:
         with scope:
             await self._observe_node(cluster, node)
-        self._marks.pop(node, None)
+        self._records_follower.forget_node(node)
 
     async def _fetch_report(self, cluster: Cluster, node: str) -> NodeReport | None:
         report = await cluster.ask(node, GetStatus(), REPORT_TIMEOUT_S)
@@ -249,7 +241,7 @@ class ClusterLink:
                     pause = RETRY_S
                 async for item in cluster.stream(node, Observe(seq, marks=True)):
                     if isinstance(item, Mark):
-                        self._on_mark(node, item)
+                        self._records_follower.on_mark(node, item)
                         self._emit(MarkSeen(node, item))
                     elif isinstance(item, Event):
                         seq = item.seq
@@ -261,55 +253,11 @@ class ClusterLink:
                 if self._starting is not None and not started_at:
                     await trio.sleep(STARTING_RETRY_S)
                     continue
-                self._marks.pop(node, None)
+                self._records_follower.forget_node(node)
                 refused = isinstance(error, NotReached) and error.refused
                 self._emit(NodeLost(node, getattr(error, "reason", "") or str(error), refused))
             await trio.sleep(pause)
             pause = min(RETRY_MAX_S, pause * BACKOFF_FACTOR)
-
-    # ------------------------------------------------------------------------------------------------------ records
-
-    async def _follow_records(self, cluster: Cluster) -> None:
-        """Stream the records from the best manager, switching whenever another becomes better."""
-        while True:
-            source = best_records_source(self._recent_node_statuses())
-            if not source:
-                self._mark_received = trio.Event()
-                await self._mark_received.wait()
-                continue
-            self._records_source = source
-            with trio.CancelScope() as self._records_scope:
-                await self._stream_records(cluster, source)
-                await trio.sleep(RETRY_S)
-
-    async def _stream_records(self, cluster: Cluster, source: str) -> None:
-        try:
-            async for change in cluster.stream(source, WatchRecords(TABLES)):
-                if isinstance(change, RecordsChanged):
-                    self._records.apply(change)
-                    self._emit(RecordsSeen(source, change))
-                    if not change.more and not self._records_scope.cancel_called:
-                        self._records_received.set()
-                        self._records_received = trio.Event()
-        except Failure:
-            return  # the node's observer task reports the failure
-
-    def _on_mark(self, node: str, mark: Mark) -> None:
-        """Record a node's status, and end the stream of records if another manager has become a better source."""
-        now = time.monotonic()
-        self._marks[node] = (mark, now)
-        self._mark_received.set()
-        if node == self._records_source or now < self._source_checked_at + SOURCE_CHECK_S:
-            return
-        self._source_checked_at = now
-        marks = self._recent_node_statuses()
-        best = best_records_source(marks)
-        if best and best != self._records_source and should_switch_source(marks.get(self._records_source), marks[best]):
-            self._records_scope.cancel()
-
-    def _recent_node_statuses(self) -> dict[str, Mark]:
-        now = time.monotonic()
-        return {node: mark for node, (mark, heard_at) in self._marks.items() if now - heard_at < SOURCE_SILENT_S}
 
     # --------------------------------------------------------------------------------------------------------- host
 
@@ -376,20 +324,3 @@ class ClusterLink:
 
 def _describe_error(error: BaseException) -> str:
     return f"{type(error).__name__}: {error}" if str(error) else type(error).__name__
-
-
-def best_records_source(marks: Mapping[str, Mark]) -> str:
-    """Choose the manager to read records from, based on the nodes' status updates. Return "" if there is none."""
-    managers = {node: mark for node, mark in marks.items() if mark.last}  # a worker has no log
-    return max(managers, key=lambda node: (managers[node].holds_quorum, managers[node].applied, node), default="")
-
-
-def should_switch_source(current: Mark | None, best: Mark | None) -> bool:
-    """Whether to switch sources because the current one is silent, behind or on the minority side of a partition.
-
-    Being one entry behind is enough, because an idle cluster may never write another.
-    """
-    if current is None or best is None:
-        return current is None
-    is_in_minority = best.holds_quorum and best.term > current.term
-    return best.applied > current.applied or is_in_minority

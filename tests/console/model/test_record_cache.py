@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from swarmtui.console.live.cluster_link import best_records_source, should_switch_source
+from swarmtui.console.live.records_follower import best_records_source, should_switch_source
 from swarmtui.console.model.record_cache import RecordCache
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import ServiceSpec

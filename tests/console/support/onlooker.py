@@ -18,7 +18,7 @@ from typing import NoReturn
 import attrs
 
 from swarmtui.console.drawing.log_boxes import EntryState
-from swarmtui.console.live.cluster_link import best_records_source, should_switch_source
+from swarmtui.console.live.records_follower import best_records_source, should_switch_source
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.node_condition import NodeCondition
