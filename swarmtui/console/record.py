@@ -54,7 +54,7 @@ async def _record(
         async with trio.open_nursery() as nursery:
             nursery.cancel_scope.deadline = trio.current_time() + (math.inf if request.for_s is None else request.for_s)
             nursery.start_soon(link.observe, observe)
-            while not model.gone_reason:
+            while not model.host.gone_reason:
                 for log_range in log_tail_requests(model, clock.now()):
                     link.fetch_log(*log_range)
                 recorder.flush()

@@ -36,7 +36,7 @@ def test_a_stopped_timer_does_not_run_down_between_reports(observed) -> None:
 
     assert timers_after(0.1) != timers_after(0)
     stop = FaultReport(1, "pace", "timers stopped", observed.now, None, (), pace=1.0, stops_timers=True)
-    observed.cluster.emit(HostSeen(attrs.evolve(observed.model.host, faults=(stop,))))
+    observed.cluster.emit(HostSeen(attrs.evolve(observed.model.host.report, faults=(stop,))))
     assert timers_after(0.1) == timers_after(0)
 
 

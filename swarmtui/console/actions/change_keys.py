@@ -82,7 +82,7 @@ class ChangeKeys:
         if self._dispatcher.refuse_if_read_only("pace"):
             return
         if not self._is_sending and self._state.now() - self._answered_at > REPORT_DELAY_S:
-            self._wanted_pace = slow_motion_factor(self._state.model.host)
+            self._wanted_pace = slow_motion_factor(self._state.model.host.report)
         before = self._wanted_pace
         self._wanted_pace = step_pace(self._wanted_pace, steps)
         if self._wanted_pace == before:

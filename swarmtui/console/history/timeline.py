@@ -253,7 +253,7 @@ def _has_all_reports(model: Model, now: float) -> bool:
     """Whether every source has reported: the host, the records, each node, each log and a current leader."""
     if model.swarm is not None:
         return bool(model.records.index or model.swarm.failure)
-    if model.host is None or not model.records.index:
+    if model.host.report is None or not model.records.index:
         return False
     assessment = model.assessment(now)
     leader = assessment.leader.mark if assessment.leader is not None else None

@@ -12,6 +12,9 @@ from collections.abc import Iterable
 import attrs
 
 from swarmtui.explain.elections import split_votes
+from swarmtui.explain.event_fields import recipient, voters_at_win, winning_votes
+from swarmtui.objects.events import Event
+from swarmtui.objects.events.data import EventName, RaftRole, event_name, new_role
 from swarmtui.objects.membership import TERMS_SKIPPED
 
 LEADERSHIPS_MAX = 50
@@ -56,6 +59,22 @@ class Leaderships:
         elif span.name == name:
             span.led_at = min(span.led_at, moment)
         return span
+
+    def apply_event(self, event: Event) -> None:
+        """Record the win, the vote or the first commit that the event reports, if any."""
+        name = event_name(event)
+        if new_role(event) == RaftRole.LEADER:
+            self._record_win(event)
+        elif name == EventName.VOTE_GRANTED and recipient(event):
+            self.record_vote(event.node, recipient(event), event.term, event.time)
+        elif name == EventName.LEADING:
+            self.record_write(event.term, event.time)
+
+    def _record_win(self, win: Event) -> None:
+        span = self.record_leader(win.node, win.term, win.time)
+        span.won_at = win.time
+        span.votes = tuple(winning_votes(win))
+        span.voters = tuple(voters_at_win(win))
 
     def record_write(self, term: int, moment: float, commit: int | None = None) -> None:
         """Record when the leader of `term` first committed. `commit` is its commit index, if known."""

@@ -14,6 +14,8 @@ import attrs
 from swarmtui.console.model.node_condition import CONDITION_OF_RAFT_ROLE, NodeCondition
 from swarmtui.console.model.observations import NodePast
 from swarmtui.console.model.role_history import RoleHistory
+from swarmtui.objects.manifest import NodeEntry
+from swarmtui.objects.records import Node
 from swarmtui.objects.states import Availability, NodeRole, NodeState
 from swarmtui.wire.host_calls import NodePower, Power
 from swarmtui.wire.node_calls import Mark, NodeReport
@@ -71,6 +73,15 @@ class NodeKnowledge:
     @property
     def is_manager(self) -> bool:
         return self.role is NodeRole.MANAGER
+
+    def apply_entry(self, entry: NodeEntry) -> None:
+        self.name = entry.name
+        self.role = entry.role
+        self.address = entry.address
+
+    def apply_record(self, record: Node) -> None:
+        self.availability = record.spec.availability
+        self.recorded_state = record.status.state
 
     def apply_connect(self, report: NodeReport, now: float) -> None:
         self.link = LinkState.LINKED

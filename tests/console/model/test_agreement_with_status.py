@@ -34,7 +34,9 @@ def test_a_task_that_is_not_replaced_is_in_the_badge(observed, state, error: str
 
 def test_a_port_that_is_taken_is_in_the_badge(observed) -> None:
     port = PublishedPort(port=8080, service="web", listening=False, trouble="Address already in use")
-    observed.model.apply_observation(HostSeen(attrs.evolve(observed.model.host, published=(port,))), observed.now)
+    observed.model.apply_observation(
+        HostSeen(attrs.evolve(observed.model.host.report, published=(port,))), observed.now
+    )
     assert health_badge(observed.snapshot()) == (" ✗ web UNREACHABLE ", "bad-fill")
 
 
@@ -58,7 +60,7 @@ def test_there_is_no_election_until_a_manager_asks_for_votes(observed, role: str
 def test_a_recording_opens_on_the_state_that_the_console_showed(tmp_path, acts) -> None:
     stream = [(sent + 0.002, seen) for sent, seen in stream_of(acts)]  # on a real network nothing arrives at once
     now = stream[-1][0] + 0.05
-    stream.append((now, HostSeen(folded(stream).host)))
+    stream.append((now, HostSeen(folded(stream).host.report)))
     live = folded(stream).snapshot(now)
     shown = loaded_replay(record(tmp_path / "a.rec", stream, len(stream) - 1)).hold().snapshot
     for field in ("now", "quorum", "leadership", "services", "tasks", "faults", "banner"):

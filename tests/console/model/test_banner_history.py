@@ -7,9 +7,9 @@ import re
 import attrs
 import pytest
 
-from swarmtui.console.model.fold import ROLLBACK_SHOWN_S
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.observations import EventSeen, HostSeen, MarkSeen, NodeLost, RecordsSeen
+from swarmtui.console.model.rollback_banners import ROLLBACK_SHOWN_S
 from swarmtui.console.panes.node_cards import build_card
 from swarmtui.console.panes.what_happened import WhatHappenedPane
 from swarmtui.console.view import View

@@ -28,7 +28,7 @@ def test_a_procfile_line_has_the_address_on_which_it_really_listens():
 
 def test_a_frozen_task_and_a_silent_host_are_in_the_headline():
     observed = Observed()
-    report = observed.model.host
+    report = observed.model.host.report
     task = next(task for task in observed.snapshot().tasks if task.is_running)
 
     def headline_after(seen):

@@ -5,7 +5,7 @@ from __future__ import annotations
 import attrs
 
 from swarmtui.console.model.cluster_snapshot import Banner
-from swarmtui.console.model.fold import ROLLBACK_SHOWN_S, prefer_rollback_banner
+from swarmtui.console.model.rollback_banners import ROLLBACK_SHOWN_S, prefer_rollback_banner
 from swarmtui.objects.operations import Transaction, Update
 from swarmtui.objects.records import Service, UpdateStatus
 from swarmtui.objects.specs import ServiceSpec

@@ -127,7 +127,7 @@ def spoil_links(observed, node: str, **settings) -> None:
     for peer in (one.name for one in cluster.managers if one.name != node):
         table = table.add_delay_and_loss(node, peer, cluster.now, **settings)
     links = table.link_faults_by_node({name: one.id for name, one in cluster.nodes.items()})
-    cluster.emit(HostSeen(attrs.evolve(observed.model.host, faults=table.reports(), links=links)))
+    cluster.emit(HostSeen(attrs.evolve(observed.model.host.report, faults=table.reports(), links=links)))
 
 
 @pytest.mark.parametrize(

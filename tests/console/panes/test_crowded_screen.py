@@ -42,9 +42,9 @@ def test_slow_motion_does_not_hide_a_partition(ui):
     async def scene(app, cluster, pilot):
         cluster.partition(["n1", "n2"])
         await press(app, pilot)
-        host = app.state.model.host
+        host = app.state.model.host.report
         pace = attrs.evolve(host.faults[0], id=99, kind="pace", text="pace 100", until=cluster.now + 600)
-        app.state.model.host = attrs.evolve(host, faults=(*host.faults, pace))
+        app.state.model.host.report = attrs.evolve(host, faults=(*host.faults, pace))
         cluster.now += 1
         screen = await press(app, pilot)
         assert "SLOW 100x" in screen

@@ -14,7 +14,7 @@ from tests.console.support.recordings import loaded_replay, record
 
 def report_notes(app, cluster, *notes: PortNote) -> None:
     app.state.drain_buffer()
-    cluster.emit(HostSeen(attrs.evolve(app.state.model.host, port_notes=notes)))
+    cluster.emit(HostSeen(attrs.evolve(app.state.model.host.report, port_notes=notes)))
 
 
 @pytest.mark.slow
@@ -41,7 +41,7 @@ def test_a_wrong_connection_is_not_shown_as_a_closed_port(ui):
     async def scene(app, cluster, pilot):
         wrong = WrongConnection("web", "web.1", 5432, "db", "the cluster in /shop", cluster.now)
         app.state.drain_buffer()
-        cluster.emit(HostSeen(attrs.evolve(app.state.model.host, wrong_connections=(wrong,))))
+        cluster.emit(HostSeen(attrs.evolve(app.state.model.host.report, wrong_connections=(wrong,))))
         screen = await press(app, pilot, "v")
         assert "HEALTHY   ◇ web: wrong server on port 5432" in screen
         assert "◇ web     wrong port" in screen
@@ -67,7 +67,7 @@ def test_each_service_that_does_not_answer_shows_its_port(ui):
     async def scene(app, cluster, pilot):
         silent = (SilentPort("web", "web.1", 3000), SilentPort("ticker", "ticker.1", 4000))
         app.state.drain_buffer()
-        cluster.emit(HostSeen(attrs.evolve(app.state.model.host, silent_ports=silent)))
+        cluster.emit(HostSeen(attrs.evolve(app.state.model.host.report, silent_ports=silent)))
         screen = await press(app, pilot, "v")
         assert "✗ web     no :3000" in screen
         assert "✗ ticker  no :4000" in screen
