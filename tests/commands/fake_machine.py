@@ -134,10 +134,10 @@ class FakeMachine:
     def is_port_taken(self, port: int) -> bool:
         return port in self.holders
 
-    def cluster_at_port(self, port: int) -> Path | None:
+    def cluster_at_port(self, port: int, host: str = "") -> Path | None:
         return None
 
-    def describe_port_holder(self, port: int) -> str:
+    def describe_port_holder(self, port: int, host: str = "") -> str:
         return self.holders.get(port, "")
 
     def connect(self, directory: Path) -> AbstractAsyncContextManager[FakeCluster]:

@@ -18,10 +18,10 @@ AIRPLAY_PORTS = (5000, 7000)  # used by macOS; 5000 is also the first port of a 
 AIRPLAY = "AirPlay Receiver; turn it off in System Settings or use another port (for a Procfile, set PORT)"
 
 
-def describe_port_holder(port: int) -> str:
+def describe_port_holder(port: int, host: str = "") -> str:
     """Describe the port's listener, as in `python3, process 123, in /home/ann/shop`, or return "" if unknown."""
     try:
-        process = find_listener(port)
+        process = find_listener(port, host)
         if process is None:
             return ""
         if IS_MACOS and port in AIRPLAY_PORTS and process.name() == "ControlCenter":

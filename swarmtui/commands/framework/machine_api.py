@@ -118,11 +118,14 @@ class Machine(Protocol):
         """Whether a host could not listen on this port, because a program does so at the same address."""
         ...
 
-    def describe_port_holder(self, port: int) -> str:
-        """Describe the process that listens on this port, or return "" if it is unknown."""
+    def describe_port_holder(self, port: int, host: str = "") -> str:
+        """Describe the process that listens on this port, or return "" if it is unknown.
+
+        With `host`, here and in `cluster_at_port`, only a listener at that IP address counts.
+        """
         ...
 
-    def cluster_at_port(self, port: int) -> Path | None:
+    def cluster_at_port(self, port: int, host: str = "") -> Path | None:
         """Return the `.swarmtui/` of the cluster whose host or task listens on this port."""
         ...
 

@@ -221,15 +221,15 @@ class ThisMachine:
 
         return bind_error(loopback.IPV4, port) == errno.EADDRINUSE
 
-    def cluster_at_port(self, port: int) -> Path | None:
+    def cluster_at_port(self, port: int, host: str = "") -> Path | None:
         from swarmtui.commands.machine.port_holders import cluster_at_port
 
-        return cluster_at_port(port)
+        return cluster_at_port(port, host)
 
-    def describe_port_holder(self, port: int) -> str:
+    def describe_port_holder(self, port: int, host: str = "") -> str:
         from swarmtui.agent.processes.port_holders import describe_port_holder
 
-        return describe_port_holder(port)
+        return describe_port_holder(port, host)
 
     async def run_program(
         self,

@@ -22,13 +22,13 @@ def host_at_port(port: int) -> Path | None:
         return None
 
 
-def cluster_at_port(port: int) -> Path | None:
+def cluster_at_port(port: int, host: str = "") -> Path | None:
     """Return the `.swarmtui/` of the cluster whose host or task listens on the port.
 
     A cluster whose directory was renamed does not count, because it is shutting down.
     """
     try:
-        process = find_listener(port)
+        process = find_listener(port, host)
         directory = None if process is None else cluster_of_process(process.pid)
         return directory if directory is not None and directory.is_dir() else None
     except UNREADABLE:

@@ -15,6 +15,7 @@ from swarmtui.objects.records import Service
 from swarmtui.objects.run_state import RunState
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.states import PublishMode
+from swarmtui.util import loopback
 from swarmtui.util.errors import ExpectedError
 
 
@@ -42,7 +43,7 @@ async def find_foreign_ports(
         for config in filter(is_forwarded, spec.endpoint_spec.ports):
             port = config.published_port
             if port not in own_ports and await _stays_foreign(context, port, timeout_s):
-                holder = context.machine.describe_port_holder(port) or "another program"
+                holder = context.machine.describe_port_holder(port, loopback.IPV4) or "another program"
                 foreign_ports.append(ForeignPort(spec.name, port, holder))
     return foreign_ports
 
@@ -70,4 +71,5 @@ async def _is_foreign(context: Context, port: int) -> bool:
         report = await context.cluster.host.report()
         if any(published.port == port and published.listening for published in report.published):
             return False
-    return context.machine.cluster_at_port(port) is None
+    # The host may listen on the same port of a container network's bridge.
+    return context.machine.cluster_at_port(port, loopback.IPV4) is None

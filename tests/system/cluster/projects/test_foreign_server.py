@@ -4,12 +4,15 @@ from __future__ import annotations
 
 import os
 import socket
+import subprocess
+import sys
 from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
 
 import pytest
 
+from swarmtui.platforms.ports import has_listener
 from tests.support.ports import free_port
 from tests.support.waiting import wait_for
 from tests.system.cluster.real_cluster import RealCluster, ended
@@ -95,3 +98,24 @@ services:
     with socket.create_server(("127.0.0.2", port)):
         real.run("up", "-d")
     assert real.running("web")
+
+
+def test_the_clusters_own_listener_at_another_address_does_not_hide_the_holder(real: RealCluster, port: int) -> None:
+    """The host listens like that for containers, on their bridge."""
+    serve = "import socket, sys, time; s = socket.create_server((sys.argv[1], {})); print(flush=True); time.sleep(300)"
+    (real.directory / "serve.py").write_text(serve.format(port))
+    project = PROJECT.format(port=port).replace(
+        "docs: {command: sleep 300}", "docs: {command: python serve.py 127.0.0.2}"
+    )
+    (real.directory / "compose.yaml").write_text(project)
+    real.run("up", "-d", "docs")
+    wait_for(lambda: has_listener(port, ["127.0.0.2"]), "the task's listener")
+    command = [sys.executable, "serve.py", "127.0.0.1"]
+    with subprocess.Popen(command, cwd=real.directory, stdout=subprocess.PIPE) as holder:
+        try:
+            holder.stdout.readline()
+            said = real.run("up", "-d", expect=1).stderr
+        finally:
+            holder.kill()
+    assert f"migrate and web are held back, because port {port} of db is taken by " in said
+    assert f"process {holder.pid}" in said
