@@ -28,7 +28,16 @@ from swarmtui.objects.specs import NodeSpec, with_availability
 from swarmtui.objects.states import Availability, NodeRole, NodeState, UpdateOrder
 from swarmtui.wire.calls import Answer, Call
 from swarmtui.wire.host_calls import HostReport, Power
-from swarmtui.wire.node_calls import Consistency, Done, GetStatus, MayLeave, NodeReport, PeerReport, Records
+from swarmtui.wire.node_calls import (
+    MEMBERS_MAX,
+    Consistency,
+    Done,
+    GetStatus,
+    MayLeave,
+    NodeReport,
+    PeerReport,
+    Records,
+)
 from swarmtui.wire.rules import NOT_A_MANAGER, NOT_LEADER
 
 ROLE_TIMEOUT_S = 30.0  # for a role change to complete, or a new node to become ready
@@ -109,6 +118,8 @@ class Nodes:
         is_being_demoted = is_new_promotion and record.role is NodeRole.MANAGER
         if is_being_demoted:
             raise Refused("demoting", f"{record.name} is being demoted; try again when it is a worker")
+        if is_new_promotion:
+            await self._check_room_for_manager()
         # A caller that does not wait may queue the promotion of a node that is off. One that waits would only time out,
         # so it is refused now, unless the node is a voter already and there is nothing to wait for.
         if timeout_s > 0 and (is_new_promotion or not await self._is_voter(record.id)):
@@ -135,6 +146,13 @@ class Nodes:
             say,
         )
         return is_new_demotion
+
+    async def _check_room_for_manager(self) -> None:
+        """Raise Refused if Raft would not accept another member, because the leader would retry that forever."""
+        managers = [node for node in await self.list() if node.spec.role is NodeRole.MANAGER]
+        if len(managers) >= MEMBERS_MAX:
+            advice = "demote one first: swarmtui node demote NODE"
+            raise Refused("managers", f"a cluster can have at most {MEMBERS_MAX} managers; {advice}")
 
     async def _wait_until_voter(self, node_id: str, name: str, timeout_s: float, say: OnProgress) -> None:
         await wait_until(
@@ -277,6 +295,8 @@ class Nodes:
     ) -> Node:
         """Add a node on this machine and wait until it is ready and, for a manager, a voter. A refused join leaves
         nothing behind. Raises NoHost, Refused or Unknown."""
+        if role is NodeRole.MANAGER:
+            await self._check_room_for_manager()
         entry = await self._create_node(
             NodeEntry(
                 id=new_id(), name=name, role=role, address=address, availability=availability, labels=dict(labels)

@@ -19,6 +19,7 @@ from swarmtui.objects.transactions import Bundle
 PROPOSAL_TIMEOUT_MAX_S = 60.0
 LOG_RANGE_MAX = 500  # entries in one answer to LogRange
 DELAY_MS_MAX = 60_000.0  # for a link fault's delay and jitter
+MEMBERS_MAX = 31  # managers that Raft accepts; clients cannot import its constant, so a test checks that they match
 
 
 class Fate(enum.StrEnum):

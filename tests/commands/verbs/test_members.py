@@ -9,6 +9,7 @@ from swarmtui.commands.framework.errors import CommandFailed, FailedWith, SomeFa
 from swarmtui.commands.framework.output import Failure, Line, Note
 from swarmtui.objects.records import Node
 from swarmtui.objects.states import Availability, NodeRole
+from swarmtui.raft.configuration import MEMBERS_MAX
 from swarmtui.wire.host_calls import FaultReport
 from tests.commands.fakes import FakeCluster
 
@@ -127,6 +128,24 @@ async def test_promoting_a_node_is_refused_while_it_is_being_demoted(run_command
     await run_command("node demote -d n2")
     with pytest.raises(FailedWith, match="n2 is being demoted; try again"):
         await run_command("node promote n2")
+
+
+async def test_a_manager_beyond_rafts_limit_is_refused_before_anything_is_written(run_command, converging):
+    for _ in range(MEMBERS_MAX - 3):
+        await run_command("swarm join --role manager")
+    converging.transactions.clear()
+    refusal = "a cluster can have at most 31 managers"
+    with pytest.raises(Refused, match=refusal):
+        await run_command("swarm join --role manager")
+    for line in ("node promote n4", "node promote -d n4"):
+        with pytest.raises(FailedWith, match=refusal):
+            await run_command(line)
+    assert not converging.transactions
+
+    assert lines(await run_command("node promote n3")) == ["Node n3 is already a manager."]
+    assert lines(await run_command("swarm join")) == ["n33 joined the swarm as a worker."]
+    await run_command("node demote n3")
+    assert lines(await run_command("node promote n4")) == ["Node n4 promoted to a manager in the swarm."]
 
 
 async def test_rm_of_a_manager_or_a_ready_node_is_refused_with_advice(run_command, converging):
