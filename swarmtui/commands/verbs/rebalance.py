@@ -222,7 +222,6 @@ COMMANDS: tuple[Command, ...] = (
         ),
         run=run_rebalance,
         risk=Risk.CHANGE,
-        undo="drain NODE",
         examples=("service rebalance --dry-run web", "service rebalance web"),
     ),
 )
