@@ -29,7 +29,9 @@ MANUAL_WORDS = {
     "but has not started yet",
     "server": "a service that is [expected to listen](port-checks.md#terms) on a port",
     "problem": "something that keeps the cluster from being healthy; each has a [status word](health.md#status-words)",
-    "note": "a report of a [closed or unreachable port](port-checks.md) that may be harmless",
+    "note": "a report of something that may be harmless: a [closed or unreachable port](port-checks.md) or, "
+    "on a Docker swarm, the state of [a task](real-swarm.md#notes-on-tasks) or "
+    "[an update](real-swarm.md#stalled-updates)",
     "fault": "a failure that you cause on purpose, such as a kill or a partition",
     "host process": "the parent of the nodes, which forwards ports and injects faults",
     "published port": "a port of this machine that leads to a service",

@@ -27,7 +27,7 @@ KEYS = {
     ("cluster-file.md", "`[cluster]`"): cluster_file.CLUSTER_KEYS,
     ("cluster-file.md", "`[raft]`"): cluster_file.RAFT_KEYS,
     ("cluster-file.md", "`[nodes.NAME]`"): cluster_nodes.NODE_KEYS,
-    ("services.md", "Keys"): set(compose_keys.SERVICE_KEYS) - set(CONTAINER_KEYS),
+    ("services.md", "Keys"): {*compose_keys.SERVICE_KEYS, "build", "container_name"} - set(CONTAINER_KEYS),
     ("services.md", "`deploy`"): compose_keys.DEPLOY_KEYS,
 }
 FILE_AROUND_A_SETTING = """
