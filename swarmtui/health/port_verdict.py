@@ -8,7 +8,11 @@
    a main port that opened early is closed, and has turned one away   not answering
 
 Only the last three rules apply to a container that is no server. Unknown facts raise no alarm, and a passing health
-check overrules nothing.
+check overrules nothing. A port that has lost its listener is open while it has a connection, as a debugger's has during
+a session. But a server's main port in that state does not answer once it turns a caller away.
+
+A restart does not clear an alarm. If an early main port did not answer, the next task with the same settings does not
+answer either, until it opens that port (`port_memory`). A port is early if it opened within LISTEN_TIMEOUT_S.
 
 Add no rule for an ambiguous case: a dead server and a finished breakpoint leave the same facts. Such a case gets a note
 (`port_outages`), and a row in tests/health/port_cases.txt.

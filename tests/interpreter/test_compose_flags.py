@@ -5,7 +5,6 @@ from __future__ import annotations
 import re
 import shutil
 import subprocess
-from pathlib import Path
 
 import pytest
 
@@ -14,7 +13,6 @@ from swarmtui.interpreter.compose_alternatives import COMMANDS, OPTIONS
 from swarmtui.interpreter.global_options import BY_FLAG
 from swarmtui.interpreter.grammar import UsageProblem, parse, split_line
 
-MANUAL = Path(__file__).parents[2] / "docs/reference/compose.md"
 OPTION = re.compile(r"^(?:  (-\w), | {6})(--[\w-]+)( \w+)?", re.MULTILINE)
 
 
@@ -55,17 +53,11 @@ def test_everything_in_composes_help_is_accepted_or_refused_with_an_alternative(
                     assert_refused(*verb.split(), flag)
 
 
-def test_the_manual_lists_everything_that_is_refused():
-    manual = MANUAL.read_text()
+def test_every_listed_command_and_option_is_refused():
     for verb in COMMANDS:
         assert_refused(verb)
-        assert f"`{verb}`" in manual
     for verb, options in OPTIONS.items():
-        start = f"| `{verb}` | `-" if verb else "| before the command |"
-        (row,) = (line for line in manual.splitlines() if line.startswith(start))
-        flags = " ".join(options).split()
-        assert re.findall(r"`(-[\w-]+)`", row) == flags
-        for flag in flags:
+        for flag in " ".join(options).split():
             assert_refused(*verb.split(), flag)
 
 

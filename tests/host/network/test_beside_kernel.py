@@ -1,4 +1,4 @@
-"""A client observes the same under our faults as under the kernel's, except for what the manual lists."""
+"""A client observes the same under our faults as under the kernel's, except for `kernel_differences.yaml`."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ import sys
 from pathlib import Path
 
 import pytest
+from ruamel.yaml import YAML
 
 from tests.support.dropped_packets import why_unavailable
 
@@ -18,11 +19,7 @@ pytestmark = [
 ]
 
 OBSERVER = Path(__file__).with_name("observer.py")
-MANUAL = Path(__file__).parents[3] / "docs/reference/network-faults.md"
-DIFFERENCES = {  # what the kernel does, what swarmtui does, and the manual's words
-    "cut: connect": ("TimeoutError", None, "`connect` succeeds, and the first read waits"),
-    "refuse: a new call": ("ConnectionRefusedError", "ConnectionResetError", "the connection is then reset at once"),
-}
+DIFFERENCES = Path(__file__).with_name("kernel_differences.yaml")
 
 
 def observe(world: str, directory: Path) -> dict[str, object]:
@@ -34,6 +31,5 @@ def observe(world: str, directory: Path) -> dict[str, object]:
 def test_proxied_faults_differ_from_kernel_faults_only_as_documented(tmp_path: Path) -> None:
     kernel, ours = observe("kernel", tmp_path / "kernel"), observe("swarmtui", tmp_path / "ours")
     assert kernel["the server received"] == ["left", "waited"]
-    found = {case: (kernel[case], ours[case]) for case in kernel if kernel[case] != ours[case]}
-    assert found == {case: (theirs, own) for case, (theirs, own, _) in DIFFERENCES.items()}
-    assert all(words in MANUAL.read_text() for *_, words in DIFFERENCES.values())
+    found = {case: {"kernel": kernel[case], "swarmtui": ours[case]} for case in kernel if kernel[case] != ours[case]}
+    assert found == YAML(typ="safe").load(DIFFERENCES)

@@ -1,4 +1,4 @@
-"""The intended differences between Compose's and swarmtui's objects on the engine. The manual has the same table."""
+"""The intended differences between Compose's and swarmtui's objects on the engine. The manual links to them."""
 
 from __future__ import annotations
 

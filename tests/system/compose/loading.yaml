@@ -1,5 +1,19 @@
 # Cases for test_loading.py: the files of a project, by path. Those that begin with a digit are passed with -f.
 # The shell has SET=set, EMPTY= and HERE, the project's directory.
+#
+# These differences are known, and so have no case:
+#
+#   case                                            Compose                       swarmtui
+#   `!reset` of a variable that the earlier         keeps the variable            removes it
+#     file wrote in a list
+#   `environment: {NAME: }` or a build argument     ignores that file's `.env`    uses it
+#     without a value, in an included file
+#   `$NAME` in a `label_file`                       ignores the shell             uses it
+#   `{{` or an unpaired brace in `${NAME:-text}`    may end at another brace      ends at the matching brace
+#   `\0` without three octal digits in an env file  drops the `0`                 keeps it
+#   `"\d"` or `"\n"` in a `command`                 takes it as an escape         keeps the backslash, as a shell does
+#   a backslash at a line's end in a `command`      keeps the line break          joins the lines, except between quotes
+#   `extends` of a service of an earlier `-f`       refuses it                    accepts it
 
 # Merging
 

@@ -19,8 +19,8 @@ import pytest
 
 from tests.support.ports import free_ports
 from tests.support.real_engine.container_engine import OwnEngine, own_engine
-from tests.system.cluster.real_cluster import ROOT, ended
-from tests.system.compose.differences import INTENDED, unintended
+from tests.system.cluster.real_cluster import ended
+from tests.system.compose.differences import unintended
 from tests.system.compose.runner import Project, why_no_compose
 from tests.system.compose.snapshot import PROJECT, Snapshot, take_snapshot
 
@@ -75,9 +75,3 @@ def test_swarmtui_and_compose_create_the_same_objects(case: Path, project: Proje
     differences = unintended(expected, actual)
     assert not differences, "\n".join(differences)
     assert engine.names() == []
-
-
-def test_the_manual_lists_the_intended_differences() -> None:
-    page = (ROOT / "docs/reference/compose.md").read_text().partition("## Fields of `docker inspect`")[2]
-    rows = [f"| {', '.join(f'`{field}`' for field in fields)} | {reason} |" for fields, reason in INTENDED.items()]
-    assert [line for line in page.splitlines() if line.startswith("| `")] == rows
