@@ -1,7 +1,5 @@
 """Creates, starts, watches, stops and removes one task's container.
 
-The node copies the container's output into pipes that the launcher reads, so it is throttled like that of a process.
-
 While the engine is unreachable, the task's status says so. The task keeps its container through an engine outage or
 `docker restart`, and restarts it if the engine stopped it. A container that exited by itself is restarted only by a new
 task (`reuse`).
@@ -10,10 +8,8 @@ task (`reuse`).
 from __future__ import annotations
 
 import contextlib
-import os
 import signal as signals
 from collections.abc import Callable
-from typing import Any
 
 import attrs
 import trio
@@ -29,13 +25,15 @@ from swarmtui.agent.containers.outages import retry_while_engine_down
 from swarmtui.agent.containers.probe import make_container_probe
 from swarmtui.agent.containers.request import ContainerPlan
 from swarmtui.agent.containers.reuse import ReusedContainer, StoppedContainers
+from swarmtui.agent.containers.state import NO_CONTAINER, ContainerState, inspect_state
+from swarmtui.agent.containers.streams import ContainerStreams
 from swarmtui.agent.containers.synced_files import copy_synced_files
 from swarmtui.agent.containers.volumes import ensure_volumes, kill_abandoned_writers
-from swarmtui.agent.launcher.client import Child, LauncherLink, LauncherLost, LauncherRefused
+from swarmtui.agent.launcher.client import LauncherLink, LauncherLost, LauncherRefused
 from swarmtui.agent.task.environment import TaskEnvironment
 from swarmtui.agent.task.executor import Exit, OnProgress, TaskAction, TaskFailed
 from swarmtui.agent.task.volume_claims import WritableVolume
-from swarmtui.engine.api import ContainerOutput, Engine, EngineAway, EngineRefused, Signals
+from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 from swarmtui.engine.labels import RUN, TASK
 from swarmtui.engine.signal_numbers import signal_number
 from swarmtui.objects.quantities import SECOND_NS
@@ -48,9 +46,7 @@ SHUTDOWN_LIMIT_S = 15.0  # how long an engine waits for its containers when it s
 RESTART_LIMIT_S = 2.0  # how long `docker restart` may take between killing and starting a container
 RESTART_POLL_S = 0.2
 PROBE_WAIT_S = 3.0  # how long a pause waits for a running health check, whose command has certainly started by then
-LAST_EVENTS_LIMIT_S = 1.0  # how long to wait for events that the engine sent before it became unreachable
 EXIT_NOTICE_S = 1.0  # how long after a hook has failed the engine may take to report that the container has exited
-KILLED_CODES = (137, 143, 255)  # exit codes after SIGKILL, SIGTERM, and a crash of the engine's machine
 CANNOT_RUN = 125  # the exit code of `docker run` when it cannot run a container
 
 
@@ -82,23 +78,24 @@ class ContainerWorkload:
         self._stopped_containers = stopped
         self._reused: ReusedContainer | None = None
         self._id = ""
-        self._recording: Child | None = None  # the launcher's recording of the output, which ends with the pipes
-        self._pipes: dict[int, trio.lowlevel.FdStream] = {}  # 1 is stdout and 2 is stderr, as in the engine
-        self._output: ContainerOutput | None = None
-        self._signal_events: Signals | None = None
+        self._streams = ContainerStreams(engine, launcher, is_terminal=plan.config["Tty"])
         self._networking = Networking()
         self._discovery = Discovery(engine, env, plan, {})
-        self._failure = ""  # why swarmtui stopped the container on its own initiative
         self._ended = trio.Event()
         self._wait_scope = trio.CancelScope()
-        self._is_launcher_lost = False  # whether the launcher was killed
-        self._is_stop_requested = False  # whether a stop or kill was requested
-        self._is_interrupted = False  # whether the engine stopped the container because it was shutting down
-        self._is_reported_stopped = False  # whether the task's status says that its container was stopped
         # The container does not exist yet, so the probe gets a function that returns its ID.
         self._probe = make_container_probe(plan, engine, lambda: self._id, launcher)
         self._probe_lock = trio.Lock()
         self._post_start = PostStart(engine, plan.task.spec.container_spec.post_start)
+
+        # Why swarmtui ends the container. These are never cleared, and `_explain_exit` reads them in this order.
+        self._is_launcher_lost = False
+        self._failure = ""  # set if swarmtui stops it on its own initiative
+        self._is_stop_requested = False  # set for every stop or kill, also those for the two reasons above
+
+        # A stop from outside. These are cleared once the container runs again.
+        self._is_interrupted = False  # it got its stop signal from outside, as when the engine shuts down
+        self._is_reported_stopped = False  # the task's status says that its container was stopped
 
     @property
     def port(self) -> int:
@@ -137,13 +134,13 @@ class ContainerWorkload:
         except (OSError, LauncherLost, LauncherRefused) as error:
             raise TaskFailed(f"cannot create the container: {error}") from None
         try:
-            self._recording = await self._start_recording()
+            await self._streams.start_recording(self._plan.task.id, self._plan.output)
             await retry_while_engine_down(self._engine, self._on_progress, self._take_over_slot)
             await retry_while_engine_down(self._engine, self._on_progress, self._create_and_start)
         except (EngineRefused, LauncherLost, LauncherRefused, OSError) as error:
             with trio.CancelScope(shield=True):
-                await self._close_streams()
-                await self._finish_output()
+                await self._streams.detach()
+                await self._streams.finish_recording()
                 await self._remove(may_keep=self._reused is not None)
             raise TaskFailed(str(error)) from None
         return 0
@@ -156,33 +153,19 @@ class ContainerWorkload:
         self._plan, self._reused = await self._stopped_containers.take_over_slot(self._engine, self._plan)
         self._probe = make_container_probe(self._plan, self._engine, lambda: self._id, self._launcher)  # for new ports
 
-    async def _start_recording(self) -> Child:
-        """Create the output pipes and pass their read ends to the launcher."""
-        out_read, out_write = os.pipe()
-        err_read, err_write = os.pipe()
-        try:
-            child = await self._launcher.record(self._plan.task.id, str(self._plan.output), (out_read, err_read))
-        except BaseException:
-            for descriptor in (out_read, out_write, err_read, err_write):
-                os.close(descriptor)
-            raise
-        os.close(out_read)
-        os.close(err_read)
-        self._pipes = {1: trio.lowlevel.FdStream(out_write), 2: trio.lowlevel.FdStream(err_write)}
-        return child
-
     async def _create_and_start(self) -> None:
         """Create the container, attach to its output and start it, skipping the steps that are already done."""
-        await self._close_streams()
-        state = await self._inspect_state()
-        if self._id and await self._has_finished(state):
-            return
-        if state is None:
+        await self._streams.detach()
+        if self._id:  # an outage has interrupted an earlier attempt, or the container's run
+            state = await inspect_state(self._engine, self._id)
+            if await self._has_finished(state):
+                return
+        else:
+            state = NO_CONTAINER
             self._id = await self._create()
             self._discovery = Discovery(self._engine, self._env, self._plan, self._networking.discovery_endpoints)
-        self._output = await self._engine.output(self._id, is_terminal=self._plan.config["Tty"])
-        await self._subscribe_to_signals()
-        if state is None or not state.get("Running"):
+        await self._streams.attach(self._id)
+        if not state.is_running:
             await rename_container(self._engine, self._id, self._plan.config["Labels"])
             await self._networking.connect(self._engine, self._id)
             await copy_synced_files(self._engine, self._id, self._plan, self._env)
@@ -191,56 +174,23 @@ class ContainerWorkload:
             await self._networking.add_own_name(self._engine, self._id)
         self._is_interrupted = False
 
-    async def _subscribe_to_signals(self) -> None:
-        """Prepare to learn whether the engine stops the container because it shuts down.
-
-        A current Docker Engine accepts no request by then, and has forgotten its events when it is back. Podman leaves
-        containers running when its service stops.
-        """
-        with contextlib.suppress(EngineRefused):
-            if not await self._engine.is_podman():
-                self._signal_events = await self._engine.signals(self._id)
-
-    async def _note_interruption(self) -> None:
-        """Set `_is_interrupted` if the engine sent the container its stop signal before becoming unreachable."""
-        with contextlib.suppress(EngineAway):
-            sent_signals = []
-            if self._signal_events is not None:
-                sent_signals = await self._signal_events.read(LAST_EVENTS_LIMIT_S)
-            self._is_interrupted |= signal_number(self._plan.config["StopSignal"]) in sent_signals
-
-    async def _has_finished(self, state: dict[str, Any] | None) -> bool:
-        """Whether the container exited by itself while the engine was unreachable, and so must not be started again.
-
-        A container that was removed meanwhile counts as finished: it may have done its work, so the restart policy
-        decides.
-        """
-        if state is None:
-            return True
-        if state.get("Running"):
+    async def _has_finished(self, state: ContainerState) -> bool:
+        """Whether the container exited by itself while the engine was unreachable, and so must not be started again."""
+        if not state.exists:
+            return True  # It may have done its work before it was removed, so the restart policy decides.
+        if state.is_running:
             return False
         if self._is_stop_requested:
             return True
-        if self._reused is not None and state.get("StartedAt") == self._reused.started_at:
+        if self._reused is not None and state.started_at == self._reused.started_at:
             return False  # The exit is the previous task's. This task has not started the container yet.
-        if state.get("Status") == "created" or self._is_interrupted:
+        if state.was_never_started or state.was_killed or self._is_interrupted:
             return False
-        return state.get("ExitCode") not in KILLED_CODES and not await self._got_stop_signal(state)
+        sent_signals = await self._engine.received_signals(self._id, state.started_at)
+        return not self._includes_stop_signal(sent_signals)
 
-    async def _got_stop_signal(self, state: dict[str, Any]) -> bool:
-        sent_signals = await self._engine.received_signals(self._id, state.get("StartedAt", ""))
+    def _includes_stop_signal(self, sent_signals: list[str]) -> bool:
         return signal_number(self._plan.config["StopSignal"]) in sent_signals
-
-    async def _inspect_state(self) -> dict[str, Any] | None:
-        """Return the container's `State` from the engine, or None if the container does not exist."""
-        if not self._id:
-            return None
-        try:
-            return dict((await self._engine.inspect(self._id))["State"])
-        except EngineRefused as error:
-            if error.status == 404:
-                return None
-            raise
 
     async def _create(self) -> str:
         """Prepare the volumes and networks. Return the ID of the reused container, or else of a new one."""
@@ -273,9 +223,9 @@ class ContainerWorkload:
                 outcome = await self._wait_for_final_exit()
         finally:
             with trio.CancelScope(shield=True):
-                await self._close_streams()
+                await self._streams.detach()
         with trio.CancelScope(shield=True):
-            last_line = await self._finish_output()
+            last_line = await self._streams.finish_recording()
             await self._remove(may_keep=not self._is_launcher_lost)
         self._ended.set()
         return attrs.evolve(outcome, last_line=last_line)
@@ -287,10 +237,10 @@ class ContainerWorkload:
                 outcome = await self._wait_for_exit()
                 if isinstance(outcome, Exit):
                     return outcome
-                await self._read_log_since(outcome.finished_at)
-                await self._subscribe_to_signals()
+                await self._streams.follow_restart(self._id, since=outcome.finished_at)
             except EngineAway:
-                await self._note_interruption()
+                if self._includes_stop_signal(await self._streams.signals_before_outage()):
+                    self._is_interrupted = True
                 try:
                     await retry_while_engine_down(self._engine, self._on_progress, self._create_and_start)
                 except (EngineRefused, OSError) as error:
@@ -298,16 +248,6 @@ class ContainerWorkload:
             if self._is_reported_stopped:
                 self._on_progress("its container was started again")
                 self._is_reported_stopped = False
-
-    async def _read_log_since(self, time: str) -> None:
-        """Read the output from the engine's log, since attaching would miss the first lines. Raises EngineAway."""
-        await self._close_streams()
-        is_terminal = self._plan.config["Tty"]
-        try:
-            self._output = await self._engine.logs(self._id, time, is_terminal=is_terminal)
-        except EngineRefused:
-            with contextlib.suppress(EngineRefused):  # `_wait_for_exit` reports a removed container.
-                self._output = await self._engine.output(self._id, is_terminal=is_terminal)
 
     async def _wait_for_exit(self) -> Exit | _Restarted:
         """Wait until the container has exited and all its output is copied. Raises EngineAway."""
@@ -334,13 +274,52 @@ class ContainerWorkload:
         try:
             code = await self._engine.wait(self._id)
             exited.set()
-            state = await self._inspect_state() or {}
-            if restarted := await self._wait_for_restart(state):
-                return restarted
+            state = await inspect_state(self._engine, self._id)
+            next_run = await self._wait_for_next_run(state)
         except EngineAway as error:
             return error
         except EngineRefused as error:
             return Exit(137, reason=f"the container was removed externally: {error}")
+        if next_run is None:
+            return await self._explain_exit(code, state)
+        self._is_interrupted = False
+        return _Restarted(next_run.finished_at)
+
+    async def _wait_for_next_run(self, state: ContainerState) -> ContainerState | None:
+        """Return the state of a container that is started again from outside, or None if it stays stopped.
+
+        It may have been signalled by `docker restart`, which starts it again shortly. The signal may also come from an
+        engine that is shutting down; in that case, EngineAway is raised once the engine is gone.
+        """
+        if state.is_running:
+            return state
+        if not state.exists or self._is_stop_requested:
+            return None
+        sent_signals = await self._engine.received_signals(self._id, state.started_at)
+        if not sent_signals:
+            return None  # It exited by itself.
+        self._is_interrupted = self._includes_stop_signal(sent_signals)
+        if not self._is_interrupted:
+            return await self._poll_for_next_run(state, RESTART_LIMIT_S)
+        trouble = "its container was stopped from outside"
+        self._on_progress("waits for its container to start again", trouble, is_stopped=True)
+        self._is_reported_stopped = True
+        return await self._poll_for_next_run(state, SHUTDOWN_LIMIT_S)
+
+    async def _poll_for_next_run(self, last_run: ContainerState, limit_s: float) -> ContainerState | None:
+        deadline = trio.current_time() + limit_s
+        while True:
+            state = await inspect_state(self._engine, self._id)
+            if not state.exists:
+                return None
+            if state.started_at != last_run.started_at:
+                return state
+            if self._is_stop_requested or trio.current_time() >= deadline:
+                return None
+            await trio.sleep(RESTART_POLL_S)
+
+    async def _explain_exit(self, code: int, state: ContainerState) -> Exit:
+        """Return the task's exit, with the first cause that applies."""
         if self._is_launcher_lost:
             return Exit(code, lost=True)
         if self._failure:
@@ -349,63 +328,26 @@ class ContainerWorkload:
             hook_failure = await self._post_start.wait_for_failure()
             if hook_failure:
                 return Exit(CANNOT_RUN, reason=hook_failure)
-        limit = self._plan.task.spec.resources.limits.memory_bytes
         if await self._ran_out_of_memory(code, state):
+            limit = self._plan.task.spec.resources.limits.memory_bytes
             return Exit(code, cause=out_of_memory_text(limit))
         return Exit(code)
 
-    async def _ran_out_of_memory(self, code: int, state: dict[str, Any]) -> bool:
+    async def _ran_out_of_memory(self, code: int, state: ContainerState) -> bool:
         """Whether the kernel killed the container for its memory use.
 
         The engine learns of the kill and of the exit in either order. If the exit comes first, `OOMKilled` is false and
         only an event reports the kill.
         """
-        if state.get("OOMKilled"):
+        if state.is_oom_killed:
             return True
         has_limit = self._plan.task.spec.resources.limits.memory_bytes > 0
         if code != 128 + signals.SIGKILL or not has_limit or self._is_stop_requested:
             return False
-        return await self._engine.wait_for_oom_event(self._id, state.get("StartedAt", ""))
-
-    async def _wait_for_restart(self, state: dict[str, Any]) -> _Restarted | None:
-        """Wait for a container that was signalled from outside to start again. Return None if it stays stopped.
-
-        The signal may come from `docker restart`, which starts the container again shortly. It may also come from an
-        engine that is shutting down; in that case, EngineAway is raised once the engine is gone.
-        """
-        if state and not state.get("Running") and not self._is_stop_requested:
-            sent_signals = await self._engine.received_signals(self._id, state.get("StartedAt", ""))
-            self._is_interrupted = signal_number(self._plan.config["StopSignal"]) in sent_signals
-            if not sent_signals:
-                return None
-            limit_s = SHUTDOWN_LIMIT_S if self._is_interrupted else RESTART_LIMIT_S
-            deadline = trio.current_time() + limit_s
-            started_at = state.get("StartedAt")
-            if self._is_interrupted:
-                trouble = "its container was stopped from outside"
-                self._on_progress("waits for its container to start again", trouble, is_stopped=True)
-                self._is_reported_stopped = True
-            while True:
-                state = await self._inspect_state() or {}
-                if state.get("StartedAt") != started_at:
-                    break
-                if self._is_stop_requested or trio.current_time() >= deadline:
-                    return None
-                await trio.sleep(RESTART_POLL_S)
-            is_restarted = bool(state)
-        else:
-            is_restarted = bool(state.get("Running"))
-        self._is_interrupted = False
-        return _Restarted(state.get("FinishedAt", "")) if is_restarted else None
+        return await self._engine.wait_for_oom_event(self._id, state.started_at)
 
     async def _copy_output(self, copied: trio.Event) -> None:
-        if self._output is None:  # The container exited while the engine was unreachable.
-            copied.set()
-            return
-        with contextlib.suppress(EngineAway, trio.BrokenResourceError):
-            async for stream, data in self._output:
-                if stream in self._pipes:
-                    await self._pipes[stream].send_all(data)
+        await self._streams.copy_output()
         copied.set()
 
     async def _watch_network_changes(self) -> None:
@@ -438,27 +380,9 @@ class ContainerWorkload:
 
     async def _kill_if_launcher_dies(self) -> None:
         """Kill the container if the launcher dies. Only the launcher stores its output and cleans up after a crash."""
-        assert self._recording is not None
-        self._is_launcher_lost = (await self._recording.wait()).lost
-        if self._is_launcher_lost:
+        if await self._streams.wait_for_launcher_loss():
+            self._is_launcher_lost = True
             await self._try_action(TaskAction.KILL)
-
-    async def _close_streams(self) -> None:
-        if self._output is not None:
-            await self._output.aclose()
-            self._output = None
-        if self._signal_events is not None:
-            await self._signal_events.aclose()
-            self._signal_events = None
-
-    async def _finish_output(self) -> str:
-        """Close the output pipes and return the last line of standard error."""
-        for pipe in self._pipes.values():
-            await pipe.aclose()
-        if self._recording is None:
-            return ""
-        recording_exit = await self._recording.wait()
-        return recording_exit.last_line
 
     async def _remove(self, *, may_keep: bool) -> None:
         """Remove the container. With `may_keep`, it may instead be kept for the slot's next task (`reuse`).
@@ -480,14 +404,14 @@ class ContainerWorkload:
 
     async def stop(self) -> None:
         spec = self._plan.task.spec.container_spec
-        with trio.move_on_after(spec.stop_grace_period_ns / SECOND_NS):
+        grace_s = spec.stop_grace_period_ns / SECOND_NS
+        self._is_stop_requested = True  # The hook itself may make the container exit.
+        with trio.move_on_after(grace_s):
             try:
-                self._is_stop_requested = True  # The hook itself may make the container exit.
                 if not self._is_reported_stopped:
                     await run_hooks(self._engine, self._id, "pre_stop", spec.pre_stop)
             except (EngineAway, EngineRefused) as error:
                 self._on_progress(f"stopping anyway: {error}")
-        grace_s = spec.stop_grace_period_ns / SECOND_NS
         for action, limit_s in ((TaskAction.STOP, grace_s), (TaskAction.KILL, KILL_LIMIT_S)):
             with trio.move_on_after(limit_s):
                 await self._try_action(action)
@@ -502,7 +426,8 @@ class ContainerWorkload:
             await self.apply_action(action)
 
     async def apply_action(self, action: TaskAction) -> None:
-        self._is_stop_requested = self._is_stop_requested or action in (TaskAction.STOP, TaskAction.KILL)
+        if action in (TaskAction.STOP, TaskAction.KILL):
+            self._is_stop_requested = True
         try:
             match action:
                 case TaskAction.KILL:
