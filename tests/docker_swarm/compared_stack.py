@@ -47,8 +47,9 @@ class Stack:
         self.swarm.docker("stack", "deploy", "--resolve-image=never", *self.files, "app")
         return self.stored()
 
-    def deploy(self, *words, expect=0):
-        line = ["--write stack deploy -d --resolve-image=never", *self.files, *words, "app"]
+    def deploy(self, *words, expect=0, detach=True):
+        options = ["-d"] if detach else []
+        line = ["--write stack deploy --resolve-image=never", *options, *self.files, *words, "app"]
         return "".join(self.shell(" ".join(line), expect))
 
     def objects(self, kind):

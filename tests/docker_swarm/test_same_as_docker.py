@@ -240,7 +240,7 @@ def test_a_value_that_docker_stored_gets_a_new_version_only_when_it_changes(stac
 def test_a_takeover_stops_if_a_secret_differs_and_the_next_deploy_stores_it(stack, with_secret):
     before = stack.stored()
     Path("value").write_text("second")
-    said = stack.deploy(expect=1)
+    said = stack.deploy(expect=1, detach=False)
     assert "the swarm has another value for secret app_one" in said
     assert "stack app is not healthy (app FAILED)" in said
     assert_same(before, stack.stored())
