@@ -88,13 +88,13 @@ class ContainerEnds:
         """The engines that have said which node they are, by its ID."""
         return {engine.info.node_id: engine for engine in self._failover.engines if engine.info.node_id}
 
-    async def ask_about_new(self, tasks: Iterable[Task], limit_s: float = QUICK_INSPECT_LIMIT_S) -> bool:
+    async def ask_about_new(self, tasks: Iterable[Task], *, is_in_background: bool = False) -> bool:
         """Ask about the latest exits among the tasks, but never again about one. Return whether there was any."""
         engines = self.engines
         exited = _latest_exits(tasks)
         new_tasks = [task for task in exited if task.id not in self._asked_ids and task.node_id in engines]
         if new_tasks:
-            with trio.move_on_after(limit_s):
+            with trio.move_on_after(INSPECT_LIMIT_S if is_in_background else QUICK_INSPECT_LIMIT_S):
                 await self._ask(new_tasks)
         return bool(new_tasks)
 

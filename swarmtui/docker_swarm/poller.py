@@ -19,7 +19,6 @@ import attrs
 import trio
 
 from swarmtui.docker_swarm.client import DockerSwarm, filters
-from swarmtui.docker_swarm.container_ends import INSPECT_LIMIT_S
 from swarmtui.docker_swarm.differences import Differences, SwarmRecord
 from swarmtui.docker_swarm.end_causes import with_end_causes
 from swarmtui.docker_swarm.errors import NoSwarmLeader, SwarmError, SwarmUnreachable
@@ -121,7 +120,7 @@ class SwarmPoller:
             await trio.sleep(self._timing.interval_s)
             if snapshot := self._last.snapshot:
                 ends.keep_only(snapshot.tasks)
-                if await ends.ask_about_new(snapshot.tasks, INSPECT_LIMIT_S):
+                if await ends.ask_about_new(snapshot.tasks, is_in_background=True):
                     self.poll_soon()
 
     async def _poll(self) -> Snapshot:

@@ -31,9 +31,13 @@ class SplitCheck:
         self._logged_in_at = time.monotonic()
 
     def choose_for_routine(self) -> Sequence[SwarmEngine]:
-        """Return the engines for a check that no user has asked for. Those that need an ssh login are rarely asked."""
+        """Return the engines for a check that no user has asked for.
+
+        One that needs an ssh login is rarely asked, unless it is on a side: leaving that out would hide the split.
+        """
         if time.monotonic() < self._logged_in_at + LOGIN_INTERVAL_S:
-            return [engine for engine in self._engines if not engine.dialer.needs_login]
+            on_a_side = {context for side in self.sides for context in side.contexts}
+            return [engine for engine in self._engines if engine.context in on_a_side or not engine.dialer.needs_login]
         self._logged_in_at = time.monotonic()
         return self._engines
 

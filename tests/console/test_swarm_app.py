@@ -19,6 +19,7 @@ from swarmtui.console.live.swarm_link import SwarmLink
 from swarmtui.console.model.swarm_assessment import SwarmAssessment
 from swarmtui.console.swarm_app import SwarmApp
 from swarmtui.console.terminal.screen_files import screen_text
+from swarmtui.docker_swarm import split_check
 from swarmtui.docker_swarm.client import DockerSwarm
 from swarmtui.health import stalled_update
 from swarmtui.objects.records import Node, NodeStatus
@@ -126,16 +127,21 @@ def test_a_migrations_paused_update_is_shown_only_if_it_failed(console, fake_swa
 
 @pytest.mark.slow
 @pytest.mark.parametrize("size", [(80, 24), (160, 48)])
-def test_a_split_is_shown_for_as_long_as_both_sides_answer(console, fake_nodes, monkeypatch, size):
+def test_a_split_is_shown_for_as_long_as_both_sides_answer(console, fake_nodes, monkeypatch, tmp_path, size):
     monkeypatch.setattr(swarm_link, "SPLIT_CHECK_INTERVAL_S", 0.5)
+    monkeypatch.setattr(split_check, "SPLIT_CHECK_LIMIT_S", 60)  # for a busy machine
 
     async def scene(screen):
         force_new_cluster(fake_nodes[2])
         await screen.shows("✗ SPLIT", "at n1,n2 the leader is n1", "(managers: n3)")
+        await screen.type("record split.rec")
+        await screen.shows("split.rec")
         fake_nodes[2].disconnect()
         await screen.shows("HEALTHY")
 
     console(scene, size=size, contexts="n1,n2,n3")
+    RealCluster(tmp_path).run("replay", "split.rec", "--save", "split.txt")
+    assert "at n1,n2 the leader is n1" in (tmp_path / "split.txt").read_text()
 
 
 @pytest.mark.slow

@@ -12,14 +12,14 @@ import psutil
 import pytest
 import trio
 
-from swarmtui.docker_swarm import engine, logs, split_check, transport
+from swarmtui.docker_swarm import engine, failover, logs, split_check, transport
 from swarmtui.docker_swarm.client import DockerSwarm, connect
 from swarmtui.docker_swarm.errors import SwarmUnreachable
 from swarmtui.docker_swarm.poller import PollState
 from swarmtui.docker_swarm.ssh import sharing
 from swarmtui.docker_swarm.ssh.target import parse_target
 from tests.commands.docker_swarm.shell import Shell
-from tests.docker_swarm.fake_engine import write_context
+from tests.docker_swarm.fake_engine import force_new_cluster, write_context
 from tests.docker_swarm.observing import observing
 from tests.docker_swarm.real_swarm import wait_until
 from tests.docker_swarm.ssh_server import ssh_server
@@ -133,6 +133,8 @@ async def test_the_logins_are_kept_while_their_engines_fail(fake_swarm, fake_nod
 
 async def test_routine_checks_for_a_split_rarely_log_in(fake_swarm, fake_nodes, monkeypatch):
     monkeypatch.setattr(sharing, "RETRY_S", 0)
+    monkeypatch.setattr(split_check, "SPLIT_CHECK_LIMIT_S", 60)
+    monkeypatch.setattr(failover, "OPEN_GRACE_S", 60)
     with ssh_server(fake_swarm) as sshd:
         async with connect("n1,remote") as swarm:
             fake_swarm.requests.clear()
@@ -142,9 +144,20 @@ async def test_routine_checks_for_a_split_rarely_log_in(fake_swarm, fake_nodes, 
             await swarm.check_for_split(is_routine=True)
             assert sshd.attempts == 1
             monkeypatch.setattr(split_check, "LOGIN_INTERVAL_S", 0)
-            monkeypatch.setattr(split_check, "SPLIT_CHECK_LIMIT_S", 60)
             await swarm.check_for_split(is_routine=True)
             assert sshd.attempts == 2
+
+
+async def test_a_routine_check_logs_in_to_a_known_side(fake_swarm, fake_nodes, monkeypatch):
+    monkeypatch.setattr(sharing, "RETRY_S", 0)
+    monkeypatch.setattr(split_check, "SPLIT_CHECK_LIMIT_S", 60)
+    force_new_cluster(fake_nodes[2])
+    with ssh_server(fake_swarm):
+        async with connect("remote,n3") as swarm:
+            await swarm.check_for_split()
+            swarm._engine_of("remote").dialer.drop_logins()
+            await swarm.check_for_split(is_routine=True)
+            assert [side.name for side in swarm.sides] == ["remote", "n3"]
 
 
 async def test_all_streams_share_the_paced_attempts_at_a_server_that_refuses(fake_swarm, sshd, monkeypatch):

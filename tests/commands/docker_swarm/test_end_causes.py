@@ -5,6 +5,7 @@ import pytest
 from swarmtui.commands.docker_swarm.deploy.wait import StackWatch
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import CollectedOutput
+from swarmtui.docker_swarm import container_ends, failover
 from swarmtui.docker_swarm.client import connect
 from tests.commands.docker_swarm.shell import Shell
 from tests.docker_swarm.fake_containers import check_runs, end_containers, inspections
@@ -13,6 +14,12 @@ pytestmark = pytest.mark.slow
 
 MISSING = "its health check's program is missing"
 NOT_STARTED = 'starting container failed: exec: "gunicorn": executable file not found in $PATH'
+
+
+@pytest.fixture(autouse=True)
+def time_for_a_busy_machine(monkeypatch):
+    monkeypatch.setattr(container_ends, "QUICK_INSPECT_LIMIT_S", 60)
+    monkeypatch.setattr(failover, "OPEN_GRACE_S", 60)
 
 
 @pytest.fixture
@@ -70,6 +77,14 @@ def test_the_node_that_would_tell_is_named(
 ):
     end_containers(fake_nodes[0], "solo", {"OOMKilled": True}, exit_code)
     assert only_problem(Shell(contexts, monkeypatch))["next_step"].startswith(next_step)
+
+
+def test_a_node_that_goes_silent_leaves_the_exit_code(fake_swarm, crashing, fake_nodes, monkeypatch):
+    monkeypatch.setattr(container_ends, "QUICK_INSPECT_LIMIT_S", 0.5)
+    n1 = fake_nodes[0]
+    end_containers(n1, "solo", None)
+    n1.intercept = lambda request: n1.hang() if request.path.startswith("/containers/") else None
+    assert only_problem(Shell("n2,n1", monkeypatch))["cause"].endswith("exit 137")
 
 
 def test_a_service_that_has_recovered_costs_no_request(shell, fake_swarm):

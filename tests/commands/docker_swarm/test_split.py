@@ -4,7 +4,7 @@ import time
 
 import pytest
 
-from swarmtui.docker_swarm import split_check
+from swarmtui.docker_swarm import failover, split_check
 from swarmtui.docker_swarm.client import connect
 from swarmtui.interpreter.captured_run import run_captured_on_docker
 from tests.commands.docker_swarm.shell import Shell, writes
@@ -18,6 +18,7 @@ BOTH_SIDES = "at n1,n2 the leader is n1 (managers: n1, n2, n3), but at n3 the le
 @pytest.fixture
 def shell(fake_swarm, fake_nodes, monkeypatch):
     monkeypatch.setattr(split_check, "SPLIT_CHECK_LIMIT_S", 60)  # for a busy machine
+    monkeypatch.setattr(failover, "OPEN_GRACE_S", 60)
     fake_swarm.add_service("web")
     return Shell("n1,n2,n3,n4", monkeypatch)
 
