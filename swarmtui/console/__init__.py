@@ -6,7 +6,9 @@ that `arrangement` computes. `history/` rebuilds earlier snapshots, through whic
 Keys (`keys/`) and the `:` line change the cluster only by running the same commands as the command line (`actions/`).
 
 `state` holds all of this data, `app` is the Textual application and `cluster_screen` its main screen, which `painter`
-repaints. `modals/` has the dialogs, `share/` shows the screen in browsers, and `terminal/` has the low-level code.
+repaints. The screen keeps the user's `navigation`, and tells its widgets the `facts` that they need besides the view;
+no widget assigns another's fields. `modals/` has the dialogs, `share/` shows the screen in browsers, and `terminal/`
+has the low-level code.
 
 These words recur:
 - the *host* is the process that runs the nodes of a local cluster and injects the faults;

@@ -119,8 +119,12 @@ class ConsoleApp(ShareableApp):
         )
         self.custom_keys, self._key_problems = load_custom_keys()
         self.key_hint = key_hints(self.custom_keys)
-        self.main_screen = ClusterScreen(layout, self.custom_keys, opened_at=0.0 if self.IS_REPLAY else state.now())
-        self.main_screen.shows_hint = not (self.IS_LESSON or self.IS_REPLAY)
+        self.main_screen = ClusterScreen(
+            layout,
+            self.custom_keys,
+            shows_hint=not (self.IS_LESSON or self.IS_REPLAY),
+            opened_at=0.0 if self.IS_REPLAY else state.now(),
+        )
         self.theme_switcher = ThemeSwitcher(self)
         self.screen_diff = ScreenDiff()
         self._paint_interval_s = paint_interval_s
@@ -148,9 +152,6 @@ class ConsoleApp(ShareableApp):
             run_typed=self.run_typed_command,
             show_output=self.show_output,
         )
-        self.main_screen.key_hint = self.key_hint
-        for pane in self.main_screen.panes.values():
-            pane.key_hint = self.key_hint
         for number, custom in enumerate(self.custom_keys):
             rebind(self, custom.key, f"custom_key({number})")
 
@@ -331,10 +332,9 @@ class ConsoleApp(ShareableApp):
     def open_output(self, target: KeyTarget, *more: KeyTarget) -> None:
         """Start following the output of these targets from its newest line, without moving the focus."""
         # If the output of several targets is shown, keys such as K have no target.
-        self.main_screen.output_target = None if more or target == EVERYTHING else target
+        self.main_screen.output_view.switch_target(None if more or target == EVERYTHING else target)
         snapshot = self.view().snapshot if self.state.held_view else self.state.live_snapshot()
         self.state.output_follower.follow(target, snapshot, *more)
-        self.main_screen.output_view.following = True
         self.state.travel.unfreeze_output(self.state.model.output)
 
     def action_show_details(self) -> None:
@@ -367,7 +367,7 @@ class ConsoleApp(ShareableApp):
             replay=self.IS_REPLAY,
             lesson=self.IS_LESSON,
             capabilities=self.state.model.capabilities,
-            shows_raft=self.main_screen.status.shows_raft,
+            shows_raft=self.main_screen.facts.shows_raft,
             custom_keys=self.custom_keys,
         )
         self.push_screen(TextPage("Keys and symbols", lines, ascii_only=self.state.ascii_only))

@@ -73,6 +73,7 @@ class PaneNeeds:
     services: int | None
     program_list_width: int
     notice: int
+    screen_height: int = TALL  # with the header, the key bar and any lesson panel
     task_rows: int = 0  # how many rows the cards can use for tasks, beyond the greatest height in `nodes`
     has_connections: bool = False  # whether the chart has a row for connections to published ports
 

@@ -30,7 +30,6 @@ from swarmtui.console.actions.context import KeyContext
 from swarmtui.console.actions.dispatch import ERROR_SECONDS
 from swarmtui.console.actions.lesson_commands import LessonDispatcher, has_solution_notation, second_terminal_advice
 from swarmtui.console.app import ConsoleApp
-from swarmtui.console.arrangement import MESSAGES
 from swarmtui.console.backend import NOT_CONNECTED, Backend
 from swarmtui.console.keys.table import CHANGING_ACTIONS
 from swarmtui.console.layouts import RAFT
@@ -171,7 +170,7 @@ class LessonApp(ConsoleApp):
     async def _begin_lesson(self) -> None:
         await self.main_screen.mount(self.panel, after=self.main_screen.status)
         await self.main_screen.mount(self.panel.client, self.panel.keys)
-        await self.main_screen.add_pane(MESSAGES, self.message_pane)
+        await self.main_screen.add_pane(self.message_pane)
         self._show_page()
         if self._earlier_answers:
             self.panel.begin_steps()
@@ -226,7 +225,7 @@ class LessonApp(ConsoleApp):
         place_panes = partial(
             arrange_lesson, shows_what_happened=shows_alarms, topic=messages.topic if messages else None
         )
-        self.main_screen.use_arrangement(place_panes, shows_tabs=is_over or self.course.lesson.is_exercise)
+        self.main_screen.arranger.use_arrangement(place_panes, shows_tabs=is_over or self.course.lesson.is_exercise)
 
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
         if action in ("turn_page", "escape") and self.focused is self.panel.answer:

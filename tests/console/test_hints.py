@@ -33,7 +33,7 @@ def test_no_hint_is_cut_off(ui, size):
 
         async def check_what_happened_hint(start):
             screen = await press(app, pilot)
-            hint = "".join(text for text, _ in main.what_happened.hint).strip()
+            hint = "".join(text for text, _ in main.what_happened.selection.hint).strip()
             assert hint.startswith(start)
             assert hint in words_in(screen, main.what_happened), screen
 

@@ -229,7 +229,7 @@ class DeveloperKeys:
 
     def switch_layout(self) -> None:
         with_nodes = ScreenLayout.SWARM if self._screen.is_swarm else ScreenLayout.RAFT
-        layout = with_nodes if self._screen.pane_layout is ScreenLayout.SERVICES else ScreenLayout.SERVICES
+        layout = with_nodes if self._screen.navigation.layout is ScreenLayout.SERVICES else ScreenLayout.SERVICES
         self._screen.use_layout(layout)
         if self._state.directory is not None and not self._state.read_only:
             remember_layout(layout, self._state.directory)

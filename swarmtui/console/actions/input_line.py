@@ -32,10 +32,10 @@ class InputLine:
         completer = Completer(
             self._state.backend, self._state.live_snapshot(), {**console_commands, "theme": self._themes.names}
         )
-        self._screen.menu.commands = command_summaries(
+        summaries = command_summaries(
             [*self._state.backend.command_names(), *console_commands], is_read_only=self._state.read_only
         )
-        self._screen.menu.narrow_to(text)
+        self._screen.menu.open(summaries, text)
         self._screen.command_line.open(":", text, "type a command", completer)
 
     def open_for_filter(self) -> None:
@@ -57,7 +57,7 @@ class InputLine:
             case CommandLine.Left():
                 self._screen.menu.narrow_to(None)
                 if message.sign == "/" and message.done:  # focus the filtered rows
-                    self._screen.set_focus(self._screen.current_list)
+                    self._screen.focus_pane(self._screen.current_list)
                 elif not isinstance(self._screen.focused, FocusablePane):  # unless the command moved the focus
-                    self._screen.set_focus(self._pane_to_refocus)
+                    self._screen.focus_pane(self._pane_to_refocus)
                 self._paint()

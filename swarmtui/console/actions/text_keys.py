@@ -74,7 +74,7 @@ class TextKeys:
     def _focus_current_list(self) -> ListPane:
         """Give the focus to the active list pane, and return it."""
         pane = self._screen.current_list
-        self._screen.set_focus(pane)
+        self._screen.focus_pane(pane)
         return pane
 
     def _go_to_hit(self, direction: int) -> None:

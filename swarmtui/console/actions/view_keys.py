@@ -49,10 +49,10 @@ def handle_escape(context: KeyContext) -> None:
         pane.set_filter("")
     elif screen.can_leave_output:
         screen.leave_output()
-    elif screen.is_full:
+    elif screen.navigation.is_full:
         screen.toggle_full_screen()
     elif screen.is_log_replaced and screen.current_pane is screen.nodes:  # Esc never changes what K would kill
-        screen.use_layout(screen.pane_layout)
+        screen.use_layout(screen.navigation.layout)
     else:
         screen.what_happened.dismiss()
     context.paint()

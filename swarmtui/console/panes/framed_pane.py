@@ -3,17 +3,22 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from typing import ClassVar
 
 from textual import events, on
 from textual.message import Message
 
 from swarmtui.console.drawing.frame import HEAVY, ROUND, framed
 from swarmtui.console.drawing.ink import Line, Span, line_width, shorten
+from swarmtui.console.keys.commands import KeyTarget
 from swarmtui.console.panes.line_widget import LineWidget
 
 
 class FramedPane(LineWidget):
-    """A pane with a frame and a title. `hidden_tabs` has the (number, title) of each hidden pane to show as a tab."""
+    """A pane with a frame and a title. Its number identifies it, and is the key that shows it."""
+
+    NUMBER: ClassVar[int]
+    TITLE: ClassVar[str] = ""
 
     class Picked(Message):
         """The tab of a hidden pane was clicked."""
@@ -22,10 +27,14 @@ class FramedPane(LineWidget):
             super().__init__()
             self.number = number
 
-    def __init__(self, *, id: str | None = None) -> None:
-        super().__init__(id=id)
-        self.hidden_tabs: tuple[tuple[int, str], ...] = ()
-        self.shows_echo = False
+    @property
+    def is_current_pane(self) -> bool:
+        return self.facts.current_pane == self.NUMBER
+
+    @property
+    def target(self) -> KeyTarget | None:
+        """The node, service or task that keys such as K act on in this pane, if any."""
+        return None
 
     def draw_framed(
         self,
@@ -44,9 +53,9 @@ class FramedPane(LineWidget):
             if number is not None:
                 heading.append((f"<{number}> ", "key"))
         tabs: list[Span] = []
-        for key, name in self.hidden_tabs:
+        for key, name in self.placement.hidden_tabs:
             tabs += [(f" {name} ", "quiet"), (f"<{key}> ", "key")]
-        if self.shows_echo and self.view is not None and self.view.echo:
+        if self.placement.shows_echo and self.view is not None and self.view.echo:
             echo_width = max(1, size[0] - len("╰─ $  ─╯"))
             footer = [(f" $ {shorten(self.view.echo, echo_width)} ", self.view.echo_ink)]
         room = size[0] - len("╰───╯")  # a stroke remains before the footer, and on each side of the tabs
@@ -63,6 +72,6 @@ class FramedPane(LineWidget):
         if not spans:
             return
         clicked_text = spans[-1][0].strip()
-        for number, name in self.hidden_tabs:
+        for number, name in self.placement.hidden_tabs:
             if clicked_text in (name, f"<{number}>"):
                 self.post_message(self.Picked(number))

@@ -77,7 +77,7 @@ class KeyBar(LineWidget):
         self.show(view)
 
     def draw(self, view: View, width: int, height: int) -> list[Line]:
-        right_keys = (EXPLAIN, *ALWAYS) if self._selection.shows_raft else ALWAYS
+        right_keys = (EXPLAIN, *ALWAYS) if self.facts.shows_raft else ALWAYS
         right_hints = _offered(self._usual_hints(right_keys, view))
         search_hints = self._usual_hints(SEARCH_KEYS, view) if self._selection.is_searching else []
         remedy_hints = _offered(self._remedy_hints(view))
@@ -122,7 +122,7 @@ class KeyBar(LineWidget):
         own_hints = _offered(
             self._hint(key, key_label(key, target, view.snapshot), view) for key in _target_keys(target, view)
         )
-        is_explain_at_right_edge = self._selection.shows_raft
+        is_explain_at_right_edge = self.facts.shows_raft
         common_keys = ANY_TARGET_KEYS if is_explain_at_right_edge else (EXPLAIN, *ANY_TARGET_KEYS)
         common_hints = _offered(self._usual_hints(common_keys, view))
         if own_hints:

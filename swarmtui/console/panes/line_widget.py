@@ -12,6 +12,7 @@ from textual.widget import Widget
 
 from swarmtui.console.drawing.ink import LITERAL_INK, Line, spans_up_to, to_ascii
 from swarmtui.console.drawing.styles import resolve_style
+from swarmtui.console.facts import Placement, ScreenFacts
 from swarmtui.console.theming import has_256_colours
 from swarmtui.console.view import View
 
@@ -29,13 +30,13 @@ class LineWidget(Widget):
         super().__init__(id=id)
         self.view: View | None = None
         self.ascii = False
-        self.is_current_pane = False  # whether keys act on this pane, even while the terminal has lost focus
+        self.facts = ScreenFacts()
+        self.placement = Placement()
         self._lines: list[Line] = []
         self._strips: dict[tuple[Line, bool], Strip] = {}
         self._styles_by_ink: dict[str, Style] = {}
         self._base_style: Style | None = None
         self._drawn_size = Size()
-        self._placed_size = Size()
         self._is_outdated = False  # whether `_lines` must be drawn again for the next frame
         self._cursor: int | None = None
         self._was_current = False
@@ -48,16 +49,24 @@ class LineWidget(Widget):
         """Return the number of the line to highlight as the cursor, if any."""
         return None
 
-    def place(self, region: Region) -> None:
-        self.styles.offset = region.offset
-        self.styles.width = region.width
-        self.styles.height = region.height
-        self._placed_size = region.size
+    def use_facts(self, facts: ScreenFacts) -> None:
+        self.facts = facts
+
+    @property
+    def is_current_pane(self) -> bool:
+        """Whether keys act on this widget."""
+        return False
+
+    def place(self, placement: Placement) -> None:
+        self.placement = placement
+        self.styles.offset = placement.region.offset
+        self.styles.width = placement.region.width
+        self.styles.height = placement.region.height
 
     @property
     def planned_size(self) -> Size:
         """The size in the next frame. Textual's `size` changes only with that frame, but a key may come before it."""
-        return self._placed_size or self.size
+        return self.placement.region.size or self.size
 
     def show(self, view: View) -> None:
         self.view = view

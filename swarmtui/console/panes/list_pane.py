@@ -11,11 +11,10 @@ from collections.abc import Sequence
 from typing import ClassVar, NamedTuple
 
 from textual import events
-from textual.geometry import Region
 
 from swarmtui.console.drawing.frame import FRAME_CELLS
 from swarmtui.console.drawing.ink import LITERAL_INK, Line, Pen, Span, one_line
-from swarmtui.console.keys.table import DEFAULT_HINTS
+from swarmtui.console.facts import Placement
 from swarmtui.console.model.cluster_snapshot import ConnectionState
 from swarmtui.console.model.row_filter import row_filter
 from swarmtui.console.panes.framed_pane import FramedPane
@@ -54,12 +53,9 @@ class ListPane(FramedPane, can_focus=True):
     SORTS: ClassVar[bool] = False  # whether `load` applies `sorting`
     NEEDS_RECORDS: ClassVar[bool] = False  # whether the rows are unknown until the store's records have arrived
     SEARCH_DIRECTION: ClassVar[int] = FORWARDS  # where a new search looks first
-    NUMBER: ClassVar[int] = 0
-    TITLE: ClassVar[str] = ""
 
     def __init__(self, *, id: str | None = None) -> None:
         super().__init__(id=id)
-        self.key_hint = DEFAULT_HINTS
 
         # Which rows are listed.
         self.filter = ""
@@ -143,9 +139,9 @@ class ListPane(FramedPane, can_focus=True):
 
     # ---------------------------------------------------------------------------------------------------------- drawing
 
-    def place(self, region: Region) -> None:
-        is_resized = region.size != self.planned_size
-        super().place(region)
+    def place(self, placement: Placement) -> None:
+        is_resized = placement.region.size != self.planned_size
+        super().place(placement)
         if is_resized:
             self.redraw()  # the next key may scroll by the new height
 
@@ -184,7 +180,7 @@ class ListPane(FramedPane, can_focus=True):
         """Return the text for the frame's top right: the selection, search, filter, scrolling and sorting."""
         spans: list[Span] = []
         if self.has_selection:
-            spans.append((self.key_hint("text.copy", " {} copies the selection "), "warn"))
+            spans.append((self.facts.key_hint("text.copy", " {} copies the selection "), "warn"))
         if self.search is not None:
             cursor_key = None if self.chosen_row is None else self.row_key(self.chosen_row)
             spans.append(self.search.label(cursor_key))

@@ -41,6 +41,11 @@ class LogGrid(StreamPane):
     def shows_list(self) -> bool:
         return self.is_current_pane or bool(self.filter or self.search) or not self.following
 
+    def return_to_diagram(self) -> None:
+        """Return to the newest entries, because a log that was scrolled stays a list."""
+        if not self.following:
+            self.follow(True)
+
     @property
     def title(self) -> str:
         return "Replicated log"

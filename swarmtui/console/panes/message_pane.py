@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import attrs
 
+from swarmtui.console.arrangement import MESSAGES
 from swarmtui.console.drawing.cluster import card_middles
 from swarmtui.console.drawing.frame import FRAME_CELLS
 from swarmtui.console.drawing.ink import Line, Pen
@@ -21,6 +22,7 @@ GAP_ROWS_MAX = 1
 
 
 class MessagePane(FramedPane):
+    NUMBER = MESSAGES
     _messages: Messages | None = None
 
     def set_messages(self, messages: Messages | None) -> None:

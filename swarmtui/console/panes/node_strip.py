@@ -12,11 +12,11 @@ from textual import events
 from textual.geometry import Region
 from textual.message import Message
 
+from swarmtui.console.arrangement import NODES
 from swarmtui.console.drawing.ink import Line, Pen, Span
 from swarmtui.console.drawing.node_card import CARD_ROWS
 from swarmtui.console.drawing.task_boxes import boxes_on_line, line_of
 from swarmtui.console.keys.commands import KeyTarget
-from swarmtui.console.layouts import TALL
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot, NodeRow
 from swarmtui.console.panes.broken_nodes import broken_counts, broken_first, changed_nodes
 from swarmtui.console.panes.card_layout import TASK_ROWS_MIN, divide_rows, nodes_with_cards, wanted_rows
@@ -43,33 +43,19 @@ Sides = Sequence[Sequence[NodeRow]]  # the nodes that get a card, by side of the
 class NodeStrip(FramedPane, can_focus=True):
     """Shows the nodes as cards or a table, or on a single line if the pane is one row high."""
 
+    NUMBER = NODES
+
     class Chosen(Message):
         """The selection has changed."""
 
     def __init__(self, *, id: str | None = None) -> None:
         super().__init__(id=id)
-        self.screen_height = TALL
-        self.is_full = False  # whether it may fill the screen
         self._selection = NodeSelection()
         self._scroll = NodeScroll()
         self._drawn = NOT_DRAWN
         self._names: Sequence[str] = ()  # the nodes, in the order in which the arrow keys visit them
         self._node_tasks = NodeTasksCache()
         self._waiting_rows = WaitingRows()
-
-    def heights(self, snapshot: ClusterSnapshot, width: int) -> tuple[range, int]:
-        """Return the heights that suit the nodes, and how many more rows their tasks can use."""
-        sides = nodes_with_cards(snapshot, width, self.screen_height)
-        if not sides:
-            share = TABLE_SHARE if snapshot.capabilities.shows_raft else SWARM_TABLE_SHARE
-            rows_max = max(TABLE_ROWS_MIN, self.screen_height // share)
-            node_rows = max(1, min(len(snapshot.nodes), rows_max))
-            rows = TABLE_EDGES + node_rows
-            return range(min(rows, TABLE_EDGES + TABLE_ROWS_MIN), rows + 1), 0
-        rows_min = _fixed_card_rows(snapshot, sides)
-        wanted_strip_rows = wanted_rows(snapshot, self.screen_height)
-        usual = min(TASK_ROWS_MIN, wanted_strip_rows.tasks) + 1  # with the row for the arrow
-        return range(rows_min, rows_min + usual + 1), sum(wanted_strip_rows) - usual
 
     # ---------------------------------------------------------------------------------------------------------- drawing
 
@@ -81,11 +67,11 @@ class NodeStrip(FramedPane, can_focus=True):
 
     def draw(self, view: View, width: int, height: int) -> list[Line]:
         snapshot = view.snapshot
-        sides = nodes_with_cards(snapshot, width, self.screen_height)
+        sides = nodes_with_cards(snapshot, width, self.placement.screen_height)
         most_lack_a_card = 2 * sum(map(len, sides)) < len(snapshot.nodes)
         if height == 1:
             self._drawn = self._draw_line(snapshot, width)
-        elif not sides or (self.is_full and most_lack_a_card):
+        elif not sides or (self.placement.is_full and most_lack_a_card):
             self._drawn = self._draw_table(snapshot, width, height)
         else:
             self._drawn = self._draw_cards(snapshot, sides, width, height)
@@ -105,8 +91,8 @@ class NodeStrip(FramedPane, can_focus=True):
         return draw_line("nodes", nodes, self._shown_cursor(), width)
 
     def _draw_cards(self, snapshot: ClusterSnapshot, sides: Sides, width: int, height: int) -> DrawnStrip:
-        wanted = wanted_rows(snapshot, self.screen_height)
-        if self.is_full:
+        wanted = wanted_rows(snapshot, self.placement.screen_height)
+        if self.placement.is_full:
             wanted = wanted._replace(tasks=height)
         rows = divide_rows(height - _fixed_card_rows(snapshot, sides), wanted)
         cursor = self._shown_cursor()
@@ -143,7 +129,7 @@ class NodeStrip(FramedPane, can_focus=True):
         if waiting:
             footer = *Pen(footer_width).write_spans(line_of(waiting[0])).line(), (" ", "")
 
-        lines = self.draw_framed(rows, (width, height), "Nodes", 0, _table_detail(nodes, visible), footer)
+        lines = self.draw_framed(rows, (width, height), "Nodes", NODES, _table_detail(nodes, visible), footer)
         return DrawnStrip(lines, names, regions, task_areas, is_table=True)
 
     def cursor_line(self) -> int | None:
@@ -232,6 +218,21 @@ class NodeStrip(FramedPane, can_focus=True):
             self.choose(task.node, task.id)
         else:
             self.choose(self._drawn.node_at(event.x, event.y))
+
+
+def strip_heights(snapshot: ClusterSnapshot, width: int, screen_height: int) -> tuple[range, int]:
+    """Return the heights that suit the nodes, and how many more rows their tasks can use."""
+    sides = nodes_with_cards(snapshot, width, screen_height)
+    if not sides:
+        share = TABLE_SHARE if snapshot.capabilities.shows_raft else SWARM_TABLE_SHARE
+        rows_max = max(TABLE_ROWS_MIN, screen_height // share)
+        node_rows = max(1, min(len(snapshot.nodes), rows_max))
+        rows = TABLE_EDGES + node_rows
+        return range(min(rows, TABLE_EDGES + TABLE_ROWS_MIN), rows + 1), 0
+    rows_min = _fixed_card_rows(snapshot, sides)
+    wanted_strip_rows = wanted_rows(snapshot, screen_height)
+    usual = min(TASK_ROWS_MIN, wanted_strip_rows.tasks) + 1  # with the row for the arrow
+    return range(rows_min, rows_min + usual + 1), sum(wanted_strip_rows) - usual
 
 
 def _fixed_card_rows(snapshot: ClusterSnapshot, sides: Sides) -> int:

@@ -25,6 +25,7 @@ from swarmtui.console.drawing.ink import (
     service_ink,
     shorten,
 )
+from swarmtui.console.keys.commands import KeyTarget
 from swarmtui.console.model.output_buffer import OUTPUT_LINES_MAX, OutputBuffer, OutputRow
 from swarmtui.console.model.row_filter import row_filter
 from swarmtui.console.panes.json_line import format_json_line
@@ -68,7 +69,7 @@ class OutputView(StreamPane):
         super().__init__(id=id)
         self.wraps = True
         self.formats_json = True
-        self.key_hints: list[Span] = []  # shown in the frame while it has nothing else to say
+        self._target: KeyTarget | None = None
 
         # What `load` has made of the view.
         self._line_count = 0
@@ -144,6 +145,15 @@ class OutputView(StreamPane):
 
     # --------------------------------------------------------------------------------------------------------- settings
 
+    @property
+    def target(self) -> KeyTarget | None:
+        return self._target
+
+    def switch_target(self, target: KeyTarget | None) -> None:
+        """Expect the output of another target in the next view, and show its newest lines."""
+        self._target = target
+        self.following = True
+
     def toggle_wrap(self) -> None:
         self.wraps = not self.wraps
         self.shift = 0
@@ -183,11 +193,20 @@ class OutputView(StreamPane):
         if output.skipped:
             spans.append((f" {counted(output.skipped, 'line')} skipped ", "warn"))
         if not spans:
-            spans = self.key_hints
+            spans = self._key_hints()
         return spans + self._json_hint()
 
+    def _key_hints(self) -> list[Span]:
+        """Name the keys that act on this pane while the list of services has the focus."""
+        if not self.facts.is_list_beside_output:
+            return []
+        spans = [(" pgup", "key"), (" scroll ", "quiet")]
+        if key := self.facts.key_hint.shown["output.clear"]:
+            spans += [(f" {key}", "key"), (" clear ", "quiet")]
+        return spans
+
     def _json_hint(self) -> list[Span]:
-        key = self.key_hint.shown["output.raw"]
+        key = self.facts.key_hint.shown["output.raw"]
         visible_lines = map(self._wrapped.line_at, self.visible_rows)
         if not key or not any(format_json_line(line.text) for line in visible_lines):
             return []

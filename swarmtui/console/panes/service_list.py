@@ -259,11 +259,14 @@ class ServiceList(ListPane):
         return self._rows[self.chosen_row] if self.chosen_row is not None else None
 
     @property
+    def target(self) -> KeyTarget | None:
+        service = self.chosen()
+        return None if service is None else KeyTarget("service", service.name, service.id)
+
+    @property
     def output_source(self) -> KeyTarget | None:
         """The selected row as a source of output."""
-        if (service := self.chosen()) is not None:
-            return KeyTarget("service", service.name, service.id)
-        return None if self.chosen_row is None else EVERYTHING
+        return None if self.chosen_row is None else self.target or EVERYTHING
 
     def offer_all(self, offers_all: bool) -> None:
         """Add or remove the row for all services, and select the first row."""
@@ -311,7 +314,7 @@ class ServiceList(ListPane):
     def empty_text(self) -> str:
         if self.view is not None and not self.view.snapshot.capabilities.is_local:
             return "no services"
-        deploys = self.key_hint("service.deploy", ", {} deploys the project file")
+        deploys = self.facts.key_hint("service.deploy", ", {} deploys the project file")
         return f"no services   :service create adds one{deploys}"
 
     def header(self, width: int) -> Line:

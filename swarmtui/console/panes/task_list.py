@@ -8,6 +8,7 @@ from typing import ClassVar
 
 from swarmtui.console.drawing.ink import Line, Pen, Span, fit_name, one_line, service_ink
 from swarmtui.console.keys.commands import KeyTarget
+from swarmtui.console.layouts import SERVICES
 from swarmtui.console.model.capabilities import LOCAL_CLUSTER
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
 from swarmtui.console.model.row_filter import row_filter
@@ -126,6 +127,7 @@ class TaskList(ListPane):
         self._shows_all_past = False  # whether they are listed even if they do not fit
         self._hidden_count = 0
         self._pinned_id = ""  # the ID of the selected task, unless it had already ended when it was selected
+        self._followed_service = ""  # the selected service that the list was last scrolled to
         self._now = 0.0
         self._layout = ColumnLayout(COLUMNS)
         self._loaded_inputs: object = None
@@ -189,6 +191,11 @@ class TaskList(ListPane):
     def chosen(self) -> TaskRow | None:
         return self.tasks[self.chosen_row] if self.chosen_row is not None else None
 
+    @property
+    def target(self) -> KeyTarget | None:
+        task = self.chosen()
+        return None if task is None else KeyTarget("task", task.name, task.id)
+
     def title_detail(self) -> list[Span]:
         spans = super().title_detail()
         if not self.with_past:
@@ -244,6 +251,16 @@ class TaskList(ListPane):
 
     def _node_width(self, width: int) -> int:
         return max(NODE_WIDTH_MIN, min(self._longest_by_field["node"], width // NODE_SHARE))
+
+    def follow_selected_service(self) -> None:
+        """Scroll to the service that is selected beside this list, if it has changed or the chosen task has ended."""
+        task = self.chosen()
+        if task is None or task.past:
+            self._followed_service = ""
+        service = self.facts.selected_service
+        if service != self._followed_service and self.facts.current_pane == SERVICES and self.display:
+            self._followed_service = service
+            self.scroll_to_service(service)
 
     def scroll_to_service(self, service: str) -> None:
         first = next((position for position, task in enumerate(self.tasks) if task.service == service), None)

@@ -10,6 +10,7 @@ from textual import events
 from swarmtui.console.arrangement import WHAT_HAPPENED
 from swarmtui.console.drawing.frame import FRAME_CELLS
 from swarmtui.console.drawing.ink import Line, Pen, Span, line_width, one_line, shorten
+from swarmtui.console.facts import SelectionFacts
 from swarmtui.console.model.cluster_snapshot import Banner, ClusterSnapshot, ConnectionState
 from swarmtui.console.model.services import ServiceRow
 from swarmtui.console.model.task_places import first_few
@@ -41,14 +42,17 @@ class WhatHappenedPane(FramedPane, can_focus=True):
     With the focus it lists only the banners, one of which is selected.
     """
 
+    NUMBER = WHAT_HAPPENED
+
     def __init__(self, *, id: str | None = None) -> None:
         super().__init__(id=id)
-        self.service = ""  # the selected service, whose problem is shown first
-        self.shows_trouble = True
-        self.drawn_tasks: set[str] = set()  # the IDs of the tasks that the node strip shows
-        self.hint: Line = ()
+        self.selection = SelectionFacts()  # `notice_height` is asked before the panes draw, and uses the last frame's
         self._dismissed_since = 0.0
         self._chosen_since = 0.0  # identifies the selected banner
+
+    def show_with_selection(self, view: View, selection: SelectionFacts) -> None:
+        self.selection = selection
+        self.show(view)
 
     def draw(self, view: View, width: int, height: int) -> list[Line]:
         if self.is_current_pane and self.banners:
@@ -59,7 +63,7 @@ class WhatHappenedPane(FramedPane, can_focus=True):
             return self.draw_framed(rows, (width, height), "What happened", detail=place)
         if height < FRAMED_ROWS_MIN:
             return self.rows(view, width, height, is_notice=True)
-        hint = _wrap_hint(self.hint, width - FRAME_CELLS)
+        hint = _wrap_hint(self.selection.hint, width - FRAME_CELLS)
         room = height - FRAME_CELLS
         if hint and len(self.rows(view, width - FRAME_CELLS, room)) + len(hint) > room:
             hint = []  # the key bar shows the same key
@@ -131,9 +135,11 @@ class WhatHappenedPane(FramedPane, can_focus=True):
             return []
         if exits := _describe_unrecorded_exits(snapshot):
             return _draw_paragraph("✗", [exits], "error", width, min(room, NOTICE_ROWS_MAX))
-        troubled = [service for service in snapshot.services if service.is_failing and self.shows_trouble]
+        troubled = [
+            service for service in snapshot.services if service.is_failing and not self.facts.header_shows_trouble
+        ]
         troubled = [service for service in troubled if not _is_shown_by_banner(service, banner)]
-        troubled.sort(key=lambda service: service.name != self.service)
+        troubled.sort(key=lambda service: service.name != self.facts.selected_service)
         service = next((service for service in troubled if not self._is_shown_by_strip(service, snapshot)), None)
         if service is None:
             waiting = next((task for task in snapshot.tasks if task.waits_for_volume), None)
@@ -149,7 +155,8 @@ class WhatHappenedPane(FramedPane, can_focus=True):
         """Whether the service's trouble is a waiting task, whose reason the node strip already shows."""
         if service.trouble is None or service.trouble.kind is not TroubleKind.STUCK:
             return False
-        return any(task.is_waiting and task.id in self.drawn_tasks for task in snapshot.tasks_by_service[service.name])
+        tasks = snapshot.tasks_by_service[service.name]
+        return any(task.is_waiting and task.id in self.selection.drawn_tasks for task in tasks)
 
     def dismiss(self) -> None:
         """Hide the current banner and all earlier ones."""

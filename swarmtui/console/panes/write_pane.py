@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from swarmtui.console.arrangement import WRITES
 from swarmtui.console.drawing.connection_graph import connection_legend, connection_row
 from swarmtui.console.drawing.frame import FRAME_CELLS, PADDED_FRAME_CELLS
 from swarmtui.console.drawing.ink import Line, Pen, Span, one_line
@@ -23,6 +24,8 @@ TWO_COLUMN_WIDTH_MIN = 2 * GRAPH_SECONDS - LEGEND_WIDTH  # a narrower graph give
 
 class WritePane(FramedPane):
     """The chart. At a height of one or two rows it has no frame and does not show the leaders."""
+
+    NUMBER = WRITES
 
     def __init__(self, *, id: str | None = None) -> None:
         super().__init__(id=id)

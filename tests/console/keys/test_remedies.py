@@ -130,7 +130,7 @@ def test_esc_closes_only_the_notification_while_one_is_shown(ui):
         assert app.main_screen.event_stream.filter == "x"
         await press(app, pilot, "escape")
         assert not app.main_screen.event_stream.filter
-        assert app.main_screen.is_full
+        assert app.main_screen.navigation.is_full
 
     ui(scene, toasts=True)
 

@@ -9,6 +9,7 @@ import pytest
 import trio
 
 from swarmtui.client.recording_file import RecordingReader
+from swarmtui.console.facts import Placement
 from swarmtui.console.history.recorder import Recorder
 from swarmtui.console.history.timeline import Timeline
 from swarmtui.console.model.fold import Model
@@ -32,7 +33,7 @@ WEB = "service create --name web --replicas 4 --env V=1 --restart-delay 0s --upd
 def screen_of(model: Model, now: float) -> str:
     view = View(model.snapshot(now), model.log, (), model.output, now)
     strip = NodeStrip()
-    strip.screen_height = 48
+    strip.place(Placement(screen_height=48))
     return "\n".join(text_of([*StatusLine().draw(view, WIDTH, 1), *strip.draw(view, WIDTH, 20)]))
 
 

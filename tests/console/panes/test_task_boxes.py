@@ -13,6 +13,7 @@ from swarmtui.console.drawing.ink import to_ascii
 from swarmtui.console.drawing.move_arrows import Arrow, arrow_row
 from swarmtui.console.drawing.node_card import CARD_WIDTH_MIN, FOOTER_EDGES, Card, CardStyle, node_card
 from swarmtui.console.drawing.task_boxes import Rank, TaskBox, boxes_on_card, row_width
+from swarmtui.console.facts import ScreenFacts
 from swarmtui.console.panes.node_tasks import why_moved, with_selection
 from swarmtui.console.panes.task_list import TaskList
 from swarmtui.console.panes.task_notes import WaitingRows
@@ -151,7 +152,7 @@ def test_the_task_list_does_not_scroll_when_the_selected_task_ends(observed) -> 
         return re.findall(r"(▸?agent.n\d) +n\d +. (\w+)", "\n".join(text_of(pane.draw(view, 100, 6))))
 
     cluster, pane = observed.cluster, TaskList()
-    pane.is_current_pane = True
+    pane.use_facts(ScreenFacts(current_pane=pane.NUMBER))
     assert rows()[0] == ("▸agent.n1", "running")
     cluster.change(cluster.tasks[pane.choice.object_id], TaskState.FAILED)
     cluster.place("agent", 0, "n1", cluster.now)

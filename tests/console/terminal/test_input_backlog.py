@@ -116,7 +116,7 @@ def test_escape_does_not_wait_for_a_notification_that_a_click_has_closed(ui):
         x, y = app.screen.query_one("Toast").content_region.offset
         place = f"\x1b[<0;{x + 1};{y + 1}"
         send(app, f"{place}M{place}m{place}M{place}m\x1b[<64;{x + 1};{y + 1}M\x1b[27u")
-        await until(app, pilot, lambda: not app.main_screen.is_full)
+        await until(app, pilot, lambda: not app.main_screen.navigation.is_full)
         assert "a notification" not in shown(app)
 
     ui(scene, toasts=True)
