@@ -29,9 +29,8 @@ MANUAL_WORDS = {
     "but has not started yet",
     "server": "a service that is [expected to listen](port-checks.md#terms) on a port",
     "problem": "something that keeps the cluster from being healthy; each has a [status word](health.md#status-words)",
-    "note": "a report of something that may be harmless: a [closed or unreachable port](port-checks.md) or, "
-    "on a Docker swarm, the state of [a task](real-swarm.md#notes-on-tasks) or "
-    "[an update](real-swarm.md#stalled-updates)",
+    "note": "a report of something that may be harmless, such as a [closed or unreachable port](port-checks.md) or, "
+    "on a Docker swarm, [the state of a task](real-swarm.md#notes-on-tasks) or of an update",
     "fault": "a failure that you cause on purpose, such as a kill or a partition",
     "host process": "the parent of the nodes, which forwards ports and injects faults",
     "published port": "a port of this machine that leads to a service",
