@@ -3,6 +3,9 @@
 Docker's updater waits until each new task runs or fails. A task whose node has died does neither, so the updater goes
 on waiting, even after the task has been replaced. A stall ends no command's wait, because the node may return.
 
+An update under way has stalled if old tasks still run, a new task that never ran is on a node that is down, and no
+other task has been starting or stopping for the update's `delay` plus STALLED_AFTER_S.
+
 A write of the same spec erases the update's status, but does not restart the updater. Such an update gets only a note.
 """
 

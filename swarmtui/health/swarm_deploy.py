@@ -2,6 +2,9 @@
 
 Docker stops a task that fails its health check, and calls it complete if it then exits with 0. Only its container tells
 such a dead server from a finished migration. Where that cannot be read, this goes by what the polls have seen.
+It assumes that the check has failed, unless the service has no check of its own, the task ended before the check had
+time to fail, or the deploy saw it healthy. A task that ended before the deploy is also trusted if it ran for
+START_AND_STOP_S longer than a failing check would have allowed.
 
 A *migration* is a service that another needs to complete. If the deploy has started its run, running is not enough.
 """
