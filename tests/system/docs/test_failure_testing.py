@@ -20,6 +20,7 @@ from tests.system.cluster.real_cluster import RealCluster
 
 ROOT = Path(__file__).parents[3]
 GUIDE = ROOT / "docs/guides/failure-testing.md"
+SENTINEL_PROJECT = ROOT / "examples/redis-sentinel"
 FILE = re.compile(r"^```\w*\n# ([\w.]+)\n(.*?)^```", re.MULTILINE | re.DOTALL)
 WEB_APP = "A web app loses its Redis"
 DATABASE = "Your code loses its database"
@@ -47,10 +48,16 @@ def projects(page: Path) -> dict[str, dict[str, str]]:
     return {text.partition("\n")[0]: files for text in sections if (files := dict(FILE.findall(text)))}
 
 
+def examples() -> dict[str, dict[str, str]]:
+    """Return the files of the projects that the guide prints, and of the one that it links to."""
+    sentinel = {path.name: path.read_text() for path in SENTINEL_PROJECT.iterdir() if path.is_file()}
+    return projects(GUIDE) | {SENTINEL: sentinel}
+
+
 def test_every_example_of_the_guide_is_run() -> None:
-    assert projects(GUIDE).keys() == NEEDS.keys() == WEAKENED.keys()
+    assert examples().keys() == NEEDS.keys() == WEAKENED.keys()
     for title, (original, weakened, _) in WEAKENED.items():
-        assert projects(GUIDE)[title]["app.py"].count(original) == 1
+        assert examples()[title]["app.py"].count(original) == 1
         assert f"Set `{weakened}`" in GUIDE.read_text()
     assert sum(map(len, projects(GUIDE).values())) + 1 == GUIDE.read_text().count("```") / 2  # and the leader's test
 
@@ -63,7 +70,7 @@ def leader_test() -> str:
 
 def run_example(title: str, directory: Path, original: str = "", replacement: str = "") -> tuple[int, str]:
     need(*NEEDS[title])
-    files = projects(GUIDE)[title]
+    files = examples()[title]
     files["app.py"] = files["app.py"].replace(original, replacement)
     # Debian starts a Redis when its package is installed.
     files["pytest.ini"] = projects(GUIDE)[DATABASE]["pytest.ini"] + "swarmtui_accept_ports = 6379"
