@@ -2,7 +2,7 @@
 
 Each such difference is called a conversion, and is shown to the user. Everywhere else the specs are equal.
 
-Tests check `ConversionReason` against the table in `docs/guides/stacks.md`, and against the real Docker.
+Tests check `ConversionReason` against `tests/project/export/deploy_differences.yaml`, and against the real Docker.
 """
 
 from __future__ import annotations

@@ -5,6 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
+from ruamel.yaml import YAML
 
 from swarmtui.parsing.tables import InvalidClusterFile
 from swarmtui.project.compose.service import ServiceInputs
@@ -152,11 +153,9 @@ def test_a_deploy_warns_about_values_that_docker_rewrites_without_showing_them()
     assert not any(value in repr((exported.notes, exported.legacy_values)) for value in ("123", "83", "hunter2"))
 
 
-def test_the_manual_lists_exactly_the_conversion_reasons():
-    manual = (Path(__file__).parents[3] / "docs/guides/stacks.md").read_text()
-    section = manual.partition("## Differences from docker stack deploy")[2].partition("\n## ")[0]
-    _heading, *rows = [line.split(" | ") for line in section.splitlines() if line.startswith("| ")]
-    assert [row[-1].removesuffix(" |").replace("`", "") for row in rows] == list(ConversionReason)
+def test_the_list_that_the_manual_links_to_has_exactly_the_conversion_reasons():
+    differences = YAML(typ="safe").load(Path(__file__).with_name("deploy_differences.yaml").read_text())
+    assert [difference["reason"] for difference in differences] == list(ConversionReason)
 
 
 def test_no_secret_is_printed():
