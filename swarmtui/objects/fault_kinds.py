@@ -2,6 +2,23 @@
 
 Other modules ask the table what a fault is like, and name a kind only to use data that it alone has, such as the sides
 of a partition. Reports, events and recordings hold a kind as a string, because a later release may have more kinds.
+
+To add a kind:
+
+1. Add a member to `FaultKind`, and its row to `FAULT_KINDS`. With one of today's targets, `status`, `explain`, the
+   lessons and the console need no further code. If you add a `FaultTarget`, mypy names the places that need a case.
+2. Declare the call that injects it in `wire/host_calls.py`, and list it in `Call` and under `PeerRole.ADMIN` in
+   `wire/calls.py`. Run `python -m tests.system.promises.releases`, which records that this version has the call.
+3. Have the host answer it: a case in `host/answers.py`, a method of `NodeControl` in `host/node_control.py`, and one of
+   `FaultTable` in `host/faults.py`. `set_link` and `add_delay_and_loss` are the models. Time limits, `undo`, `heal` and
+   the events follow from the table, and the nodes enforce a fault's `wires`. `NodeControl._undo_effects` must end any
+   other effect, and `Fault.with_new_node` decides whether a node that joins later is affected.
+4. Add a command of the same name to `commands/verbs/faults.py`, with `risk=Risk.FAULT`, `undo="heal"`, and an `effect`
+   that predicts whether it loses the quorum. It sends the call with a method of `client/routing/host.py`. That method
+   is part of the Python API only if you list it in `docs/reference/python.md`.
+5. List its word among the status words in `docs/reference/health.md`, and add its command line to `EXAMPLES` in
+   `tests/system/virtual/test_fault_kinds.py`. Run that file with `-m ''`: it injects and ends every kind, and compares
+   what it does with its row. Test the fault's own effect in `tests/system/virtual/scenarios/`.
 """
 
 from __future__ import annotations

@@ -1,6 +1,11 @@
 """Filters the nodes that can run a task, and explains why none can (swarmkit manager/scheduler/filter.go).
 
 Each `Filter` holds its check together with every text about it. The scheduler and `explain` both work from `FILTERS`.
+
+To add a filter, add an entry to `FILTERS`. The scheduler, `explain` and `service rebalance` need no further code.
+A node is reported under the first filter that it fails. Filters apply only when a task is placed;
+`manager/orchestrator/enforcer.py` evicts running tasks. Test the filter in `tests/manager/test_scheduler.py`, and its
+texts in `tests/explain/test_tasks.py`.
 """
 
 from __future__ import annotations

@@ -3,6 +3,17 @@ Dialogs, lessons and the replay bind further keys of their own.
 
 Lower-case keys and `I` only affect the view. The other upper-case keys and `u` change the cluster. A key means the same
 in every pane, except `s`, whose action depends on the selection, as in k9s.
+
+To add a key:
+
+1. Add a `Key` to one of the tables. Set `changes=True` if it changes the cluster, so that a read-only console hides it.
+   The binding, the help and its name in `keys.toml` follow from that row.
+2. Give it an action. `submit('kill')` runs the command that `console/keys/commands.py` builds for the selection, with
+   the usual confirmation. For a key that changes only the view, `dev_key('wrap')` calls the handler of that name in
+   `console/actions/developer_keys.py`.
+3. To offer it in the bottom row, list it in `console/panes/key_bar.py`. If its label depends on the target, add a case
+   to `console/panes/key_labels.py`.
+4. Run `python -m tests.system.docs.tables` to add it to the reference, and test it in `tests/console/keys/`.
 """
 
 from __future__ import annotations

@@ -1,6 +1,10 @@
 """Declares, fits and draws the columns of the service and task tables.
 
 A `PaneColumn` says everything about one column: its title, its cells, its sort order, its width and when it is shown.
+
+To add a column, add an entry to `COLUMNS` in `console/panes/service_list.py` or `console/panes/task_list.py`. Pass a
+user's text through `one_line`. If the row lacks the value, add a field to `ServiceRow` or `TaskRow` in
+`console/model/services.py`. `tests/console/panes/test_columns.py` draws and sorts every column.
 """
 
 from __future__ import annotations

@@ -4,6 +4,17 @@ An emitter passes one of these classes, as in `data=TaskSignal(signal="kill", ta
 `TaskSignal.from_event(event)`. Journals and recordings store the names, so they never change.
 
 A field that holds a value of an enum is a `str`, because a newer version may send a value that this one does not know.
+
+To add an event:
+
+1. Declare its data as a subclass of `EventData`. If code will read it, set `KEY` to a field that identifies it.
+   A field that is added later needs a default, because older events lack it.
+2. Emit it, as in `events.emit(EventKind.HOST, text, data=PortNotice(port=80))`. A control loop returns a `Narration`.
+3. Read it with the class's `from_event`. Never read `Event.data` by key.
+
+The layers keep `raft/` and `objects/` apart, so the Raft core declares its events in `raft/notes.py`, and they are
+declared here again. If you add a field to `NoteOperands`, add it to `RaftNote` too. If code outside `raft/` looks for a
+note, add it to `EventName`. mypy and `tests/objects/test_event_data.py` check that both sides agree.
 """
 
 from __future__ import annotations

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import ast
 import re
 from pathlib import Path
 
@@ -12,6 +13,7 @@ from tests.system.docs import python_page
 
 ROOT = Path(__file__).parents[3]
 DOCS = ROOT / "docs"
+SOURCE_PATH = re.compile(r"`(\w+/[\w./]*)`")
 
 
 async def test_python_signatures_are_current() -> None:
@@ -47,11 +49,23 @@ def test_links_to_sections_match_a_heading() -> None:
     assert broken == []
 
 
+def missing_paths(text: str) -> list[str]:
+    paths = SOURCE_PATH.findall(text)
+    assert paths
+    return [path for path in paths if not (ROOT / path).exists() and not (ROOT / "swarmtui" / path).exists()]
+
+
 @pytest.mark.parametrize("page", ["architecture.md", "contributing.md"])
 def test_source_paths_exist(page: str) -> None:
-    paths = re.findall(r"`(\w+/[\w./]*)`", (DOCS / "internals" / page).read_text())
-    assert paths
-    assert [path for path in paths if not (ROOT / path).exists() and not (ROOT / "swarmtui" / path).exists()] == []
+    assert missing_paths((DOCS / "internals" / page).read_text()) == []
+
+
+def test_the_source_paths_in_the_modules_steps_for_contributors_exist() -> None:
+    section = (DOCS / "internals/contributing.md").read_text().split("## Adding something else")[1].split("\n## ")[0]
+    modules = [ROOT / "swarmtui" / path for path in SOURCE_PATH.findall(section) if path.endswith(".py")]
+    assert modules
+    for module in modules:
+        assert missing_paths(ast.get_docstring(ast.parse(module.read_text()))) == [], module
 
 
 def test_the_architecture_page_shows_every_top_level_package() -> None:

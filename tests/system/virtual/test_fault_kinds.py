@@ -1,4 +1,4 @@
-"""Every kind of fault is complete. `contributing.md` has the recipe, under "Adding a kind of fault"."""
+"""Every kind of fault is complete. `objects/fault_kinds.py` has the steps for adding one."""
 
 from __future__ import annotations
 
