@@ -1,6 +1,6 @@
 """Measures a jump and a step in the console's ten-minute history, and the memory that the history takes.
 
-python -m tests.bench.console_history [events a second] [seconds]
+python -m tests.bench.console_history [events a second] [seconds] [--beside CHECKOUT]
 """
 
 from __future__ import annotations
@@ -11,10 +11,13 @@ import gc
 import random
 import resource
 import statistics
+import subprocess
+import sys
 import time
 from functools import partial
 
 from swarmtui.console.start import finish_startup_gc
+from tests.bench.comparison import add_beside_option
 from tests.console.support.scenes import scripted
 
 JUMPS = 40
@@ -58,4 +61,10 @@ if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("rate", type=int, nargs="?", default=1000, help="events a second (1000)")
     parser.add_argument("seconds", type=int, nargs="?", default=600, help="for how long (600)")
-    asyncio.run(measure(**vars(parser.parse_args())))
+    add_beside_option(parser)
+    arguments = parser.parse_args()
+    asyncio.run(measure(arguments.rate, arguments.seconds))
+    if arguments.beside:
+        print("\nthe baseline:", flush=True)
+        command = [sys.executable, "-m", "tests.bench.console_history", str(arguments.rate), str(arguments.seconds)]
+        subprocess.run(command, cwd=arguments.beside, check=True)  # `-m` looks in the working directory first

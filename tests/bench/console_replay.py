@@ -1,4 +1,4 @@
-"""Measures how smoothly a replay moves, and what that costs: `python -m tests.bench.console_replay`.
+"""Measures a replay's smoothness and its cost: `python -m tests.bench.console_replay [--beside CHECKOUT]`.
 
 The real console runs on the demo in a 120x36 pty, and replays a write. A frame counts if it changes a cell while the
 leader's AppendEntries move. Results are medians of five rounds.
@@ -6,6 +6,7 @@ leader's AppendEntries move. Results are medians of five rounds.
 
 from __future__ import annotations
 
+import argparse
 import os
 import re
 import select
@@ -17,7 +18,7 @@ from pathlib import Path
 import psutil
 
 from swarmtui.console.story_player import MOTION_S
-from tests.bench.comparison import ROOT, Project, print_medians
+from tests.bench.comparison import Project, add_beside_option, checkouts, print_medians
 from tests.bench.console_cost import Terminal
 from tests.bench.console_idle import usage
 
@@ -61,12 +62,12 @@ def measure(terminal: Terminal) -> dict[str, float]:
     }
 
 
-def main() -> None:
+def measure_rounds(checkout: Path) -> list[dict[str, float]]:
     with tempfile.TemporaryDirectory(prefix="replay-") as name, ExitStack() as stack:
-        project = Project(ROOT, Path(name))
+        project = Project(checkout, Path(name))
         stack.callback(project.run, "down")
         project.run("up", "-d")
-        terminal = Terminal(ROOT, ["-m", "swarmtui", "console"], project.directory, project.variables, SIZE)
+        terminal = Terminal(checkout, ["-m", "swarmtui", "console"], project.directory, project.variables, SIZE)
         stack.callback(terminal.close)
         terminal.until(b"LEADER", PATIENCE_S)
         os.write(terminal.main, SUPPORTS_SYNCHRONIZED_OUTPUT)
@@ -76,7 +77,14 @@ def main() -> None:
         terminal.until(b"written as version", PATIENCE_S)
         terminal.drain(PAUSE_S)
         os.write(terminal.main, b"I")
-        print_medians([[measure(terminal)] for _ in range(ROUNDS)])
+        return [measure(terminal) for _ in range(ROUNDS)]
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    add_beside_option(parser)
+    rounds_by_checkout = [measure_rounds(checkout) for checkout in checkouts(parser.parse_args())]
+    print_medians(list(zip(*rounds_by_checkout, strict=True)))
 
 
 if __name__ == "__main__":
