@@ -1,4 +1,4 @@
-"""Finds the forwarded ports that a program outside all clusters holds, such as the system's PostgreSQL."""
+"""Finds the ports that a program outside all clusters holds, such as the system's PostgreSQL."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from msgspec import Struct
 
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.waiting.polling import POLL_S, PORT_TAKEN_TIMEOUT_S
-from swarmtui.objects.fixed_ports import is_forwarded
+from swarmtui.objects.fixed_ports import fixed_target_port, is_forwarded
 from swarmtui.objects.records import Service
 from swarmtui.objects.run_state import RunState
 from swarmtui.objects.specs import ServiceSpec
@@ -33,7 +33,7 @@ class ForeignPort(Struct, frozen=True):
 async def find_foreign_ports(
     context: Context, specs: Iterable[ServiceSpec], stored: Collection[Service]
 ) -> list[ForeignPort]:
-    """Return those ports of the `specs` that such a program holds. `stored` are the cluster's services."""
+    """Return those forwarded ports of the `specs` that such a program holds. `stored` are the cluster's services."""
     own_ports = _published_by_engine(stored)
     stopped_names = {service.name for service in stored if service.run_state is RunState.STOPPED}
     foreign_ports = []
@@ -43,9 +43,24 @@ async def find_foreign_ports(
         for config in filter(is_forwarded, spec.endpoint_spec.ports):
             port = config.published_port
             if port not in own_ports and await _stays_foreign(context, port, timeout_s):
-                holder = context.machine.describe_port_holder(port, loopback.IPV4) or "another program"
-                foreign_ports.append(ForeignPort(spec.name, port, holder))
+                foreign_ports.append(_foreign_port(context, spec, port))
     return foreign_ports
+
+
+async def find_foreign_bound_ports(context: Context, failed: Iterable[ServiceSpec]) -> list[ForeignPort]:
+    """Return the ports that the programs of these failed services bind themselves, and that such a program holds.
+
+    Before a service has failed, the holder may be its own, such as the container of a `docker run` in its command.
+    """
+    bound_ports = ((spec, fixed_target_port(config)) for spec in failed for config in spec.endpoint_spec.ports)
+    return [
+        _foreign_port(context, spec, port) for spec, port in bound_ports if port and await _is_foreign(context, port)
+    ]
+
+
+def _foreign_port(context: Context, spec: ServiceSpec, port: int) -> ForeignPort:
+    holder = context.machine.describe_port_holder(port, loopback.IPV4)
+    return ForeignPort(spec.name, port, holder or "another program")
 
 
 def _published_by_engine(services: Iterable[Service]) -> set[int]:

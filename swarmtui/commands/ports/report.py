@@ -8,6 +8,7 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.loading.loaded_project import LoadedProject
 from swarmtui.commands.ports.choose import declared_ports
+from swarmtui.commands.ports.foreign_ports import find_foreign_bound_ports
 from swarmtui.commands.ports.taken_ports import dependents_of, find_taken_ports, free_ports_advice, other_cluster_at
 from swarmtui.commands.query.listings import format_number_range
 from swarmtui.objects.addresses import LOOPBACK, join_address, slot_ports
@@ -43,9 +44,14 @@ async def explain_taken_ports(
     failed = [spec for name, spec in project.services.items() if name in failed_names]
     if not failed or project.selection is None:
         return
-    started = [spec for name, spec in project.services.items() if name not in held_back]
-    for text in _describe_misled_processes(started, failed, await context.cluster.host.report()):
+    started = (spec for name, spec in project.services.items() if name not in held_back)
+    processes = [spec for spec in started if not spec.task_template.is_container]
+    for text in _describe_misled_processes(processes, failed, await context.cluster.host.report()):
         context.out.show(Note(text))
+    for foreign in await find_foreign_bound_ports(context, failed):
+        if dependents := dependents_of(foreign.service, processes):
+            names = join_names([spec.name for spec in dependents])
+            context.out.show(Note(f"{foreign}, so {names} may have used that program instead of {foreign.service}"))
     if with_advice and (advice := await taken_port_advice(context, project, failed)):
         context.out.show(Note(advice))
 
@@ -62,10 +68,9 @@ async def taken_port_advice(context: Context, project: LoadedProject, services: 
 
 
 def _describe_misled_processes(
-    started: Collection[ServiceSpec], failed: Collection[ServiceSpec], report: HostReport
+    processes: Collection[ServiceSpec], failed: Collection[ServiceSpec], report: HostReport
 ) -> Iterator[str]:
     """These were not held back, because they were running already or their dependency is optional."""
-    processes = [spec for spec in started if not spec.task_template.is_container]
     failed_names = {spec.name for spec in failed}
     for port in report.published:
         dependents = dependents_of(port.service, processes)

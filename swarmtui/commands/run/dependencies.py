@@ -30,7 +30,7 @@ from swarmtui.commands.loading.loaded_project import LoadedProject
 from swarmtui.commands.machine.last_run import read_run, save_run
 from swarmtui.commands.machine.shutdown import shut_down
 from swarmtui.commands.options.up import UpOptions
-from swarmtui.commands.ports.foreign_ports import find_foreign_ports
+from swarmtui.commands.ports.foreign_ports import find_foreign_bound_ports, find_foreign_ports
 from swarmtui.commands.ports.report import taken_port_advice
 from swarmtui.commands.query.views import TableSnapshot, fetch
 from swarmtui.commands.up.bring_up import bring_up
@@ -192,6 +192,7 @@ class _Dependencies:
                 if not (missing := self._unmet_dependencies(tables)):
                     return
                 if trouble := self._find_trouble(tables, missing):
+                    await self.refuse_foreign_ports()
                     raise await self._failure(f"{trouble}\n{self._name} depends on it")
                 note = f"{self._name} {describe_waiting(missing)}"
                 if note != last_note:
@@ -208,9 +209,14 @@ class _Dependencies:
             return
         async with self._context.machine.connect(self._directory) as cluster:
             context = attrs.evolve(self._context, connected_cluster=cluster)
-            stored = (await fetch(context, "service")).services
-            needed = [service.spec for service in stored if service.name in needed_names and not service.wants_none]
-            foreign_ports = await find_foreign_ports(context, needed, stored)
+            tables = await fetch(context, "service", "task", "node")
+            stored = [verdict for verdict in tables.verdicts() if verdict.service.name in needed_names]
+            needed = [verdict for verdict in stored if not verdict.service.wants_none]
+            failed = [verdict.service.spec for verdict in needed if verdict.trouble(context.wall())]
+            foreign_ports = await find_foreign_ports(
+                context, [verdict.service.spec for verdict in needed], tables.services
+            )
+            foreign_ports += await find_foreign_bound_ports(context, failed)
         if foreign_ports:
             problem = describe_hold_back(foreign_ports[0], [self._name])
             raise CommandFailed(f"{problem}; {hold_back_advice('run', [self._name])}")

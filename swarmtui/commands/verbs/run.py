@@ -128,6 +128,9 @@ async def _run_one_off(context: Context, arguments: Arguments, project: LoadedPr
     deployed: dict[str, Service] = {}
     if not project.is_copy:
         deployed = await _running_services(context, project.directory)
+    if name not in file_specs and name not in deployed:
+        inactive = project.file.inactive_services if project.file is not None else ()
+        raise CommandFailed(f"no such service: {name}; {typo_hint(name, sorted({*file_specs, *deployed, *inactive}))}")
     service = with_overrides(_effective_spec(name, file_specs, deployed), arguments, context.place.working_directory)
     file = str(project.first_path.relative_to(project.base)) if project.first_path is not None else ""
     manifest = None
@@ -245,10 +248,7 @@ def _effective_spec(name: str, file_specs: dict[str, ServiceSpec], deployed: dic
         if image not in ("", built_image(file_spec)):
             return _with_image(merged, image)
         return merged
-    spec = service.spec if service is not None else file_spec
-    if spec is None:
-        raise CommandFailed(f"no such service: {name}; {typo_hint(name, sorted({*file_specs, *deployed}))}")
-    return spec
+    return service.spec if service is not None else file_specs[name]
 
 
 def _with_image(spec: ServiceSpec, image: str) -> ServiceSpec:

@@ -58,6 +58,7 @@ def test_only_run_starts_a_manual_job_and_it_runs_its_dependencies_each_time(clu
     assert "run it with: swarmtui run seed" in cluster.run("up", "-d", "seed", expect=1).stderr
     for name in ("backup", "report"):
         assert "backup has manual: false" in cluster.run("run", name, expect=1).stderr
+    assert "did you mean seed?" in cluster.run("run", "sed", expect=1).stderr
     assert take_runs(cluster) == []
 
     moved = cluster.run("port", "db", str(port)).stdout.rpartition(":")[2]

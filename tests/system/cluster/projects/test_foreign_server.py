@@ -119,3 +119,17 @@ def test_the_clusters_own_listener_at_another_address_does_not_hide_the_holder(r
             holder.kill()
     assert f"migrate and web are held back, because port {port} of db is taken by " in said
     assert f"process {holder.pid}" in said
+
+
+def test_the_holder_of_a_port_that_db_binds_itself_is_named_once_db_has_failed(real: RealCluster, port: int) -> None:
+    project = PROJECT.format(port=port).replace(f'sleep 300, ports: ["{port}:auto"]', f'"false", ports: [{port}]')
+    (real.directory / "compose.yaml").write_text(project)
+    taken = f"port {port} of db is taken by "
+    assert taken not in real.run("up", "-d", "db", expect=1).stderr
+    with socket.create_server(("127.0.0.1", port)) as server:
+        said = real.run("run", "migrate", expect=1).stderr
+        assert f"migrate is held back, because {taken}" in said
+        assert count_callers(server) == 0
+        said = real.run("up", "-d", expect=1).stderr
+        assert taken in said
+        assert "so migrate may have used that program instead of db" in said
