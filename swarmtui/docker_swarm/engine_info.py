@@ -19,6 +19,7 @@ class EngineInfo(Struct, frozen=True):
     is_manager: bool = False
     cluster_id: str = ""  # only a manager that has a leader reports it
     manager_hosts: Mapping[str, str] = {}  # by node ID; every node knows them, even without a leader
+    manager_address: str = ""  # its own host and port, if it is among those managers
     clock_ahead_s: float = 0.0  # of this machine's clock
 
     @property
@@ -34,12 +35,14 @@ def read_engine_info(info: JsonFields, asked_at: float, answered_at: float, assu
     """Convert /info. The times are by this machine's clock, and `assumed_ahead_s` is the last `clock_ahead_s`."""
     swarm = info["Swarm"]
     managers = swarm.object_list("RemoteManagers")
+    addresses = {manager.text("NodeID"): manager.text("Addr") for manager in managers}
     return EngineInfo(
         version=info.text("ServerVersion"),
         node_id=swarm.text("NodeID"),
         is_manager=swarm.get("ControlAvailable", False),
         cluster_id=swarm["Cluster"].text("ID"),
-        manager_hosts={manager.text("NodeID"): manager.text("Addr").rpartition(":")[0] for manager in managers},
+        manager_hosts={node_id: address.rpartition(":")[0] for node_id, address in addresses.items()},
+        manager_address=addresses.get(swarm.text("NodeID"), ""),
         clock_ahead_s=_clock_ahead_s(info.time("SystemTime"), asked_at, answered_at, assumed_ahead_s),
     )
 

@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from swarmtui.health.faults import faults_of_poll
-from swarmtui.health.problems import HealthFacts, Replicas, SwarmFacts
+from swarmtui.health.manager_repair import SwarmFacts
+from swarmtui.health.problems import HealthFacts, Replicas
 from swarmtui.health.status import ClusterStatus, quorum_from_status
 from swarmtui.health.verdict import ServiceVerdict, find_troubles
 from swarmtui.objects.records import Node

@@ -12,6 +12,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from msgspec import Struct
 
 from swarmtui.health.faults import ActiveFault
+from swarmtui.health.manager_repair import Repair, SwarmFacts, down_manager_repair, is_left_out, left_out_repair
 from swarmtui.health.quorum import QuorumHealth, QuorumState
 from swarmtui.health.split import SwarmSide, describe_split, split_advice
 from swarmtui.health.troubles import Trouble, TroubleKind, worst_first
@@ -65,13 +66,6 @@ class Replicas(Struct, frozen=True):
     @property
     def lacks_tasks(self) -> bool:
         return not self.is_job and self.running + self.completed < self.wanted
-
-
-class SwarmFacts(Struct, frozen=True):
-    """What only a Docker swarm has."""
-
-    context: str  # the Docker context that has answered
-    manager_addresses: Mapping[str, str]  # by node ID
 
 
 class HealthFacts(Struct, frozen=True, kw_only=True):
@@ -180,30 +174,20 @@ def _dead_nodes(facts: HealthFacts) -> Iterator[Problem]:
         if power is not None and power.power is not Power.RUNNING:  # the host knows this before the managers do
             yield _ended_node_problem(power)
         elif node.status.state is NodeState.DOWN:
-            yield _old_entry_problem(node, facts) or _down_node_problem(node)
+            yield _down_node_problem(node, facts)
 
 
-def _down_node_problem(node: Node) -> Problem:
+def _down_node_problem(node: Node, facts: HealthFacts) -> Problem:
     cause = f"{node.name} is down: {node.status.message or 'it does not answer'}"
-    next_step = f"bring it back or, if it is not needed, use: swarmtui drain {node.name}"
-    if node.role is NodeRole.MANAGER:
-        next_step = "bring it back, or replace it"
-    return Problem(ProblemKind.NODE, node.name, "DOWN", cause, next_step)
-
-
-def _old_entry_problem(down_node: Node, facts: HealthFacts) -> Problem | None:
-    """Return a problem if the node is a manager of a Docker swarm, and a ready manager has its address."""
-    if facts.swarm is None:
-        return None
-    addresses = facts.swarm.manager_addresses
-    address = addresses.get(down_node.id)
-    ready_addresses = {addresses.get(node.id) for node in facts.nodes if node.status.state is NodeState.READY}
-    if not address or address not in ready_addresses:
-        return None
-    cause = f"{down_node.name} is an old entry of the manager at {address}: it counts as a manager, but cannot vote"
-    removal = f"docker --context {facts.swarm.context} node rm {down_node.id}"
-    next_step = f"remove it with: swarmtui node demote {down_node.id} && {removal}"
-    return Problem(ProblemKind.NODE, down_node.name, "DOWN", cause, next_step)
+    if facts.swarm is not None and is_left_out(node):
+        repair = left_out_repair(node, facts.swarm)
+    elif node.role is not NodeRole.MANAGER:
+        repair = Repair(cause, f"bring it back or, if it is not needed, use: swarmtui drain {node.name}")
+    elif facts.swarm is not None:
+        repair = down_manager_repair(node, cause, facts.nodes, facts.swarm)
+    else:
+        repair = Repair(cause, "bring it back, or replace it")
+    return Problem(ProblemKind.NODE, node.name, "DOWN", repair.cause, repair.next_step)
 
 
 def _is_needed(node: Node, facts: HealthFacts) -> bool:

@@ -2,6 +2,7 @@
 
 import pytest
 
+from tests.docker_swarm.advice.following import Operator
 from tests.docker_swarm.projects import Project, box
 from tests.docker_swarm.real_swarm import real_swarm, wait_until
 from tests.support.real_engine.container_engine import why_unavailable
@@ -42,11 +43,11 @@ def test_an_unfinished_migration_is_named_at_the_timeout_and_not_awaited_again(o
 
 @pytest.mark.soak
 @pytest.mark.timeout(400)
-@pytest.mark.parametrize("remedy", ["start", "force"])
+@pytest.mark.parametrize("remedy", ["start", "force", "force after the same deploy"])
 def test_a_deploy_reports_a_stall_and_waits_until_a_remedy_ends_it(tmp_path, remedy):
     with real_swarm(managers=1, workers=1) as swarm:
         worker = swarm.nodes[1]
-        project = Project(tmp_path, swarm)
+        project = Operator(tmp_path, swarm)
         swarm.docker("swarm", "update", "--dispatcher-heartbeat", "10s")  # so that the dead node still gets a task
         swarm.docker("node", "update", "--availability", "pause", "n2")
         project.write({"web": box(deploy={"replicas": 3})})
@@ -65,9 +66,13 @@ def test_a_deploy_reports_a_stall_and_waits_until_a_remedy_ends_it(tmp_path, rem
                 assert deploy.wait() == 1
                 # Docker may have begun the next slot, and ignores an unchanged spec until it has finished that.
                 wait_until(lambda: len(swarm.running_tasks("app_web")) == 3, "the last replacement")
-                project.run(*project.options, "service", "update", "app_web")
+                project.follow(project.type("status"), "resume with:")
             else:
-                project.run(*project.options, "service", "update", "--force", "app_web")
+                if remedy != "force":
+                    assert "UPDATE STALLED" in project.follow(project.deploy("--dry-run"), "for the remedies, see:")
+                    project.deploy("--detach")
+                    status = project.wait_for_status("to replace the old tasks")
+                project.follow(status, "the spec to roll back to, use:")
                 read_until(deploy, "stack app is deployed")
                 assert deploy.wait() == 0
         wait_until(lambda: swarm.inspect("service", "app_web")["UpdateStatus"]["State"] == "completed", "the update")

@@ -116,6 +116,8 @@ def add_docker_flags(text: str, name: str) -> str:
 async def _unavailable_message(command: Command, context: Context, arguments: Arguments, name: str) -> str:
     words = command.words
     text = f"{words} is not available on a Docker swarm"
+    if arguments.if_declared("force_new_cluster"):  # it needs the right manager, and that manager's address
+        return f"{words} is not available with --docker; for the command that recovers a quorum, see: swarmtui status"
     if words in DOCKER_CLI_COMMANDS:
         swarm = context.connected_swarm
         context_name = swarm.context if swarm else await find_answering_context(name)

@@ -16,9 +16,10 @@ from swarmtui.docker_swarm.end_causes import with_end_causes
 from swarmtui.docker_swarm.errors import NoSwarmLeader
 from swarmtui.docker_swarm.snapshot import Snapshot
 from swarmtui.health.assessment import Quorum
+from swarmtui.health.manager_repair import SwarmFacts, is_left_out, left_out_repair, recovery_advice
 from swarmtui.health.notes import HealthNote
 from swarmtui.health.polled_facts import polled_facts
-from swarmtui.health.problems import Problem, ProblemKind, SwarmFacts, find_problems, leaderless_swarm_problem
+from swarmtui.health.problems import Problem, ProblemKind, find_problems, leaderless_swarm_problem
 from swarmtui.health.stalled_update import describe_unreported_update
 from swarmtui.health.status import ClusterStatus, with_counts
 from swarmtui.health.troubles import Trouble
@@ -55,7 +56,7 @@ async def _with_causes_of_failures(swarm: DockerSwarm, snapshot: Snapshot) -> Sn
 def _status_with_leader(swarm: DockerSwarm, snapshot: Snapshot) -> Document:
     verdicts = judge_services(snapshot.services, snapshot.tasks, snapshot.nodes)
     status, problems = judge_swarm(swarm, snapshot, verdicts)
-    notes = list_notes(swarm, snapshot, verdicts)
+    notes = [*_note_left_out_managers(swarm, snapshot, problems), *list_notes(swarm, snapshot, verdicts)]
     updates = list(_describe_updates(verdicts, notes))
     advice = "" if snapshot.quorum.is_held or swarm.sides else _quorum_advice(swarm)
     text = format_status(status, problems, advice, waiting=updates, notes=notes, is_local=False)
@@ -86,6 +87,8 @@ def _describe_missing_leader(swarm: DockerSwarm, error: NoSwarmLeader, problem: 
     if hosts:
         yield f"the managers that {swarm.context} knows: {', '.join(hosts)}"
     yield problem.next_step
+    if not hosts:  # a machine that is joining knows at least one
+        yield f"if swarm init --force-new-cluster has failed on {swarm.context}, restart Docker there, and ask again"
     yield _recovery_advice(swarm)
 
 
@@ -94,11 +97,7 @@ def _quorum_advice(swarm: DockerSwarm) -> str:
 
 
 def _recovery_advice(swarm: DockerSwarm) -> str:
-    """On a node without the swarm's data, the advised command would create an empty swarm."""
-    recovery = "swarm init --force-new-cluster"
-    if swarm.info.has_swarm_data:
-        return f"only if the managers are gone for good, use: docker --context {swarm.context} {recovery}"
-    return f"only if the other managers are gone for good, run on a manager that has the data: docker {recovery}"
+    return recovery_advice(swarm.context, swarm.info.manager_address if swarm.info.has_swarm_data else "")
 
 
 def _describe_updates(verdicts: Sequence[ServiceVerdict], notes: Sequence[HealthNote]) -> Iterator[str]:
@@ -125,12 +124,29 @@ def judge_swarm(
     """
     services = (verdict.service for verdict in verdicts)
     status = with_counts(status_of_nodes(swarm, snapshot), snapshot.nodes, services, snapshot.tasks)
-    swarm_facts = SwarmFacts(swarm.context, snapshot.quorum.addresses)
+    swarm_facts = _swarm_facts(swarm, snapshot)
     facts = polled_facts(status, snapshot.nodes, verdicts, None, snapshot.time, swarm_facts)
     seen_names = {trouble.service for trouble in seen}
     other_troubles = (trouble for trouble in facts.troubles if trouble.service not in seen_names)
     problems = find_problems(replace(facts, troubles=[*seen, *other_troubles], sides=swarm.sides))
     return status, [replace(problem, next_step=_next_step(swarm, snapshot, problem)) for problem in problems]
+
+
+def _swarm_facts(swarm: DockerSwarm, snapshot: Snapshot) -> SwarmFacts:
+    return SwarmFacts(swarm.context, swarm.node_id, snapshot.quorum.addresses)
+
+
+def _note_left_out_managers(
+    swarm: DockerSwarm, snapshot: Snapshot, problems: Sequence[Problem]
+) -> Iterator[HealthNote]:
+    """Name those that are no problem, because they are drained or Docker does not call them down yet."""
+    if not snapshot.quorum.is_held:
+        return
+    named = {problem.subject for problem in problems if problem.kind is ProblemKind.NODE}
+    for node in snapshot.nodes:
+        if is_left_out(node) and node.name not in named:
+            repair = left_out_repair(node, _swarm_facts(swarm, snapshot))
+            yield HealthNote(node.name, port=0, text=f"{repair.cause}; {repair.next_step}")
 
 
 def _next_step(swarm: DockerSwarm, snapshot: Snapshot, problem: Problem) -> str:

@@ -10,12 +10,12 @@ from tests.commands.docker_swarm.shell import Shell
 
 pytestmark = pytest.mark.slow
 
-UNNAMED_RECOVERY = "on a manager that has the data: docker swarm init --force-new-cluster"
+UNNAMED_RECOVERY = "on a manager that has the data: docker swarm init --force-new-cluster --advertise-addr ADDRESS"
 NOT_A_MANAGER = 503, {"message": "This node is not a swarm manager. Please promote the current node to a manager."}
 
 
 def recovery_on(name):
-    return f"docker --context {name} swarm init --force-new-cluster"
+    return f"docker --context {name} swarm init --force-new-cluster --advertise-addr 192.0.2."
 
 
 def begin_join(engine):
@@ -55,6 +55,54 @@ def test_no_context_is_named_if_only_the_machine_that_is_joining_answers(fake_no
     text = status(contexts).out
     assert UNNAMED_RECOVERY in text
     assert "--context" not in text
+
+
+def test_the_survivor_keeps_its_own_address_and_port(fake_nodes, status):
+    assert status("n2").out.endswith("--advertise-addr 192.0.2.2:2377\n")
+    fake_nodes[1].swarm_info["RemoteManagers"] = [
+        {"NodeID": fake_nodes[1].find("nodes", "n2")["ID"], "Addr": "[fd::2]:9"}
+    ]
+    assert status("n2").out.endswith("--advertise-addr '[fd::2]:9' --listen-addr '[fd::2]:9'\n")
+
+
+def test_a_manager_that_a_failed_recovery_has_stopped_is_restarted(fake_nodes, status):
+    begin_join(fake_nodes[0])
+    assert "restart Docker" not in status("n1").out
+    fake_nodes[0].swarm_info["RemoteManagers"] = None
+    assert "restart Docker" in status("n1").out
+
+
+def test_the_local_command_for_a_recovery_leads_to_status(shell):
+    assert shell("--write swarm init --force-new-cluster", expect=1).err.endswith("swarmtui --docker prod status\n")
+
+
+def test_a_dead_manager_gets_the_commands_that_replace_it(shell, fake_swarm):
+    fake_swarm.kill_node("n3")
+    id = fake_swarm.find("nodes", "n3")["ID"]
+    text = shell("status").out
+    assert f"swarmtui --docker prod --write node demote {id} && docker --context prod node rm {id}; " in text
+    assert 'swarm join --token "$(docker --context prod swarm join-token -q manager)" 192.0.2.1:2377\n' in text
+
+
+@pytest.mark.parametrize(
+    ("state", "availability", "headline", "count"),
+    [
+        ("down", "active", "n3 DOWN", 1),
+        ("down", "drain", "HEALTHY", 1),
+        ("unknown", "active", "HEALTHY", 1),
+        ("ready", "active", "HEALTHY", 0),  # it is being promoted, or joins again by itself
+    ],
+)
+def test_a_manager_that_a_recovery_has_left_out_is_removed(shell, fake_swarm, state, availability, headline, count):
+    fake_swarm.remove_service("shop_web")
+    node = fake_swarm.find("nodes", "n3")
+    del node["ManagerStatus"]
+    node["Status"]["State"] = state
+    node["Spec"]["Availability"] = availability
+    text = shell("status").out
+    assert text.startswith(f"prod: {headline},")
+    assert text.count(f"keep it off and remove it with: docker --context prod node rm {node['ID']}; ") == count
+    assert "drain n3" not in text
 
 
 def test_a_manager_that_the_swarm_has_never_listed_is_not_named(fake_nodes, status):

@@ -1,0 +1,101 @@
+"""What a refusal or a warning advises instead does what the user wanted."""
+
+import shutil
+
+import pytest
+
+from tests.docker_swarm.advice.following import command_after, eventually
+from tests.docker_swarm.projects import PASSWORD, REGISTRY, box, private_registry
+from tests.support.real_engine.container_engine import IMAGE
+
+pytestmark = [pytest.mark.soak, pytest.mark.timeout(400)]
+
+PORT = [{"target": 80, "published": 8080, "mode": "host"}]
+
+
+def tasks(operator):
+    return operator.swarm.running_tasks("app_web")
+
+
+def test_a_stack_is_run_with_the_alternatives_to_the_local_commands(operator):
+    def instead_of(line, **placeholders):
+        return operator.follow(operator.type(f"--write {line}", expect=1), "use:", **placeholders)
+
+    operator.write({"web": box(ports=PORT)})
+    instead_of("up", STACK="app")
+    (first_task,) = tasks(operator)
+    assert "app" in instead_of("ls").split()
+    assert "app_web" in instead_of("port app_web 80")
+    assert first_task in instead_of("explain app_web", SERVICE="app_web")
+    instead_of("service rebalance app_web", SERVICE="app_web")
+    eventually(lambda: tasks(operator) - {first_task}, "a new task")
+    instead_of("stop app_web", SERVICE="app_web")
+    assert not tasks(operator)
+    instead_of("start app_web", SERVICE="app_web")
+    assert tasks(operator)
+    assert "n1" in operator.follow(operator.type("top app_web", expect=1), "which you can find with:")
+    assert "app" in operator.follow(operator.type("stack ps typo", expect=1), "see:").split()
+    instead_of("down", STACK="app")
+    assert operator.names("service") == []
+
+
+def test_the_docker_command_takes_the_arguments_that_were_refused(operator):
+    def instead_of(line, expect=1, **options):
+        return operator.follow(operator.type(f"--write {line}", expect=expect), "use:", **options)
+
+    for kind in ("secret", "config"):
+        instead_of(f"{kind} create token -", stdin="x")
+        assert "token" in instead_of(f"{kind} ls")
+        assert '"Name": "token"' in instead_of(f"{kind} inspect token")
+        instead_of(f"{kind} rm token")
+        assert operator.names(kind) == []
+    instead_of(f"service create --detach --name web --replicas 0 {IMAGE} sleep 1")
+    instead_of("service update --detach --yes --limit-cpu 1 web")
+    instead_of("service update --detach --user nobody web", expect=2)
+    instead_of("service update --detach web -- sleep '2 0'")
+    template = operator.swarm.inspect("service", "web")["Spec"]["TaskTemplate"]
+    assert template["Resources"]["Limits"]["NanoCPUs"] == 10**9
+    assert (template["ContainerSpec"]["User"], template["ContainerSpec"]["Args"]) == ("nobody", ["sleep", "2 0"])
+    assert "web" in instead_of("service list", expect=2)
+    assert "ingress" in instead_of("network ls", expect=2)
+    assert "Swarm: active" in instead_of("info", expect=2)
+
+
+def test_a_mistake_in_the_options_leads_to_the_right_ones(operator):
+    said = operator.run("--docker", "typo", "status", expect=4).stderr
+    assert "n1" in operator.follow(said, "see:").split()
+    assert "needs --write after --docker n1" in operator.type("activate n1", expect=1)
+    operator.type("--write activate n1")
+    assert operator.type("node inspect -f {{.Status.State}} self") == "ready\n"
+    operator.swarm.create_service("web", "--constraint=node.labels.gpu==yes")
+    assert "no suitable node" in operator.follow(operator.type("--write exec web true", expect=1), "see:")
+
+
+def test_a_service_that_has_left_the_file_is_removed_with_the_named_option(operator):
+    operator.write({"web": box(), "old": box()})
+    operator.deploy("--detach")
+    operator.write({"web": box()})
+    option = command_after(operator.deploy("--detach"), "keeps running; remove it with")
+    operator.deploy("--detach", option)
+    assert operator.names("service") == ["app_web"]
+
+
+def test_an_image_that_the_swarm_cannot_pull_is_pushed(operator):
+    image = f"{REGISTRY}/built:1"
+    (operator.directory / "Dockerfile").write_text(f"FROM {IMAGE}\nENV BUILT=1\n")
+    operator.environment["DOCKER_CONFIG"] = str(shutil.copytree(operator.swarm.config, operator.directory / "docker"))
+    operator.environment["DOCKER_BUILDKIT"] = "0"
+    with private_registry(operator.swarm):
+        operator.write({"web": box(image=image, build=".")})
+        said = operator.deploy(expect=1)
+        operator.paste(f"docker login --username tester --password-stdin {REGISTRY}", stdin=PASSWORD)
+        operator.follow(said, "log in to it, then run:")
+        operator.swarm.docker("image", "rm", image)
+        assert "stack app is healthy" in operator.deploy()
+
+        operator.paste(f"docker logout {REGISTRY}")
+        operator.write({"other": box(image=f"{REGISTRY}/other:1")})
+        assert "or use --resolve-image never if the nodes have it" in operator.deploy(expect=1)
+        operator.swarm.docker("tag", IMAGE, f"{REGISTRY}/other:1")
+        assert "stack app is healthy" in operator.deploy("--resolve-image", "never")
+    operator.swarm.docker("image", "rm", f"{REGISTRY}/other:1")

@@ -1,0 +1,141 @@
+"""The advice for a service in trouble shows the cause, or repairs the service."""
+
+import signal
+
+import pytest
+
+from swarmtui.commands.docker_swarm import removal
+from tests.commands.docker_swarm.shell import Shell
+from tests.docker_swarm.advice.following import eventually
+from tests.docker_swarm.projects import box
+
+pytestmark = [pytest.mark.soak, pytest.mark.timeout(400)]
+
+CRASH = "echo no such table; exit 1"
+NEVER = {"restart_policy": {"condition": "none"}}
+NOWHERE = {"placement": {"constraints": ["node.labels.gpu==yes"]}}
+PORT = [{"target": 80, "published": 8080, "mode": "host"}]
+WATCHED = {"update_config": {"monitor": "30s"}}
+
+
+def deploy(operator, web, *words, expect=0):
+    operator.write({"web": web})
+    return operator.deploy("--resolve-image=never", *words, expect=expect)
+
+
+def running_count(operator):
+    return len(operator.swarm.running_tasks("app_web"))
+
+
+def deployed_command(operator):
+    return operator.swarm.inspect("service", "app_web")["Spec"]["TaskTemplate"]["ContainerSpec"]["Args"][-1]
+
+
+@pytest.mark.parametrize("condition", ["any", "on-failure"])  # with the second, it could be a migration
+def test_a_paused_update_is_rolled_back(operator, condition):
+    settings = {"restart_policy": {"condition": condition, "delay": "1s"}, "rollback_config": {"monitor": "1s"}}
+    deploy(operator, box(deploy=settings))
+    said = deploy(operator, box(CRASH, settings | WATCHED), expect=1)
+    assert ("only if it is not a migration" in said) is (condition == "on-failure")
+    operator.follow(said, "roll back with:")
+    assert deployed_command(operator) == "exec sleep 1000"
+    assert operator.status()["headline"] == "HEALTHY"
+
+
+@pytest.mark.parametrize(("settings", "lead"), [({}, "resume with:"), (NEVER, "try again with:")])
+def test_a_paused_update_is_finished_once_its_cause_is_gone(operator, tmp_path, settings, lead):
+    settings = settings | {"replicas": 2, "update_config": {"monitor": "5s"}}
+    volumes = [f"{tmp_path}:/flags"]
+    deploy(operator, box(deploy=settings, volumes=volumes))
+    deploy(operator, box("test -e /flags/fixed && exec sleep 1000", settings, volumes=volumes), expect=1)
+    said = operator.wait_for_status("UPDATE PAUSED")
+    (tmp_path / "fixed").touch()
+    operator.follow(said, lead)
+    operator.wait_for_status("n1: HEALTHY")
+    eventually(lambda: "updat" not in operator.type("status"), "the update to end")
+    assert running_count(operator) == 2
+
+
+def test_an_update_that_fits_on_no_node_is_rolled_back(operator):
+    deploy(operator, box())
+    deploy(operator, box(deploy=NOWHERE), "--detach")
+    operator.follow(operator.wait_for_status("waits for a suitable node"), "roll back with:")
+    assert operator.status()["headline"] == "HEALTHY"
+    assert running_count(operator) == 1
+
+
+def test_a_rollback_by_docker_leads_to_the_failed_task(operator):
+    settings = {"update_config": {"monitor": "5s", "failure_action": "rollback"}, "rollback_config": {"monitor": "1s"}}
+    deploy(operator, box(deploy=settings))
+    said = deploy(operator, box(CRASH, settings), expect=1)
+    assert "non-zero exit (1)" in operator.follow(said, "app_web: see:")
+    assert "non-zero exit (1)" in operator.follow(said, "the deploy of stack app failed; see:")
+
+
+@pytest.mark.parametrize(
+    ("web", "word", "cause"),
+    [
+        (box(CRASH), "CRASHING", "no such table"),
+        (box(CRASH, NEVER), "FAILED", "no such table"),
+        (box(CRASH, NEVER | {"mode": "replicated-job"}), "FAILED", "no such table"),
+        (box("echo bad option", NEVER, ports=PORT), "EXITED", "bad option"),
+        (box(image="missing:1"), "NOT STARTING", "No such image"),
+        (box(deploy=NOWHERE), "STUCK", "no suitable node"),
+        (box(deploy=NOWHERE | {"mode": "global"}, ports=PORT), "STUCK", "Leader"),
+        (box(healthcheck={"test": ["CMD", "true"], "interval": "1h"}), "0/1", "Starting"),
+        (box("[ $$SLOT = 2 ] || exec sleep 1000", NEVER | {"replicas": 2}, environment=["SLOT={{.Task.Slot}}"]),
+         "the other has exited", "Complete"),
+        (box("echo lost the queue; sleep 17; exit 1"), "the last 3 runs", "lost the queue"),
+    ],
+)  # fmt: skip
+def test_what_status_says_to_see_shows_the_cause(operator, web, word, cause):
+    deploy(operator, web, "--detach")
+    said = operator.wait_for_status(word)
+    eventually(lambda: cause in operator.follow(said, "see:"), f"the advised command to show {cause!r}")
+
+
+def test_a_service_that_a_drain_has_ended_is_started_again(operator):
+    deploy(operator, box(deploy=NEVER))
+    for lead, source in (("start it again with:", "drain"), ("its restart policy is no; use:", "status")):
+        try:
+            said = operator.type("--write drain n1")
+            eventually(lambda: not operator.swarm.docker("ps", "--quiet"), "the task to stop")
+        finally:
+            operator.type("--write activate n1")
+        operator.follow(said if source == "drain" else operator.wait_for_status(lead), lead)
+        eventually(lambda: running_count(operator) == 1, "a new task")
+
+
+def test_an_unfinished_or_interrupted_deploy_leads_to_its_tasks(operator):
+    said = deploy(operator, box(deploy=NOWHERE), "--timeout=3s", expect=1)
+    assert "no suitable node" in operator.follow(said, "Docker continues; see:")
+    with operator.deploying() as process:
+        assert any("no suitable node" in line for line in process.stdout)
+        process.send_signal(signal.SIGINT)
+        assert "app_web.1" in operator.follow(process.stdout.read(), "Docker continues the deploy; see:")
+
+
+def test_a_service_that_is_removed_during_its_deploy_leads_to_the_event(operator):
+    operator.write({"web": box(deploy=NOWHERE)})
+    with operator.deploying() as process:
+        assert any("no suitable node" in line for line in process.stdout)
+        operator.swarm.docker("service", "rm", "app_web")
+        said = process.stdout.read()
+    assert "app_web" in operator.follow(said, "app_web: see:")
+
+
+def test_a_failed_change_leads_to_its_cause(operator):
+    deploy(operator, box(deploy={"placement": {"max_replicas_per_node": 1}}))
+    said = operator.type("--write service scale app_web=2", expect=1)
+    assert "no suitable node" in operator.follow(said, "see:")
+
+
+def test_a_removal_that_has_timed_out_is_finished(operator, monkeypatch):
+    slow_web = {"image": box()["image"], "command": ["sleep", "1000"], "stop_grace_period": "8s"}
+    operator.write({"web": slow_web | {"networks": ["host"], "configs": ["page"]}}, configs={"page": {"content": "x"}})
+    operator.deploy("--resolve-image=never")
+    monkeypatch.setattr(removal, "STOP_TIMEOUT_S", 0)
+    said = Shell("n1", monkeypatch)("--write stack rm app", expect=1).err
+    operator.follow(said, "try again with:")
+    assert operator.names("config") == []
+    assert operator.swarm.docker("ps", "--quiet") == ""
