@@ -62,7 +62,7 @@ class StatusLine(LineWidget):
 
 def _is_ahead_of_counts(frame: StoryFrame) -> bool:
     """Whether the step shows a new task or a restored contact, which the nodes report only a moment later."""
-    return frame.scene.task is not None or frame.step.phase in (Phase.HEAL, Phase.REPAIR)
+    return bool(frame.scene.tasks or frame.scene.returned) or frame.step.phase in (Phase.HEAL, Phase.REPAIR)
 
 
 def _with_note(clauses: list[Clause], routine: list[Clause], snapshot: ClusterSnapshot, room: int) -> list[Clause]:

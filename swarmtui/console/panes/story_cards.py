@@ -13,13 +13,16 @@ from swarmtui.console.drawing.node_card import Card, CardStyle, text_width
 from swarmtui.console.drawing.sequence_diagram import Lifelines
 from swarmtui.console.drawing.task_boxes import Rank, TaskBox, boxes_on_card, line_of
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot, NodeRow
+from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.panes.node_cards import availability_spans, build_card
-from swarmtui.console.panes.node_tasks import ENDED, LOST, RUNNING, STARTING, NodeTasks
+from swarmtui.console.panes.node_tasks import ENDED, FAILED, LOST, OLD_GLYPH, RUNNING, STARTING, STOPPING, NodeTasks
 from swarmtui.console.stories.entry_facts import begins_term
-from swarmtui.console.stories.story import Copy, EntryCopies, FollowedTask, Phase, StoryFrame, TaskStage
+from swarmtui.console.stories.story import Copy, EntryCopies, FollowedTask, Scene, ShownTask, StoryFrame, TaskStage
+from swarmtui.health.update_progress import Generation
 
 FRAMED_ENTRY_ROWS = 3
 UPDATE_TASK_ROWS = 2  # the old and the new task may be on one node
+UPDATE_CARD_WIDTH_MIN = 13  # for a name such as `◎old web.1`
 TITLE_STROKES = 3  # before, between and after the two titles of a frame
 BRACKETS = {EntryState.COMMITTED: "[{}]", EntryState.UNCOMMITTED: "({})", EntryState.CONFLICTING: "!{}!"}
 STATE_WORDS = {
@@ -32,15 +35,29 @@ ABSENT_TEXTS = {  # the longest form that fits is used
     EntryState.UNKNOWN: ("? unknown",),
     EntryState.UNANSWERED: ("… no reply yet", "no reply yet", "awaited"),
 }
-TASK_LOOKS = {TaskStage.ASSIGNED: STARTING, TaskStage.RUNNING: RUNNING, TaskStage.ENDED: ENDED}
+TASK_LOOKS = {
+    TaskStage.ASSIGNED: STARTING,
+    TaskStage.RUNNING: RUNNING,
+    TaskStage.STOPPING: STOPPING,
+    TaskStage.ENDED: ENDED,
+    TaskStage.FAILED: FAILED,
+}
+
+
+def node_in_scene(node: NodeRow, scene: Scene) -> NodeRow:
+    """Return the node with the condition that the step tells of, which the history shows only a moment later."""
+    if node.name in scene.conditions:
+        return attrs.evolve(node, condition=scene.conditions[node.name])
+    takes_part = node.name in scene.notes and node.is_manager and node.condition is NodeCondition.ASKING
+    if takes_part or (node.name in scene.returned and not node.condition.is_responding):
+        return attrs.evolve(node, condition=NodeCondition.FOLLOWER, cut_off=False, term=0)  # its term is not known yet
+    return attrs.evolve(node, cut_off=False) if node.name in scene.returned else node
 
 
 def story_card(node: NodeRow, snapshot: ClusterSnapshot, frame: StoryFrame, width: int, task_rows: int) -> Card:
-    """Return the node's card from the history, with the step's note and the task that the story follows."""
-    if node.name in frame.scene.conditions:
-        node = attrs.evolve(node, condition=frame.scene.conditions[node.name])
+    """Return the node's card from the history, with the step's note and the tasks that the story has told of."""
     is_roomy = task_rows > UPDATE_TASK_ROWS
-    boxes = _task_boxes(node, snapshot, frame, shows_other_services=is_roomy) if task_rows else ()
+    boxes = task_boxes(node, snapshot, frame, shows_other_services=is_roomy) if task_rows else ()
     room = text_width(width)
     if task_rows == UPDATE_TASK_ROWS:  # `old` or `new` before a name needs the right margin too
         room = max(room, width - FRAME_CELLS - 1)
@@ -61,49 +78,63 @@ def story_card(node: NodeRow, snapshot: ClusterSnapshot, frame: StoryFrame, widt
     return attrs.evolve(card, note=note or card.note, timer=card.timer if shows_timer else None, follows="")
 
 
-def _task_boxes(
+def task_boxes(
     node: NodeRow, snapshot: ClusterSnapshot, frame: StoryFrame, *, shows_other_services: bool
 ) -> tuple[TaskBox, ...]:
-    """Return the task that is followed and the one that it replaces in colour, and the others in grey.
+    """Return the tasks that the story has told of in colour, and the others in grey.
 
-    Without `shows_other_services`, the others are only those of the same service.
+    Without `shows_other_services`, the others are only those of the service that is followed.
     """
-    task = frame.story.task
-    if task is None:
+    followed = frame.story.task
+    if followed is None:
         return ()
-    boxes = []
-    ink = service_ink(next((row.ink for row in snapshot.tasks if row.service == task.service), 0))
-    for age, task_id, place in (("old", task.old_id, frame.scene.old_task), ("new", task.new_id, frame.scene.task)):
-        if place is not None and place[0] == node.name:
-            stage = TaskStage.ENDED if frame.has_history and node.condition.is_dead else place[1]
-            boxes.append(_followed_box(task, task_id, age, stage, ink))
+    scene = frame.scene
+    is_dead = frame.has_history and node.condition.is_dead
+    told = [task for task in scene.tasks if task.node == node.name and task.stage is not TaskStage.GONE]
+    boxes = [_told_box(task, followed, snapshot, is_on_dead_node=is_dead) for task in told]
     if not frame.has_history:
         return tuple(boxes)
-    others = []
-    for box in NodeTasks(attrs.evolve(snapshot, moves=())).boxes(node):
-        if box.id == task.old_id and frame.scene.old_task is not None:
+    generations = {task.id: task.generation or scene.generation for task in node.tasks}
+    for box in NodeTasks(attrs.evolve(snapshot, moves=())).boxes(snapshot.node(node.name) or node):
+        if scene.task(box.id) is not None or box.id == followed.new_id:
             continue
-        if box.id == task.old_id and (frame.step.phase is Phase.STOP or node.condition.is_dead):
-            look = LOST if node.condition.is_dead else ENDED
-            boxes.append(box._replace(glyph=look.glyph, state=look.word, ink=look.ink, rank=Rank.MOVED))
-        elif box.id == task.old_id:
-            boxes.append(box._replace(rank=Rank.MOVED))
-        elif box.id != task.new_id and (shows_other_services or box.service == task.service):
-            others.append(box._replace(ink="quiet", tags=(), brief="", rank=Rank.STEADY))
-    return *boxes, *others
+        if box.service == followed.service and followed.is_update:
+            boxes.append(_in_grey(_with_generation(box, generations[box.id])))
+        elif box.id == followed.old_id:
+            lost = box._replace(glyph=LOST.glyph, state=LOST.word, ink=LOST.ink)
+            boxes.append((lost if is_dead else box)._replace(rank=Rank.MOVED))
+        elif shows_other_services or box.service == followed.service:
+            boxes.append(_in_grey(box))
+    return tuple(boxes)
 
 
-def _followed_box(task: FollowedTask, task_id: str, age: str, stage: TaskStage, ink: str) -> TaskBox:
-    """Return the box of the `old` or the `new` task. In an update both have the same name, so it says which it is."""
-    look = TASK_LOOKS[stage]
-    if stage is TaskStage.RUNNING:
-        ink = f"{ink}-fill"
-    elif stage is TaskStage.ENDED:
+def _in_grey(box: TaskBox) -> TaskBox:
+    return box._replace(ink="quiet", tags=(), brief="", rank=Rank.STEADY)
+
+
+def _told_box(task: ShownTask, followed: FollowedTask, snapshot: ClusterSnapshot, *, is_on_dead_node: bool) -> TaskBox:
+    look = TASK_LOOKS[task.stage]
+    if is_on_dead_node and look in (STARTING, RUNNING, STOPPING):
+        look = LOST
+    ink = service_ink(next((row.ink for row in snapshot.tasks if row.service == task.service), 0))
+    if look is RUNNING:
+        ink += "-tint" if task.generation is Generation.OLD else "-fill"
+    elif look is FAILED:
+        ink = "bad-fill"
+    elif look in (ENDED, LOST):
         ink = look.ink
-    name = one_line(f"{age} {task.name}" if task.is_update else task.name)
-    state = look.word if task.is_update else age
-    rank = Rank.MOVED if stage is TaskStage.ENDED else Rank.SELECTED
-    return TaskBox(task_id, name, task.service, look.glyph, look.glyph, ink, rank, state=state)
+    state = "new" if task.id == followed.new_id and look is RUNNING and not followed.is_update else look.word
+    rank = Rank.SELECTED if look in (STARTING, RUNNING) else Rank.MOVED
+    box = TaskBox(task.id, one_line(task.name), task.service, look.glyph, look.glyph, ink, rank, state=state)
+    return _with_generation(box, task.generation)
+
+
+def _with_generation(box: TaskBox, generation: Generation) -> TaskBox:
+    """Give the box the word and the mark that its version has on the live cards."""
+    if not generation:
+        return box
+    glyph = OLD_GLYPH if generation is Generation.OLD and box.glyph == RUNNING.glyph else box.glyph
+    return box._replace(name=f"{generation} {box.name}", glyph=glyph, cell=glyph)
 
 
 def entry_rows(entry: EntryCopies | None, lifelines: Lifelines, card_width: int, height: int) -> list[Line]:

@@ -19,7 +19,14 @@ from swarmtui.console.model.cluster_snapshot import ClusterSnapshot, NodeRow
 from swarmtui.console.model.exchange import Exchange
 from swarmtui.console.panes.card_layout import CARDS_MAX
 from swarmtui.console.panes.line_widget import LineWidget
-from swarmtui.console.panes.story_cards import FRAMED_ENTRY_ROWS, UPDATE_TASK_ROWS, entry_rows, story_card
+from swarmtui.console.panes.story_cards import (
+    FRAMED_ENTRY_ROWS,
+    UPDATE_CARD_WIDTH_MIN,
+    UPDATE_TASK_ROWS,
+    entry_rows,
+    node_in_scene,
+    story_card,
+)
 from swarmtui.console.stories.story import Step, Story, StoryFrame
 from swarmtui.console.view import View
 from swarmtui.util.natural_order import natural_sort_key
@@ -54,9 +61,8 @@ def story_rows(frame: StoryFrame, snapshot: ClusterSnapshot, width: int, height:
     height -= _caption_height(frame.story, width)
     _, entry_height = _task_and_entry_rows(frame.story, height)
     caption = _caption(frame, width, explains_brackets=entry_height < FRAMED_ENTRY_ROWS)
-    nodes = _nodes(frame, snapshot)
-    sides = [[node for node in nodes if node.name in side] for side in snapshot.sides] if frame.has_history else [nodes]
-    sides = [side for side in sides if side]
+    nodes = _nodes(frame, snapshot, width)
+    sides = _sides(nodes, frame, snapshot)
     card_width, _ = place_cards([len(side) for side in sides], width)
     has_cards = 0 < len(frame.story.members or snapshot.managers) <= CARDS_MAX and card_width >= CARD_WIDTH_MIN
     if has_cards and height >= CARD_ROWS + sum(_task_and_entry_rows(frame.story, height)) + LANE_ROWS_MIN:
@@ -64,13 +70,25 @@ def story_rows(frame: StoryFrame, snapshot: ClusterSnapshot, width: int, height:
     return [*_narrow_diagram(frame, [node.name for node in nodes], width, height), *caption]
 
 
-def _nodes(frame: StoryFrame, snapshot: ClusterSnapshot) -> list[NodeRow]:
+def _nodes(frame: StoryFrame, snapshot: ClusterSnapshot, width: int) -> list[NodeRow]:
     """Return the managers of the story's time and the workers that take part. A change of role moves no card."""
     story = frame.story
     managers = story.members or {node.name for node in snapshot.managers}
     shown = story.participants | managers
-    nodes = (node for node in snapshot.nodes if node.name in shown)
+    card_width, _ = place_cards([len(shown | story.bystanders)], width)
+    if card_width >= (UPDATE_CARD_WIDTH_MIN if story.task and story.task.is_update else CARD_WIDTH_MIN + 1):
+        shown |= story.bystanders
+    nodes = (node_in_scene(node, frame.scene) for node in snapshot.nodes if node.name in shown)
     return sorted(nodes, key=lambda node: (node.name not in managers, natural_sort_key(node.name)))
+
+
+def _sides(nodes: Sequence[NodeRow], frame: StoryFrame, snapshot: ClusterSnapshot) -> list[Sequence[NodeRow]]:
+    """Return the nodes on each side of a partition. The history may still show one that a step says has ended."""
+    is_healed = sum(not side.isdisjoint(frame.scene.returned) for side in snapshot.sides) > 1
+    if is_healed or not frame.has_history:
+        return [nodes]
+    sides = ([node for node in nodes if node.name in side] for side in snapshot.sides)
+    return [side for side in sides if side]
 
 
 def _task_and_entry_rows(story: Story, height: int) -> tuple[int, int]:

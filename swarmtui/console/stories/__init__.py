@@ -6,15 +6,20 @@ of an election use the same exchanges.
 story              the steps, and what the cards show after each
 reports            what a story is made from
 catalogue          the story of an entry, a fault or an election
+turning_points     which steps each kind of story tells
 entry_facts        who wrote, stored and committed a log entry
 write_steps        those facts as steps, up to the entry's commit or its replacement
 members            the managers at an index of the log
 member_steps       a promotion or a demotion
-fault_steps        the faults of one command, a lost quorum, and a manager that catches up
+fault_steps        the faults of one command, and a manager that catches up
+quorum_steps       a lost quorum, and its return
+leader_steps       an election in one step, and a paused leader that learns of it
 election_messages  every reported message of an election
 election_steps     an election's summary
+task_facts         which tasks were created, and how they ended
 task_steps         one task, from its creation until it runs
-update_steps       a rolling update
+rollouts           a service's updates and rollbacks, and their slots
+update_steps       those as steps
 lesson_messages    the exchanges for a lesson's page
 own_changes        what the commands of this console did
 

@@ -18,16 +18,25 @@ from swarmtui.console.stories.fault_steps import (
     ends_fault,
     fault_step,
     next_command_time,
-    no_quorum_steps,
     same_command,
     votes_needed,
 )
+from swarmtui.console.stories.leader_steps import new_term_steps, with_resumed_leader
 from swarmtui.console.stories.member_steps import describe_change, member_steps, voters_before, waiting_for_members
 from swarmtui.console.stories.members import member_changes
 from swarmtui.console.stories.own_changes import ROLE_VERBS, EntryKey, OwnChange
+from swarmtui.console.stories.quorum_steps import (
+    Outage,
+    find_outages,
+    outage_steps,
+    present_outage,
+    with_returned_nodes,
+)
 from swarmtui.console.stories.reports import Reports
-from swarmtui.console.stories.story import EntryCopies, FollowedTask, Phase, Scene, Step, Story
-from swarmtui.console.stories.task_steps import FAILED, SHUTDOWN, NewTask, follow_one, new_tasks, stop_step
+from swarmtui.console.stories.story import EntryCopies, FollowedTask, Kind, Phase, Scene, Step, Story, TaskStage
+from swarmtui.console.stories.task_facts import FAILED, SHUTDOWN, NewTask, end_reports, is_stop, new_tasks
+from swarmtui.console.stories.task_steps import follow_one, stop_step, with_earlier_tasks
+from swarmtui.console.stories.turning_points import choose_steps
 from swarmtui.console.stories.update_steps import follow_update
 from swarmtui.console.stories.write_steps import APPEND_ENTRIES, STORED, write_steps
 from swarmtui.explain.entries import truncations_in
@@ -35,6 +44,7 @@ from swarmtui.explain.event_fields import is_replacement, is_spec_change, new_av
 from swarmtui.explain.explanation import join_names
 from swarmtui.explain.faults import REPORT_DELAY_S, is_fault_or_repair
 from swarmtui.explain.tasks import why_not_replaced
+from swarmtui.health.quorum import QuorumHealth
 from swarmtui.objects.events import Event, EventKind
 from swarmtui.objects.events.data import (
     EventName,
@@ -61,14 +71,29 @@ class NoStory(Exception):
 
 
 def _story(
-    title: str, steps: Iterable[Step], task: FollowedTask | None = None, leader: str = "", members: Iterable[str] = ()
+    kind: Kind,
+    subject: str,
+    steps: Sequence[Step],
+    reports: Reports,
+    task: FollowedTask | None = None,
+    *,
+    leader: str = "",
+    members: Iterable[str] = (),
 ) -> Story:
     """Make a story in which time never runs backwards, although a node can report an effect before its cause."""
     ordered: list[Step] = []
-    for step in steps:
+    for step in with_resumed_leader(steps):
         is_early = bool(ordered) and step.moment < ordered[-1].moment
         ordered.append(attrs.evolve(step, moment=ordered[-1].moment, is_timed=False) if is_early else step)
-    return Story(title, tuple(ordered), task, leader, frozenset(members))
+    chosen = choose_steps(kind, with_earlier_tasks(ordered, reports))
+    bystanders = {shown.node for step in chosen for shown in step.scene.tasks if shown.stage is not TaskStage.GONE}
+    if task is not None and leader:  # a change of a service concerns all of its tasks
+        bystanders |= {row.node for row in reports.snapshot.tasks if row.service == task.service and not row.past}
+    return Story(kind, subject, tuple(chosen), task, leader, frozenset(members), frozenset(bystanders))
+
+
+def _story_of_write(kind: Kind, subject: str, steps: Sequence[Step], entry: EntryFacts, reports: Reports) -> Story:
+    return _story(kind, subject, steps, reports, leader=entry.leader, members=entry.member_names)
 
 
 def own_story(own: OwnChange, reports: Reports) -> Story:
@@ -120,7 +145,7 @@ def entry_story(index: int, reports: Reports, term: int = 0, own_write: str = ""
     if entry is not None and (change is None or not entry.is_committed):
         if own_write and entry.write_count > 1:
             entry = attrs.evolve(entry, text=f"{own_write} (and {entry.write_count - 1} more)")
-        return _story(f"A write: {entry.text}", write_steps(entry, reports), None, entry.leader, entry.member_names)
+        return _story_of_write(Kind.WRITE, entry.text, write_steps(entry, reports), entry, reports)
     if change is None:
         where = "is part of a snapshot now" if index < reports.log.first_index else "has not been reported"
         raise NoStory(f"entry {index} {where}, so its messages are not known")
@@ -147,52 +172,62 @@ def _members_story(first_index: int, last_index: int, reports: Reports) -> Story
         changes.append(change)
     last = changes[-1]
     before = voters_before(changes[0], reports)
-    title = f"A change of the members: {describe_change(before, last)}"
+    subject = describe_change(before, last)
+    steps = member_steps(changes, reports)
     members = (*before, *last.voters, *last.learners)
-    return _story(title, member_steps(changes, reports), None, reports.leader_of(last.term), members)
+    return _story(Kind.MEMBERS, subject, steps, reports, leader=reports.leader_of(last.term), members=members)
 
 
 def _change_story(change: Event, entry: EntryFacts | None, reports: Reports) -> Story:
     """Return the story of a committed change to a service or a node, and of the tasks that it led to."""
-    name = _change_name(change, reports)
+    kind = Kind.CHANGE
+    action = change.text.removeprefix(f"{change.kind} ")
+    subject = action
+    reason = ""
+    scene = Scene()
+    task: FollowedTask | None
+    sequel: Sequence[Step]
+    if new_availability(change) == Availability.DRAIN:
+        node = reports.snapshot.facts.node_name(change.object)
+        action = f"drain {node}"
+        subject = f"{action}, to move its tasks to other nodes"
+        reason = f"A drained node may run no tasks, so any on {node} must be replaced elsewhere."
+        scene = Scene({node: ("drained", "paused")})
+        task, sequel = _after_drain(change, reports)
+    elif (update := follow_update(change, reports)) is not None:
+        kind = update.kind
+        action = update.action or action
+        subject = update.subject or subject
+        reason = update.reason
+        scene = Scene(generation=update.generation)
+        task = update.task
+        sequel = update.steps
+    else:
+        task, sequel = _after_service_change(change, reports)
+    steps = [*_commit_of_change(change, entry, action, reason, scene, reports), *sequel]
+    return _story(kind, subject, steps, reports, task, leader=change.node, members=entry.member_names if entry else ())
+
+
+def _commit_of_change(
+    change: Event, entry: EntryFacts | None, action: str, reason: str, scene: Scene, reports: Reports
+) -> list[Step]:
+    """Return the steps of a change's entry. Its commit names the `action`, and gets the `reason` and the `scene`."""
+    text = f"the leader {change.node} committed entry {change.index}: {action}"
     if entry is None:
         why = "No manager has reported the entry itself, so its messages are not known."
         committed = event_at(change.node, "committed", "leader", glyph="◆")
-        text = f"{change.node} committed entry {change.index}: {name}"
-        steps = [Step(Phase.COMMIT, text, change.time, (committed,), why)]
-    else:
+        return [Step(Phase.COMMIT, text, change.time, (committed,), f"{reason} {why}".lstrip(), scene)]
+    why = "Like any write, it is safe once a majority of the managers has stored it"
+    why += f": {join_names(entry.counted)}." if entry.counted else "."
+    steps = []
+    for step in write_steps(attrs.evolve(entry, text=action), reports):
         # A mark can be later than the change's first effects, which the cards must not show yet.
-        steps = write_steps(attrs.evolve(entry, text=name), reports)
-        steps = [step for step in steps if step.moment <= max(change.time, entry.committed_at)]
-        steps = [attrs.evolve(step, moment=min(step.moment or change.time, change.time)) for step in steps]
-    if new_availability(change) == Availability.DRAIN:
-        name += ", to move its tasks to other nodes"
-        task, sequel = _after_drain(change, reports)
-        steps = _with_drained_note(steps, reports.snapshot.facts.node_name(change.object))
-    else:
-        task, sequel = _after_service_change(change, reports)
-    return _story(f"A change: {name}", [*steps, *sequel], task, change.node, entry.member_names if entry else ())
-
-
-def _change_name(change: Event, reports: Reports) -> str:
-    if new_availability(change) == Availability.DRAIN:
-        return f"drain {reports.snapshot.facts.node_name(change.object)}"
-    return change.text.removeprefix(f"{change.kind} ")
-
-
-def _with_drained_note(steps: Sequence[Step], node: str) -> list[Step]:
-    """Mark the node as drained from the step in which the leader applies the entry."""
-    noted = list(steps)
-    applying = [position for position, step in enumerate(steps) if step.phase is Phase.APPLY]
-    for position in applying:
-        scene = steps[position].scene
-        scene = attrs.evolve(scene, notes={**scene.notes, node: ("drained", "paused")})
-        noted[position] = attrs.evolve(steps[position], scene=scene)
-    if applying:
-        first = applying[0]
-        why = f"A drained node may run no tasks, so any on {node} must be replaced elsewhere."
-        noted[first] = attrs.evolve(noted[first], why=why)
-    return noted
+        told = attrs.evolve(step, moment=min(step.moment or change.time, change.time))
+        if step.phase is Phase.COMMIT:
+            combined = attrs.evolve(scene, notes={**step.scene.notes, **scene.notes}, entry=step.scene.entry)
+            told = attrs.evolve(told, text=text, why=reason or why, scene=combined)
+        steps.append(told)
+    return steps
 
 
 def _next_change_index(change: Event, reports: Reports) -> float:
@@ -210,8 +245,6 @@ def _after_drain(change: Event, reports: Reports) -> Sequel:
 
 
 def _after_service_change(change: Event, reports: Reports) -> Sequel:
-    if (update := follow_update(change, reports)) is not None:
-        return update
     facts = reports.snapshot.facts
     service = facts.services.get(change.object)
     if service is None:
@@ -228,18 +261,23 @@ def _after_service_change(change: Event, reports: Reports) -> Sequel:
 
 
 def _after_scaling_down(change: Event, service: str, reports: Reports) -> Sequel:
-    """Follow the first task of the service that was stopped after the change, and not to be replaced."""
+    """Follow the tasks of the service that were stopped after the change, and not to be replaced."""
     end = _next_change_index(change, reports)
     replaced_ids = {event.object for event in reports.events if Replacement.from_event(event)}
+    ends = end_reports(reports)
+    stops = {}
     for event in reports.events:
-        is_stop = recorded_state(event) == SHUTDOWN and change.index < event.index <= end
-        record = RecordChange.from_event(event) if is_stop and event.object not in replaced_ids else None
-        if record is None:
-            continue
-        task = FollowedTask(record.name, new_id="", old_id=event.object)
-        if task.service == service and (step := stop_step(task.old_id, f"a task of {service}", reports)):
-            return task, [step]
-    return None, [_no_new_task(change)]
+        is_stopped = recorded_state(event) == SHUTDOWN and change.index < event.index <= end
+        record = RecordChange.from_event(event) if is_stopped and event.object not in replaced_ids else None
+        is_of_service = record is not None and record.name.rpartition(".")[0] == service
+        if record is not None and is_of_service and event.object in ends and is_stop(ends[event.object]):
+            stops[record.name] = ends[event.object]
+    steps = [stop_step(stops)] if stops else []
+    rows = reports.snapshot.tasks if end == math.inf else ()
+    if stopping := [row.name for row in rows if row.service == service and row.is_stopping]:
+        text = f"still stopping: {join_names(stopping)}"
+        steps.append(Step(Phase.WAITING, text, reports.snapshot.now, is_timed=False))
+    return (FollowedTask(service), steps) if steps else (None, [_no_new_task(change)])
 
 
 def _no_new_task(change: Event) -> Step:
@@ -295,19 +333,58 @@ def fault_story(fault: Event, reports: Reports, own_write: EntryKey | None = Non
         if win.time > fault.time:
             break
     faults = same_command(fault, reports.events)
-    first = fault_step(faults, faults[-1].time)
     task, sequel = _after_faults(faults, reports)
-    of_managers = [*catch_up_steps(faults, reports), *no_quorum_steps(faults, reports)]
-    steps = list(heapq.merge(of_managers, sequel, key=lambda step: step.moment)) or [_without_consequence(reports)]
-    kind = "repair" if ends_fault(fault) else "fault"
-    return _story(f"A {kind}: {first.text}", [first, *steps], task)
+    of_managers = [*_resumed_leader(faults, reports), *catch_up_steps(faults, reports)]
+    consequences = list(heapq.merge(of_managers, sequel, key=lambda step: step.moment))
+    if (outage := _outage_of(faults, reports)) is not None:
+        steps = outage_steps(outage, reports.events, reports.snapshot.now)
+        if outage.recovery is not None and not consequences:
+            consequences = [_without_consequence(reports)]
+        return _outage_story(outage, steps[0].text, [*steps, *consequences], task, reports)
+    first = fault_step(faults, faults[-1].time)
+    kind = Kind.REPAIR if ends_fault(fault) else Kind.FAULT
+    return _story(kind, first.text, [first, *(consequences or [_without_consequence(reports)])], reports, task)
+
+
+def _outage_story(
+    outage: Outage, subject: str, steps: Sequence[Step], task: FollowedTask | None, reports: Reports
+) -> Story:
+    if outage.recovery is not None:
+        steps = with_returned_nodes(steps, until=next_command_time(outage.recovery.faults, reports.events))
+    return _story(Kind.LOST_QUORUM, subject, steps, reports, task)
+
+
+def _outage_of(faults: Sequence[Event], reports: Reports) -> Outage | None:
+    """Return the lost quorum that these faults began, prolonged or ended, if the voters have not changed since."""
+    snapshot = reports.snapshot
+    last_index = max((event.index for event in reports.events if event.time <= faults[0].time), default=0)
+    if any(change.index > last_index > 0 for change in member_changes(reports)):
+        return None
+    outages = find_outages(reports.events, snapshot.voters) if snapshot.voters else []
+    outage = next((outage for outage in outages if faults[-1] in outage.faults), None)
+    is_latest = next_command_time(faults, reports.events) == math.inf
+    if outage is None and is_latest and snapshot.quorum.health is QuorumHealth.NO_QUORUM and not ends_fault(faults[0]):
+        return present_outage(faults, snapshot)
+    return outage
+
+
+def _resumed_leader(faults: Sequence[Event], reports: Reports) -> list[Step]:
+    """Return the step in which a leader learns of a newer term because these faults ended, if one did."""
+    if not any(map(ends_fault, faults)):
+        return []
+    since = faults[0].time - REPORT_DELAY_S
+    until = next_command_time(faults, reports.events)
+    return [step for step in new_term_steps(reports).values() if since < step.moment < until]
 
 
 def _takeover(election: ElectionSummary, reports: Reports) -> Story:
     win = election.win
-    task, sequel = _after_faults(election.faults, reports)
+    task, sequel = _after_faults(election.faults, reports, since=win.time)
     steps = [*election.steps, *_first_commit(win, reports), *sequel]
-    return _story(f"A takeover: the election for term {win.term}", steps, task)
+    if election.outage is not None:
+        subject = f"the majority returns, and elects a leader for term {win.term}"
+        return _outage_story(election.outage, subject, steps, task, reports)
+    return _story(Kind.TAKEOVER, f"the election for term {win.term}", steps, reports, task)
 
 
 def _first_commit(win: Event, reports: Reports) -> list[Step]:
@@ -330,8 +407,8 @@ def _first_commit(win: Event, reports: Reports) -> list[Step]:
     return [Step(Phase.LEAD, text, leading.time, (sent, stored, committed), why, scene)]
 
 
-def _after_faults(faults: Sequence[Event], reports: Reports) -> Sequel:
-    """Follow a task that these faults ended, or that was on a node which they took away."""
+def _after_faults(faults: Sequence[Event], reports: Reports, since: float = 0.0) -> Sequel:
+    """Follow a task that these faults ended, or that was on a node which they took away and was replaced `since`."""
     tasks = new_tasks(reports)
     signalled = {fault.object for fault in faults}
     if restarted := [task for task in tasks if task.replacement and task.replacement.object in signalled]:
@@ -346,7 +423,7 @@ def _after_faults(faults: Sequence[Event], reports: Reports) -> Sequel:
         for node in (node for node in snapshot.nodes if node.name in fault.nodes):
             end = _next_fault_time(node.name, event, reports)
             replacements = _replacements({node.id}, ReplacementCause.LOST, reports)
-            lost |= {task.id: task for task in replacements if event.time < task.created.time < end}
+            lost |= {task.id: task for task in replacements if max(since, event.time) < task.created.time < end}
             if end == math.inf and (node.cut_off or not node.condition.is_responding):
                 missing_ids.add(node.id)
     if not lost:
@@ -401,9 +478,9 @@ def _repair_story(fault: Event, reports: Reports, own_write: EntryKey | None) ->
     if entry is None:
         return None
     steps = write_steps(entry, reports)
-    repairs = (position for position, step in enumerate(steps) if step.phase in (Phase.HEAL, Phase.REPAIR))
-    first = max(0, next(repairs, 0) - 1)  # begin with the logs as the fault left them
-    return _story(f"A repair: {entry.text} is overwritten", steps[first:], None, entry.leader, entry.member_names)
+    # Begin with the entry as the fault left it.
+    first = next((position for position, step in enumerate(steps) if step.phase is Phase.WAITING), 0)
+    return _story_of_write(Kind.REPAIR, f"{entry.text} is overwritten", steps[first:], entry, reports)
 
 
 def _without_consequence(reports: Reports) -> Step:

@@ -21,7 +21,8 @@ from swarmtui.console.stories.election_messages import (
     elections_in,
     notices_closed_port,
 )
-from swarmtui.console.stories.fault_steps import ends_fault, fault_step, same_command
+from swarmtui.console.stories.fault_steps import by_command, ends_fault, fault_step, same_command
+from swarmtui.console.stories.quorum_steps import STEP_DOWN_RULE, Outage, find_outages, outage_steps, steps_down
 from swarmtui.console.stories.story import Phase, Scene, Step
 from swarmtui.console.stories.write_steps import share
 from swarmtui.explain.campaigns import pre_vote_asker, without_earlier_attempts
@@ -42,15 +43,16 @@ from swarmtui.explain.faults import REPORT_DELAY_S, fault_between, is_fault_or_r
 from swarmtui.objects.events import Event, EventKind
 from swarmtui.objects.events.data import (
     EventName,
+    HostFault,
     RaftRole,
     ReasonCode,
     event_name,
     new_role,
     reason_code,
 )
+from swarmtui.objects.fault_kinds import traits_of
 
-STEPS_MAX = 8  # split votes can repeat any number of times
-LATER_FAULTS_MAX = 3
+CAMPAIGN_STEPS_MAX = 8  # a longer campaign is told without the rivals' pre-votes and votes
 BEFORE_S = 0.001  # subtracted from a step's time to place another step just before it
 TIMER_END_S = 0.02  # a timer is shown this long before it runs out, because it then starts again
 KILL_REPORT_DELAY_S = 1.0  # how long after a node has found the leader's port closed the kill may be reported
@@ -59,6 +61,7 @@ AGE_MAX_S = 30.0  # a fault or an attempt counts as recent for this long before 
 
 RULES: Mapping[str, str] = {
     RaftRole.PRE_CANDIDATE: "This trial round is called a pre-vote.",
+    EventName.PRE_VOTE_ASKED_AGAIN: "It repeats this trial round, the pre-vote, until a majority agrees.",
     EventName.PRE_VOTE_GRANTED: (
         "They hear no leader either. The arrows are dashed because the asker does not report which answers it got."
     ),
@@ -71,11 +74,12 @@ TimedExchanges = Mapping[int, Sequence[tuple[float, Exchange]]]  # by the term t
 
 @attrs.frozen
 class ElectionSummary:
-    """The steps up to `win`, and the faults and repairs that led to it."""
+    """The steps up to `win`, and the faults and repairs that led to it. `outage` is the lost quorum that it ended."""
 
     steps: Sequence[Step]
     win: Event
     faults: Sequence[Event]
+    outage: Outage | None = None
 
 
 def undecided_term(events: Iterable[Event]) -> int:
@@ -102,24 +106,89 @@ def summarise_election(events: Iterable[Event], term: int = 0) -> ElectionSummar
     previous_time = previous_win.time if previous_win else 0
     previous_term = previous_win.term if previous_win else 0
     since_previous_win = [event for event in ordered[: ordered.index(win) + 1] if event.time > previous_time]
-    campaign = _campaign(since_previous_win, win, previous_term)
+    outage = _outage_before(win, previous_win, ordered)
+    if outage is None:
+        campaign = _campaign(since_previous_win, win, previous_term)
+        summary = _after_fault(campaign, win, previous_win.node if previous_win else "", since_previous_win, ordered)
+    else:
+        campaign = _campaign(_since_return(since_previous_win, outage), win, previous_term)
+        summary = _after_outage(campaign, win, outage, ordered)
+    before = (summary.steps[0].moment if outage is None else outage.began_at) - BEFORE_S
+    if previous_win is not None and _still_leads(previous_win.node, before, since_previous_win):
+        return attrs.evolve(summary, steps=[_old_leader_step(previous_win, before), *summary.steps])
+    return summary
+
+
+def _after_fault(
+    campaign: Sequence[Event], win: Event, old_leader: str, recent: Sequence[Event], events: Sequence[Event]
+) -> ElectionSummary:
+    """Summarise an election for which there was a majority all along. `recent` are the events since the last one."""
     first = campaign[0]
-    old_leader = previous_win.node if previous_win else ""
-    faults = _relevant_faults(since_previous_win, old_leader, win.node, first.time)
+    faults = _relevant_faults(recent, old_leader, win.node, first.time)
     cause = _cause(faults, first)
     causes = same_command(cause, faults) if cause is not None else []
     later_faults = [fault for fault in faults if fault.time > first.time and fault not in causes]
-    steps = _campaign_steps(campaign, win, ordered)
-    steps[-1] = _with_late_votes(steps[-1], win, ordered)
-    steps += [fault_step([fault], fault.time) for fault in later_faults[-LATER_FAULTS_MAX:]]
-    steps.sort(key=lambda step: step.moment)
+    steps = _with_faults(_campaign_steps(campaign, win, events), later_faults)
     if cause is not None:
         steps = _with_timers(steps, campaign, cause)
         steps.insert(0, fault_step(causes, min(cause.time, first.time - BEFORE_S)))
-    before = steps[0].moment - BEFORE_S
-    if previous_win is not None and _still_leads(previous_win.node, before, since_previous_win):
-        steps.insert(0, _old_leader_step(previous_win, before))
     return ElectionSummary(steps, win, [*causes, *later_faults])
+
+
+def _after_outage(campaign: Sequence[Event], win: Event, outage: Outage, events: Sequence[Event]) -> ElectionSummary:
+    """Summarise a lost quorum, and the election that followed its return."""
+    later_faults = [event for event in events if outage.ended_at < event.time < win.time and is_fault_or_repair(event)]
+    steps = _with_faults(_campaign_steps(campaign, win, events), later_faults)
+    *without_quorum, back = outage_steps(outage, events, math.inf)
+    # The host can report a repair after the election that it allowed, which the cards must not show yet.
+    stood_at = next((event.time for event in campaign if new_role(event) == RaftRole.CANDIDATE), win.time)
+    back = attrs.evolve(back, moment=min(back.moment, stood_at - BEFORE_S))
+    return ElectionSummary([*without_quorum, back, *steps], win, [*outage.faults, *later_faults], outage)
+
+
+def _with_faults(steps: Sequence[Step], faults: Sequence[Event]) -> list[Step]:
+    fault_steps = [fault_step(command, command[-1].time) for command in by_command(faults)]
+    return sorted([*steps, *fault_steps], key=lambda step: step.moment)
+
+
+def _outage_before(win: Event, previous_win: Event | None, events: Sequence[Event]) -> Outage | None:
+    """Return the lost quorum after which this election took place, unless the old leader outlasted it."""
+    # The host can report a repair after the election that it allowed.
+    known = [event for event in events if event.time <= win.time + (REPORT_DELAY_S if ends_fault(event) else 0.0)]
+    outages = find_outages(known, voters_at_win(win)) if voters_at_win(win) else []
+    if not outages or outages[-1].recovery is None:
+        return None
+    outage = outages[-1]
+    if previous_win is None:
+        return outage if win.time - outage.ended_at < AGE_MAX_S else None
+    if outage.began_at < previous_win.time:
+        return None
+    since_win = [event for event in known if event.time > previous_win.time]
+    settled_at = outage.ended_at + PROMPT_ANSWER_S
+    has_outlasted = win.time > settled_at and _still_leads(previous_win.node, settled_at, since_win)
+    return None if has_outlasted else outage
+
+
+def _since_return(events: Sequence[Event], outage: Outage) -> list[Event]:
+    """Leave out the attempts that found no majority, except for the answers that a candidate went on to count."""
+    returned_at = outage.ended_at - REPORT_DELAY_S
+    asked_at: dict[str, float] = {}
+    counted_since: dict[str, float] = {}  # when each candidate began the pre-vote that it won first
+    for event in events:
+        if starts_pre_vote(event):
+            asked_at[event.node] = event.time - REPORT_DELAY_S
+        elif new_role(event) == RaftRole.CANDIDATE and event.time >= returned_at:
+            counted_since.setdefault(event.node, asked_at.get(event.node, returned_at))
+    kept = []
+    for event in events:
+        is_told = steps_down(event) and event.time < outage.ended_at
+        since = outage.ended_at if starts_pre_vote(event) else returned_at
+        if event_name(event) == EventName.PRE_VOTE_GRANTED:
+            since = min(since, counted_since.get(recipient(event), since))
+        led_nowhere = pre_vote_asker(event) not in ("", *counted_since)
+        if event.time >= since and not (is_told or led_nowhere):
+            kept.append(event)
+    return kept
 
 
 def _old_leader_step(win: Event, before: float) -> Step:
@@ -134,14 +203,13 @@ def _campaign_steps(campaign: Sequence[Event], win: Event, events: Sequence[Even
     described = [event for event in campaign if pre_vote_asker(event) not in redundant_askers]
     exchanges = {term: list(election_exchanges(election)) for term, election in elections_in(events).items()}
     steps = _merge_into_steps(described, exchanges, win)
-    if len(steps) > STEPS_MAX:
+    if len(steps) > CAMPAIGN_STEPS_MAX:
         steps = _merge_into_steps([event for event in described if _is_decisive(event, win)], exchanges, win)
         redundant_askers = {event.node for event in campaign if starts_pre_vote(event)} - {win.node}
     position = next((position for position, step in enumerate(steps) if step.phase is Phase.PRE_VOTE), None)
     if position is not None:
         steps[position] = _with_other_askers(steps[position], redundant_askers, campaign, events)
-    # An election with many split votes would take too long to watch.
-    del steps[1 : 1 - STEPS_MAX]  # keep the first step and the last ones
+    steps[-1] = _with_late_votes(steps[-1], win, events)
     return steps
 
 
@@ -156,8 +224,8 @@ def _with_other_askers(step: Step, askers: set[str], campaign: Sequence[Event], 
 
 
 def _is_decisive(event: Event, win: Event) -> bool:
-    """Whether the event is a candidacy, part of the winner's campaign, or a refusal that shows why a rival lost."""
-    if new_role(event) == RaftRole.CANDIDATE or reason_code(event) == ReasonCode.LOG_BEHIND:
+    """Whether the event is a candidacy, a step-down, part of the winner's campaign, or shows why a rival lost."""
+    if new_role(event) == RaftRole.CANDIDATE or steps_down(event) or reason_code(event) == ReasonCode.LOG_BEHIND:
         return True
     if _is_answer(event):
         return event_name(event) in GRANTS and recipient(event) == win.node
@@ -211,7 +279,9 @@ def _cause(faults: Sequence[Event], first: Event) -> Event | None:
 def _still_leads(leader: str, moment: float, events_since_win: Sequence[Event]) -> bool:
     past = [event for event in events_since_win if event.time <= moment]
     has_stepped_down = any(new_role(event) and event.node == leader for event in past)
-    return not has_stepped_down and not why_unreachable(leader, leader, moment, past)
+    faults = filter(None, map(HostFault.from_event, past))
+    has_ended = any(leader in fault.nodes and traits_of(fault.kind).ends_process for fault in faults)
+    return not (has_stepped_down or has_ended or why_unreachable(leader, leader, moment, past))
 
 
 def _campaign(events: Sequence[Event], win: Event, last_term: int) -> list[Event]:
@@ -314,6 +384,10 @@ def _with_late_votes(won: Step, win: Event, events: Sequence[Event]) -> Step:
 
 
 def _phase(event: Event) -> Phase:
+    if steps_down(event):
+        return Phase.STEP_DOWN
+    if new_role(event) == RaftRole.LEADER:
+        return Phase.WIN
     if new_role(event) == RaftRole.FOLLOWER:
         return Phase.DETECT
     return Phase.PRE_VOTE if pre_vote_asker(event) else Phase.VOTE
@@ -331,7 +405,7 @@ def _rule(events: Sequence[Event], win: Event) -> str:
     if winning_votes(event):
         majority = f"It was the first to collect a majority, {_votes_won(event)} votes."
         return f"{majority} It had asked because {describe_reason(event)}."
-    return RULES.get(election_step(event), "")
+    return STEP_DOWN_RULE if steps_down(event) else RULES.get(election_step(event), "")
 
 
 def _scene(events: Sequence[Event], win: Event) -> Scene:

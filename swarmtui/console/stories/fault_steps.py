@@ -11,7 +11,6 @@ from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.stories.reports import Reports
 from swarmtui.console.stories.story import Phase, Scene, Step
 from swarmtui.explain.faults import REPORT_DELAY_S, is_fault_or_repair
-from swarmtui.health.quorum import QuorumHealth
 from swarmtui.objects.events import Event
 from swarmtui.objects.events.data import FaultAction, HostFault
 from swarmtui.objects.fault_kinds import traits_of
@@ -32,6 +31,19 @@ def same_command(fault: Event, events: Iterable[Event]) -> list[Event]:
         order = _order(fault)
         same = [event for event in events if _order(event) == order] if order else []
     return same or [fault]
+
+
+def by_command(faults: Iterable[Event]) -> list[list[Event]]:
+    """Group faults and repairs, which are in time order. Those of one command or of one moment form a group."""
+    groups: list[list[Event]] = []
+    for fault in faults:
+        last = groups[-1][-1] if groups else None
+        is_same_order = last is not None and _order(fault) is not None and _order(fault) == _order(last)
+        if last is not None and (fault.time - last.time < SAME_HEAL_S or (is_same_order and not ends_fault(fault))):
+            groups[-1].append(fault)
+        else:
+            groups.append([fault])
+    return groups
 
 
 def next_command_time(faults: Sequence[Event], events: Iterable[Event]) -> float:
@@ -64,17 +76,6 @@ def catch_up_steps(faults: Sequence[Event], reports: Reports) -> list[Step]:
         row = event_at(manager.node, "caught up", "good", glyph="✓")
         steps.append(Step(Phase.REPAIR, manager.steps[-1], manager.time, (row,), why, is_timed=False))
     return steps
-
-
-def no_quorum_steps(faults: Sequence[Event], reports: Reports) -> list[Step]:
-    """Return a step that says why no leader can be elected, if that is so and these faults are the latest."""
-    snapshot = reports.snapshot
-    quorum = snapshot.quorum
-    if quorum.health is not QuorumHealth.NO_QUORUM or next_command_time(faults, reports.events) < math.inf:
-        return []
-    text = f"there is no quorum: the largest connected group has {quorum.up} of {quorum.voters} managers"
-    why = f"{votes_needed(snapshot)} Without one, nothing is written or scheduled, but running tasks keep running."
-    return [Step(Phase.WAITING, text, snapshot.now, why=why, is_timed=False)]
 
 
 def votes_needed(snapshot: ClusterSnapshot) -> str:

@@ -20,6 +20,7 @@ from swarmtui.console.stories.election_messages import (
 )
 from swarmtui.console.stories.entry_facts import entry_facts
 from swarmtui.console.stories.reports import Reports
+from swarmtui.console.stories.story import Phase
 from swarmtui.console.stories.write_steps import APPEND_ENTRIES, write_steps
 from swarmtui.explain.entries import truncations_in
 from swarmtui.explain.event_fields import recipient
@@ -104,6 +105,7 @@ def _entry_rows(page: Messages, reports: Reports, room: int) -> list[Exchange]:
     if entry is None:
         return []
     steps = write_steps(entry, reports, [follower for follower, leader in page.replies if leader == entry.leader])
+    steps = [step for step in steps if step.phase not in (Phase.WIN, Phase.NEW_TERM)]  # they are not about the entry
     rows = [row for step in steps for row in step.exchanges]
     if len(rows) > room:
         rows = [row for step in steps for row in step.exchanges[:1]]

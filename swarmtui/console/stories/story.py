@@ -11,6 +11,21 @@ from swarmtui.console.drawing.ink import Span
 from swarmtui.console.drawing.log_boxes import EntryState
 from swarmtui.console.model.exchange import Exchange
 from swarmtui.console.model.node_condition import NodeCondition
+from swarmtui.health.update_progress import Generation
+
+
+class Kind(enum.StrEnum):
+    """What a story is about. Its title begins with the value."""
+
+    WRITE = "A write"
+    MEMBERS = "A change of the members"
+    CHANGE = "A change"  # a scale, a drain, or an update that has not failed
+    FAILED_UPDATE = "A failed update"
+    ROLLBACK = "A rollback"
+    FAULT = "A fault"
+    TAKEOVER = "A takeover"
+    LOST_QUORUM = "A lost quorum"
+    REPAIR = "A repair"
 
 
 class Phase(enum.StrEnum):
@@ -18,9 +33,13 @@ class Phase(enum.StrEnum):
 
     BEFORE = "before"
     FAULT = "fault"
+    STEP_DOWN = "step down"
+    NO_QUORUM = "no quorum"
+    QUORUM = "quorum"
     TIMEOUT = "timeout"
     PRE_VOTE = "pre-vote"
     VOTE = "vote"
+    WIN = "win"
     LEAD = "lead"
     APPEND = "append"
     REPLICATE = "replicate"
@@ -28,13 +47,18 @@ class Phase(enum.StrEnum):
     APPLY = "apply"
     CONFLICT = "conflict"
     HEAL = "heal"
+    NEW_TERM = "new term"
     REPAIR = "repair"
     MEMBERS = "members"
     DETECT = "detect"
     SCHEDULE = "schedule"
     STOP = "stop"
     RUN = "run"
+    CRASH = "crash"
     UPDATE = "update"
+    PAUSE = "pause"
+    ROLLBACK = "rollback"
+    RESTORE = "restore"
     WAITING = "waiting"
     END = "end"
 
@@ -65,22 +89,45 @@ class EntryCopies:
 class TaskStage(enum.Enum):
     ASSIGNED = enum.auto()
     RUNNING = enum.auto()
+    STOPPING = enum.auto()
     ENDED = enum.auto()
+    FAILED = enum.auto()
+    GONE = enum.auto()  # it has ended, and is no longer drawn
+
+
+@attrs.frozen
+class ShownTask:
+    """A task that a story has told of, as it is at one step."""
+
+    id: str
+    name: str
+    node: str
+    stage: TaskStage
+    generation: Generation = Generation.NONE
+
+    @property
+    def service(self) -> str:
+        return self.name.rpartition(".")[0]
 
 
 @attrs.frozen
 class Scene:
     """What a step adds to the cards. The history is too coarse for this, because a commit takes milliseconds.
 
-    `notes` has a few words for some of the nodes, and `task` the node and stage of the new task that is followed.
-    `old_task` has those of the task that an update replaces, and `conditions` the nodes that a fault has just halted.
+    `notes` has a few words for some of the nodes. `conditions` has the nodes that a fault has just halted, and
+    `returned` those that have just come back. `tasks` replace the history's, and `generation` is the version of the
+    service's other tasks, unless the history has one for them.
     """
 
     notes: Mapping[str, Span] = attrs.field(factory=dict)
     entry: EntryCopies | None = None
-    task: tuple[str, TaskStage] | None = None
+    tasks: tuple[ShownTask, ...] = ()
     conditions: Mapping[str, NodeCondition] = attrs.field(factory=dict)
-    old_task: tuple[str, TaskStage] | None = None
+    returned: frozenset[str] = frozenset()
+    generation: Generation = Generation.NONE
+
+    def task(self, task_id: str) -> ShownTask | None:
+        return next((task for task in self.tasks if task.id == task_id), None)
 
 
 @attrs.frozen
@@ -105,30 +152,33 @@ class Step:
 
 @attrs.frozen
 class FollowedTask:
-    """The task that a story follows, and the ID of the one that it replaces, or ""."""
+    """The service that a story follows, the ID of its new task, and that of the task which this replaces, or ""."""
 
-    name: str
-    new_id: str
+    service: str
+    new_id: str = ""
     old_id: str = ""
     is_update: bool = False
-
-    @property
-    def service(self) -> str:
-        return self.name.rpartition(".")[0]
 
 
 @attrs.frozen
 class Story:
     """`leader` is the node that wrote the story's entry. It is "" for a fault or an election.
 
-    `members` are the managers at the time of that entry, if they are known.
+    `members` are the managers at the time of that entry, if they are known. `bystanders` are nodes that only have a
+    task of the story.
     """
 
-    title: str
+    kind: Kind
+    subject: str
     steps: tuple[Step, ...]
     task: FollowedTask | None = None
     leader: str = ""
     members: frozenset[str] = frozenset()
+    bystanders: frozenset[str] = frozenset()
+
+    @property
+    def title(self) -> str:
+        return f"{self.kind}: {self.subject}"
 
     @property
     def participants(self) -> set[str]:

@@ -6,125 +6,164 @@ recorded it as running must have got the node's report.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 import attrs
 
-from swarmtui.console.model.exchange import Arrow, event_at, messages
+from swarmtui.console.model.exchange import Arrow, Exchange, event_at, messages
 from swarmtui.console.stories.reports import Reports
-from swarmtui.console.stories.story import FollowedTask, Phase, Scene, Step, TaskStage
+from swarmtui.console.stories.story import FollowedTask, Phase, Scene, ShownTask, Step, TaskStage
+from swarmtui.console.stories.task_facts import (
+    ASSIGNED,
+    FAILED,
+    RUNNING,
+    SAME_DECISION_S,
+    NewTask,
+    describe_end,
+    end_reports,
+    is_failure,
+    is_stop,
+    start_reports,
+)
+from swarmtui.explain.event_fields import is_replacement
+from swarmtui.explain.explanation import join_names, natural_order
 from swarmtui.explain.services import placement_counts
 from swarmtui.explain.tasks import tasks_in_slot, why_waiting
+from swarmtui.health.update_progress import Generation
 from swarmtui.objects.constraints import node_attribute
 from swarmtui.objects.events import Event, EventKind
-from swarmtui.objects.events.data import (
-    RaftRole,
-    RecordChange,
-    Replacement,
-    TaskReport,
-    new_role,
-    recorded_state,
-    reported_state,
-)
+from swarmtui.objects.events.data import RaftRole, Replacement, new_role, recorded_state, reported_state
 from swarmtui.objects.records import Task
+from swarmtui.objects.slots.restart_rule import ReplacementCause
 from swarmtui.objects.specs import replicas_of
-from swarmtui.objects.states import TaskCause, TaskState
+from swarmtui.objects.states import TaskState
 from swarmtui.placement.choice import spread_keys
 
-PENDING = TaskState.PENDING.name.lower()
-ASSIGNED = TaskState.ASSIGNED.name.lower()
-RUNNING = TaskState.RUNNING.name.lower()
-FAILED = TaskState.FAILED.name.lower()
-SHUTDOWN = TaskState.SHUTDOWN.name.lower()
-ENDS = frozenset(state.name.lower() for state in TaskState if state.is_terminal)
-SAME_DECISION_S = 1.0  # the leader reports a replacement and its new task separately, within this time
+TASKS_NAMED_MAX = 4
+RECORD_DELAY_S = 1.0  # a task's record follows its node's report within this time
+ALIVE = (TaskStage.ASSIGNED, TaskStage.RUNNING, TaskStage.STOPPING)
 
-
-@attrs.frozen
-class NewTask:
-    """The event that reports a task's creation, and the leader's decision to replace another task with it."""
-
-    name: str
-    created: Event
-    replacement: Event | None
-
-    @property
-    def id(self) -> str:
-        return self.created.object
-
-    @property
-    def service(self) -> str:
-        return self.name.rpartition(".")[0]
-
-
-def new_tasks(reports: Reports) -> list[NewTask]:
-    """Return the tasks whose creation was reported, oldest first."""
-    first_events: dict[str, Event] = {}
-    decisions: dict[str, list[Event]] = {}
-    for event in reports.events:
-        if recorded_state(event):
-            first_events.setdefault(event.object, event)
-        elif replacement := Replacement.from_event(event):
-            decisions.setdefault(replacement.name, []).append(event)
-    found = []
-    for event in first_events.values():
-        change = RecordChange.from_event(event)
-        record = reports.snapshot.facts.tasks.get(event.object)
-        is_creation = record.spec_version == event.index if record else recorded_state(event) == PENDING
-        if change and is_creation:
-            found.append(NewTask(change.name, event, _decision_behind(event, decisions.get(change.name, ()))))
-    return found
-
-
-def _decision_behind(created: Event, decisions: Sequence[Event]) -> Event | None:
-    for decision in decisions:
-        is_simultaneous = decision.index >= created.index and abs(decision.time - created.time) < SAME_DECISION_S
-        if is_simultaneous and decision.object != created.object:
-            return decision
-    return None
+StoppingTasks = Mapping[str, Event | None]
+"""The nodes that were told to stop a task to make way for the new one, each with its report of that task's end."""
 
 
 def follow_one(tasks: Sequence[NewTask], reports: Reports) -> tuple[FollowedTask, list[Step]]:
-    """Return the steps of the first task of the largest replicated service, and count the other tasks."""
+    """Return the steps of the first task of the largest replicated service, and one step for the other tasks."""
     facts = reports.snapshot.facts
     sizes = {service.name: replicas_of(service.spec.mode) or 0 for service in facts.services.values()}
+    tasks = [_with_full_name(task, reports) for task in tasks]
     task = max(tasks, key=lambda task: sizes.get(task.service, 0))
-    record = facts.tasks.get(task.id)
-    if record is not None:
-        task = attrs.evolve(task, name=facts.task_name(record))
-    followed = FollowedTask(task.name, task.id, task.replacement.object if task.replacement else "")
-    steps = [_creation(task, len(tasks) - 1, reports), *progress_steps(task, record, reports)]
-    stop = stop_step(followed.old_id, f"the old {task.name}", reports)
-    if stop is not None and stop.moment > steps[0].moment:
-        position = sum(step.moment <= stop.moment for step in steps)
-        steps.insert(position, attrs.evolve(stop, scene=steps[position - 1].scene))
-    return followed, steps
+    followed = FollowedTask(task.service, task.id, task.replacement.object if task.replacement else "")
+    together = [new for new in tasks if new.service == task.service and new.created.index <= task.created.index]
+    creation = attrs.evolve(_creation(task, reports), scene=Scene(tasks=_replaced_tasks(together, reports)))
+    steps = [creation, *progress_steps(task, facts.tasks.get(task.id), {}, reports)]
+    old_end = end_reports(reports).get(followed.old_id)
+    if old_end is not None and is_stop(old_end):
+        position = max(1, sum(step.moment <= old_end.time for step in steps))
+        steps.insert(position, stop_step({task.name: old_end}, f"the old {task.name}"))
+    others = [other for other in tasks if other is not task]
+    return followed, [*steps, *_other_tasks(others, reports)]
 
 
-def end_reports(reports: Reports) -> dict[str, Event]:
-    """Return the event in which each task's node reported its end, by the task's ID.
-
-    A node that was restarted does not know when its tasks ended, so that report is left out.
-    """
-    ends: dict[str, Event] = {}
-    for event in reports.events:
-        report = TaskReport.from_event(event) if reported_state(event) in ENDS else None
-        if report is not None and report.end_cause != TaskCause.NODE_RESTARTED:
-            ends.setdefault(event.object, event)
-    return ends
+def _with_full_name(task: NewTask, reports: Reports) -> NewTask:
+    """Give a global task the name of its node."""
+    record = reports.snapshot.facts.tasks.get(task.id)
+    return task if record is None else attrs.evolve(task, name=reports.snapshot.facts.task_name(record))
 
 
-def stop_step(task_id: str, name: str, reports: Reports) -> Step | None:
-    """Return the step in which a node stops the task, if it has reported that."""
-    for event in reports.events:
-        if event.object == task_id and reported_state(event) == SHUTDOWN:
-            stopped = event_at(event.node, "stopped", "warn", glyph="■")
-            why = "A node stops each task that the leader no longer wants there."
-            return Step(Phase.STOP, f"{event.node} stopped {name}", event.time, (stopped,), why)
-    return None
+def _replaced_tasks(tasks: Iterable[NewTask], reports: Reports) -> tuple[ShownTask, ...]:
+    return tuple(filter(None, (_replaced_task(task, reports) for task in tasks)))
 
 
-def _creation(task: NewTask, other_count: int, reports: Reports) -> Step:
+def _replaced_task(new: NewTask, reports: Reports) -> ShownTask | None:
+    """Return the task that `new` replaces, if the leader knew that it had failed, or told it to stop."""
+    decision = new.replacement
+    replacement = Replacement.from_event(decision) if decision else None
+    if decision is None or replacement is None or not replacement.node:
+        return None
+    node = reports.snapshot.facts.node_name(replacement.node)
+    if is_replacement(decision, ReplacementCause.DRAINED):
+        return ShownTask(decision.object, new.name, node, TaskStage.STOPPING)
+    earlier = (event for event in reports.events if event.object == decision.object and event.index <= decision.index)
+    has_failed = any(recorded_state(event) == FAILED for event in earlier)
+    return ShownTask(decision.object, new.name, node, TaskStage.FAILED) if has_failed else None
+
+
+def _other_tasks(tasks: Sequence[NewTask], reports: Reports) -> list[Step]:
+    """Return one step for the tasks that were created together with the one that is followed."""
+    if not tasks:
+        return []
+    starts = start_reports(reports)
+    started = [task for task in tasks if task.id in starts]
+    waiting = [task.name for task in tasks if task.id not in starts]
+    if not started:
+        text = f"no start of {_describe_tasks(waiting)} has been reported"
+        return [Step(Phase.WAITING, text, tasks[-1].created.time, is_timed=False)]
+    shown = tuple(task.shown(starts[task.id].node, TaskStage.RUNNING) for task in started)
+    names = _describe_tasks([task.name for task in started])
+    text = f"{names} started in the same way, on {describe_nodes(task.node for task in shown)}"
+    why = f"No start of {_describe_tasks(waiting)} has been reported." if waiting else ""
+    moment = max(starts[task.id].time for task in started)
+    return [Step(Phase.RUN, text, moment, (Exchange(f"also {names}"),), why, Scene(tasks=shown), is_timed=False)]
+
+
+def _describe_tasks(names: Sequence[str]) -> str:
+    return join_names(names) if len(names) <= TASKS_NAMED_MAX else f"{len(names)} tasks"
+
+
+def describe_nodes(names: Iterable[str]) -> str:
+    nodes = set(names)
+    return join_names(nodes) if len(nodes) <= TASKS_NAMED_MAX else f"{len(nodes)} nodes"
+
+
+def stop_step(ends: Mapping[str, Event], label: str = "") -> Step:
+    """Return the step in which nodes stop tasks. `ends` has their reports by the tasks' names."""
+    nodes = tuple(natural_order(end.node for end in ends.values()))
+    text = f"{describe_nodes(nodes)} stopped {label or _describe_tasks(list(ends))}"
+    why = "A node stops each task that the leader no longer wants there."
+    row = Exchange("stopped", ink="warn", nodes=nodes if len(nodes) <= TASKS_NAMED_MAX else (), glyph="■")
+    tasks = tuple(ShownTask(end.object, name, end.node, TaskStage.ENDED) for name, end in ends.items())
+    return Step(Phase.STOP, text, max(end.time for end in ends.values()), (row,), why, Scene(tasks=tasks))
+
+
+def crash_step(task: NewTask, end: Event) -> Step:
+    """Return the step in which a new task ends by itself."""
+    verb = "failed" if is_failure(end) else "exited"
+    text = f"{'the ' if task.generation else ''}{task.label} {verb} on {end.node}: {describe_end(end)}"
+    why = "The leader monitors the tasks that it replaces. One that ends too soon counts as a failure of its version."
+    row = event_at(end.node, f"{task.label} {verb}", "bad", glyph="✗")
+    stage = TaskStage.FAILED if is_failure(end) or task.generation else TaskStage.ENDED
+    scene = Scene(tasks=(task.shown(end.node, stage),))
+    return Step(Phase.CRASH, text, end.time, (row,), why if task.generation else "", scene)
+
+
+def with_earlier_tasks(steps: Sequence[Step], reports: Reports) -> list[Step]:
+    """Add to each scene the tasks of the steps before it. After its last step, a task follows the reports."""
+    starts = start_reports(reports)
+    ends = end_reports(reports)
+    last_mentions = {task.id: position for position, step in enumerate(steps) for task in step.scene.tasks}
+    tasks: dict[str, ShownTask] = {}
+    generation = Generation.NONE
+    completed = []
+    for position, step in enumerate(steps):
+        for task in list(tasks.values()):
+            if task.stage not in ALIVE or last_mentions[task.id] >= position:
+                continue
+            if task.id in ends and ends[task.id].time <= step.moment:
+                tasks[task.id] = attrs.evolve(task, stage=TaskStage.GONE)
+            elif task.stage is TaskStage.ASSIGNED and task.id in starts and starts[task.id].time <= step.moment:
+                tasks[task.id] = attrs.evolve(task, stage=TaskStage.RUNNING)
+        tasks |= {task.id: task for task in step.scene.tasks}
+        for end in ends.values() if tasks else ():  # the history shows a task for a moment after its node stopped it
+            if is_stop(end) and end.object not in last_mentions and 0 <= step.moment - end.time < RECORD_DELAY_S:
+                tasks[end.object] = ShownTask(end.object, "", end.node, TaskStage.GONE)
+        generation = step.scene.generation or generation
+        scene = attrs.evolve(step.scene, tasks=tuple(tasks.values()), generation=generation)
+        completed.append(attrs.evolve(step, scene=scene))
+    return completed
+
+
+def _creation(task: NewTask, reports: Reports) -> Step:
     created = task.created
     text = f"the leader {created.node} created the task {task.name}"
     why = "A task is one running copy of a service's program."
@@ -134,12 +173,10 @@ def _creation(task: NewTask, other_count: int, reports: Reports) -> Step:
         text = f"the leader {created.node} created a new task {task.name}, to replace the one on {source}"
         why = "A task is one running copy of a program; to move it is to start a new one."
     why += f" This was committed as entry {created.index}."
-    if other_count:
-        why += f" It also created {other_count} more."
     return Step(Phase.SCHEDULE, text, created.time, (event_at(created.node, f"new {task.name}", "strong"),), why)
 
 
-def progress_steps(task: NewTask, record: Task | None, reports: Reports) -> Iterator[Step]:
+def progress_steps(task: NewTask, record: Task | None, stopping: StoppingTasks, reports: Reports) -> Iterator[Step]:
     """Yield what became of a task after its creation."""
     events = [event for event in reports.events if event.object == task.id and event.kind == EventKind.TASK]
     assigned = next((event for event in events if recorded_state(event) == ASSIGNED), None)
@@ -148,24 +185,48 @@ def progress_steps(task: NewTask, record: Task | None, reports: Reports) -> Iter
     node = started.node if started else ""
     if record is not None and record.node_id:
         node = reports.snapshot.facts.node_name(record.node_id)
+    end = end_reports(reports).get(task.id)
     if assigned and node:
+        old_end = stopping.get(node)
+        is_stopping = node in stopping and (old_end is None or old_end.time >= assigned.time)
+        placed = [*_placed_just_before(task, record, assigned, reports), task.shown(node, TaskStage.ASSIGNED)]
         yield Step(
             Phase.SCHEDULE,
-            f"the scheduler on {assigned.node} chose {node} for {task.name}",
+            f"the scheduler on {assigned.node} chose {node} for {task.label}",
             assigned.time,
             (event_at(assigned.node, f"chose {node}", "strong"),),
-            _why_chosen(record, node, reports),
-            Scene({node: ("chosen", "strong")}, task=(node, TaskStage.ASSIGNED)),
+            _why_chosen(record, node, reports, is_stopping=is_stopping),
+            Scene({node: ("chosen", "strong")}, tasks=tuple(placed)),
         )
     if started:
         yield _start(task, started, reports)
-    if recorded and node:
+    if recorded and node and (end is None or recorded.time < end.time):
         yield _report(task, node, recorded)
+    elif end is not None:
+        yield _early_end(task, end)
     else:
         yield _unfinished(task, record, node, reports, has_started=started is not None)
 
 
-def _why_chosen(record: Task | None, node: str, reports: Reports) -> str:
+def _placed_just_before(task: NewTask, record: Task | None, assigned: Event, reports: Reports) -> Iterator[ShownTask]:
+    """Yield the tasks that the scheduler counted on the chosen node, but which the history may not show yet."""
+    facts = attrs.evolve(reports.snapshot.facts, events=reports.events)
+    counts = placement_counts(facts, record.service_id) if record else {}
+    if record is None or record.id not in counts:
+        return
+    ends = end_reports(reports)
+    for event in reports.events:
+        is_recent = event.index <= assigned.index and event.time > assigned.time - SAME_DECISION_S
+        other = facts.tasks.get(event.object) if is_recent and recorded_state(event) == ASSIGNED else None
+        if other is None or other.node_id != record.node_id or other.id not in counts:
+            continue
+        has_ended = other.id in ends and ends[other.id].time <= assigned.time
+        if counts[other.id][0] < counts[record.id][0] and other.spec == record.spec and not has_ended:
+            node = facts.node_name(other.node_id)
+            yield ShownTask(other.id, facts.task_name(other), node, TaskStage.ASSIGNED, task.generation)
+
+
+def _why_chosen(record: Task | None, node: str, reports: Reports, *, is_stopping: bool) -> str:
     if record is not None and not record.slot:
         return "A global service has one task on each node."
     if record is not None and record.node_hint == record.node_id:
@@ -182,7 +243,8 @@ def _why_chosen(record: Task | None, node: str, reports: Reports) -> str:
         groups += f"the {key.rpartition('.')[2]} ({value or 'none'}), and in it "
     of_service, _ = counts
     rule = f"To spread {service}, it looks for the fewest {service} tasks when it picks {groups}the node"
-    return f"{rule}. {node} had {of_service or 'none'}."
+    exception = ", not counting what it is stopping" if is_stopping else ""
+    return f"{rule}. {node} had {of_service or 'none'}{exception}."
 
 
 def _start(task: NewTask, started: Event, reports: Reports) -> Step:
@@ -190,13 +252,14 @@ def _start(task: NewTask, started: Event, reports: Reports) -> Step:
     node = started.node
     wins = (event for event in reports.events if new_role(event) == RaftRole.LEADER)
     is_same_leader = not any(win.term > task.created.term and win.time <= started.time for win in wins)
-    exchanges = [event_at(node, f"started {task.name}", "good")]
-    text = f"{node} started {task.name}"
+    exchanges = [event_at(node, f"started {task.label}", "good")]
+    text = f"{node} started {task.label}"
     if is_same_leader and node != leader:
-        exchanges.insert(0, messages(f"run {task.name}", [Arrow(leader, node)], "key"))
-        text = f"{leader} sent {task.name} to {node}, which started it"
+        exchanges.insert(0, messages(f"run {task.label}", [Arrow(leader, node)], "key"))
+        text = f"{leader} sent {task.label} to {node}, which started it"
     why = "Each node runs the tasks that the leader assigns to it."
-    return Step(Phase.RUN, text, started.time, tuple(exchanges), why, Scene(task=(node, TaskStage.RUNNING)))
+    scene = Scene(tasks=(task.shown(node, TaskStage.RUNNING),))
+    return Step(Phase.RUN, text, started.time, tuple(exchanges), why, scene)
 
 
 def _report(task: NewTask, node: str, recorded: Event) -> Step:
@@ -204,9 +267,19 @@ def _report(task: NewTask, node: str, recorded: Event) -> Step:
     exchanges = [event_at(leader, "recorded", "good", glyph="✓")]
     if node != leader:
         exchanges.insert(0, messages("running", [Arrow(node, leader)], "good"))
-    text = f"{task.name} runs again, on {node}" if task.replacement else f"{task.name} runs on {node}"
+    text = f"{task.label} runs again, on {node}" if task.replacement else f"{task.label} runs on {node}"
     why = f"{node} reported that, and the leader committed it as entry {recorded.index}."
-    return Step(Phase.RUN, text, recorded.time, tuple(exchanges), why, Scene(task=(node, TaskStage.RUNNING)))
+    scene = Scene(tasks=(task.shown(node, TaskStage.RUNNING),))
+    return Step(Phase.RUN, text, recorded.time, tuple(exchanges), why, scene)
+
+
+def _early_end(task: NewTask, end: Event) -> Step:
+    """Tell the end of a task that the leader never recorded as running."""
+    if not is_stop(end):
+        return crash_step(task, end)
+    text = f"{end.node} stopped {task.label}, which the leader no longer wanted"
+    row = event_at(end.node, f"stopped {task.label}", "warn", glyph="■")
+    return Step(Phase.END, text, end.time, (row,), scene=Scene(tasks=(task.shown(end.node, TaskStage.ENDED),)))
 
 
 def _unfinished(task: NewTask, record: Task | None, node: str, reports: Reports, *, has_started: bool) -> Step:
@@ -214,20 +287,15 @@ def _unfinished(task: NewTask, record: Task | None, node: str, reports: Reports,
     facts = reports.snapshot.facts
     stage = TaskStage.RUNNING if has_started else TaskStage.ASSIGNED
     phase = Phase.WAITING
-    if node and (end := end_reports(reports).get(task.id)):
-        report = TaskReport.from_event(end)
-        text = f"{task.name} ended: {report.error if report and report.error else reported_state(end)}"
-        row = event_at(end.node, f"ended: {task.name}", "bad", glyph="✗")
-        return Step(Phase.END, text, end.time, (row,), scene=Scene(task=(node, TaskStage.ENDED)))
     if record is None or record.status.state is TaskState.RUNNING:
         phase = Phase.END
-        text = f"the remaining reports about {task.name} are missing"
+        text = f"the remaining reports about {task.label} are missing"
     elif record.status.state.is_terminal:
         phase = Phase.END
         stage = TaskStage.ENDED
-        text = f"{task.name} ended: {record.status.error or record.status.state.word.lower()}"
+        text = f"{task.label} ended: {record.status.error or record.status.state.word.lower()}"
     elif has_started:
-        text = f"{task.name} waits to be recorded as running"
+        text = f"{task.label} waits to be recorded as running"
     else:
-        text = f"{task.name} is still waiting: {why_waiting(record, tasks_in_slot(record, facts), facts)}"
-    return Step(phase, text, facts.now, scene=Scene(task=(node, stage) if node else None), is_timed=False)
+        text = f"{task.label} is still waiting: {why_waiting(record, tasks_in_slot(record, facts), facts)}"
+    return Step(phase, text, facts.now, scene=Scene(tasks=(task.shown(node, stage),) if node else ()), is_timed=False)

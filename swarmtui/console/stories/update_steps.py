@@ -1,11 +1,11 @@
-"""Tells a rolling update: one slot in full, then the other slots, and how the update ended.
+"""Tells a rolling update or a rollback: one slot in full, then the other slots, a crash, and how it ended.
 
-The order of an old task's end and a new one's start is that of their nodes' reports, not that of the service's spec.
+The order of one task's end and the next one's start is that of their nodes' reports, not that of the service's spec.
+As on the live cards, "old" and "new" name the versions, so a rollback replaces new tasks with old ones.
 """
 
 from __future__ import annotations
 
-import math
 from collections import Counter
 from collections.abc import Sequence
 
@@ -13,218 +13,316 @@ import attrs
 
 from swarmtui.console.model.exchange import Exchange, event_at
 from swarmtui.console.stories.reports import Reports
-from swarmtui.console.stories.story import FollowedTask, Phase, Scene, Step, TaskStage
-from swarmtui.console.stories.task_steps import RUNNING, SHUTDOWN, NewTask, end_reports, progress_steps
-from swarmtui.explain.event_fields import is_spec_change, new_update_state
+from swarmtui.console.stories.rollouts import Order, Rollout, Slot, first_failure, rollouts_of, slots_of
+from swarmtui.console.stories.story import FollowedTask, Kind, Phase, Scene, ShownTask, Step, TaskStage
+from swarmtui.console.stories.task_facts import NewTask, describe_end, is_failure, is_stop
+from swarmtui.console.stories.task_steps import TASKS_NAMED_MAX, crash_step, describe_nodes, progress_steps
+from swarmtui.explain.event_fields import new_update_state
 from swarmtui.explain.explanation import join_names
+from swarmtui.health.update_progress import Generation
 from swarmtui.objects.events import Event
-from swarmtui.objects.events.data import RecordChange, TaskUpdate, recorded_brief, reported_state
-from swarmtui.objects.states import TaskState, UpdateState
+from swarmtui.objects.events.data import recorded_brief
+from swarmtui.objects.states import UpdateState
+from swarmtui.objects.versions import version_label
 
-SLOTS_NAMED_MAX = 4
-STOPPED_FIRST = "the old task stopped first"
-STARTED_FIRST = "the new task started first"
-NOT_STARTED = "the new task has not started"
-NOT_ENDED = "no end of the old task was reported"
 OUTCOMES = {
-    UpdateState.COMPLETED: ("the update of {} completed", "completed", "good", "✓"),
-    UpdateState.PAUSED: ("the update of {} paused", "paused", "warn", "!"),
-    UpdateState.ROLLBACK_STARTED: ("{} is being rolled back", "rolling back", "warn", "!"),
-    UpdateState.ROLLBACK_PAUSED: ("the rollback of {} paused", "rollback paused", "bad", "!"),
-    UpdateState.ROLLBACK_COMPLETED: ("{} was rolled back to its previous version", "rolled back", "warn", "!"),
+    UpdateState.COMPLETED: (Phase.UPDATE, "the update of {} completed", "completed", "good", "✓"),
+    UpdateState.PAUSED: (Phase.PAUSE, "the update of {} paused", "paused", "warn", "!"),
+    UpdateState.ROLLBACK_PAUSED: (Phase.PAUSE, "the rollback of {} paused", "rollback paused", "bad", "!"),
+    UpdateState.ROLLBACK_COMPLETED: (
+        Phase.ROLLBACK,
+        "{} was rolled back: every task runs the old version",
+        "rolled back",
+        "good",
+        "✓",
+    ),
 }
-"""The sentence for each state, and the text, ink and glyph of its row."""
+"""The phase and the sentence for each final state, and the text, ink and glyph of its row."""
 
 
 @attrs.frozen
-class _Slot:
-    """The leader's decision to update one slot, and what the nodes reported of its two tasks."""
+class UpdateStory:
+    """All of a story but its commit.
 
-    name: str
-    decided: Event
-    old_id: str
-    old_end: Event | None
-    new_start: Event | None
-    new_end: Event | None
+    For that, `action` names a rollback, `reason` explains it, and `generation` is the version that ran until then.
+    """
+
+    kind: Kind
+    steps: Sequence[Step]
+    task: FollowedTask
+    generation: Generation
+    subject: str = ""  # for the title, if that says more than the change
+    action: str = ""
+    reason: str = ""
+
+
+def follow_update(change: Event, reports: Reports) -> UpdateStory | None:
+    """Return the story of the rollout that this change of a service began, or None if it began none."""
+    rollouts = rollouts_of(change.object, reports)
+    position = next((position for position, rollout in enumerate(rollouts) if rollout.change == change), None)
+    if position is None:
+        return None
+    narrator = _Narrator(rollouts[position], reports)
+    if rollouts[position].is_rollback:
+        earlier = rollouts[position - 1] if position else None
+        return _rollback_story(narrator, _Narrator(earlier, reports) if earlier and _is_unfinished(earlier) else None)
+    later = rollouts[position + 1 :]
+    if later and later[0].is_rollback and _is_unfinished(rollouts[position]):
+        return _rolled_back_update_story(narrator, _Narrator(later[0], reports))
+    story = UpdateStory(Kind.CHANGE, [*narrator.replacements(), *narrator.outcome()], narrator.task, narrator.untouched)
+    if rollouts[position].state is UpdateState.PAUSED:
+        return attrs.evolve(story, kind=Kind.FAILED_UPDATE, subject=f"the update of {story.task.service} paused")
+    return story
+
+
+def _is_unfinished(rollout: Rollout) -> bool:
+    return rollout.state in (UpdateState.UPDATING, UpdateState.PAUSED)
+
+
+def _rollback_story(rollback: _Narrator, update: _Narrator | None) -> UpdateStory:
+    """Return the story that begins with a rollback. `update` is the unfinished one that it undoes, if there is one."""
+    service = rollback.rollout.service
+    steps = rollback.replacements() or rollback.restoration(update)
+    return UpdateStory(
+        Kind.ROLLBACK,
+        [*steps, *rollback.outcome(update)],
+        rollback.task,
+        Generation.NEW if update is None else Generation.OLD,
+        subject=f"{service} returns to its old version",
+        action=f"roll back {service}",
+        reason=f"A rollback is an update to the previous version. {update.failure if update else ''}".rstrip(),
+    )
+
+
+def _rolled_back_update_story(update: _Narrator, rollback: _Narrator) -> UpdateStory:
+    service = update.rollout.service
+    steps = update.replacements()
+    if update.rollout.state is UpdateState.PAUSED:
+        steps += update.outcome()
+    steps += [rollback.beginning(update), *rollback.restoration(update), *rollback.outcome(update)]
+    subject = f"the update of {service} {'failed, and is' if update.failure else 'is'} undone"
+    return UpdateStory(Kind.ROLLBACK, steps, update.task, Generation.OLD, subject)
+
+
+class _Narrator:
+    """Makes the steps of one rollout, which replaces the tasks of the version `before` with those of `after`."""
+
+    def __init__(self, rollout: Rollout, reports: Reports) -> None:
+        self.rollout = rollout
+        self.slots = slots_of(rollout, reports)
+        self.failed_slot = first_failure(rollout, self.slots)
+        self._reports = reports
+        self._before = Generation.NEW if rollout.is_rollback else Generation.OLD
+        self._after = Generation.OLD if rollout.is_rollback else Generation.NEW
 
     @property
-    def order(self) -> str:
-        if self.new_start is None:
-            return NOT_STARTED
-        if self.old_end is None:
-            return NOT_ENDED
-        return STOPPED_FIRST if self.old_end.time <= self.new_start.time else STARTED_FIRST
+    def task(self) -> FollowedTask:
+        if not self.slots:
+            return FollowedTask(self.rollout.service, is_update=True)
+        return FollowedTask(self.rollout.service, self.slots[0].new_id, self.slots[0].old_id, is_update=True)
+
+    @property
+    def untouched(self) -> Generation:
+        """The version of the tasks that have yet to be replaced. A restart has only one."""
+        return Generation.NONE if self.rollout.state is None else self._before
+
+    @property
+    def failure(self) -> str:
+        """A sentence on why the rollout has failed, or ""."""
+        slot = self.failed_slot
+        if slot is not None and slot.new_end is not None:
+            return f"The {self._after} {slot.name} had failed: {describe_end(slot.new_end)}."
+        is_paused = self.rollout.state is not None and self.rollout.state.is_paused
+        return _quote(self.rollout.reports_of_state[-1]) if is_paused else ""
+
+    # ---- a rollout in full ----
+
+    def replacements(self) -> list[Step]:
+        """Return the steps of the first slot, one for the others, the first crash, and each pause that has ended."""
+        if not self.slots:
+            return []
+        first, *others = self.slots
+        steps = self._first_slot(first)
+        later = [self._other_slots(others)] if others else []
+        failed = self.failed_slot
+        is_told = failed is first and any(step.phase is Phase.CRASH for step in steps)
+        if failed is not None and failed.new_end is not None and not is_told:
+            later.append(crash_step(self._new_task(failed), failed.new_end))
+        for report in self.rollout.reports_of_state[:-1]:
+            state = new_update_state(report)
+            if state is not None and state.is_paused:
+                later.append(self._state_step(report, state, f"{_quote(report)} It was resumed later."))
+        return [*steps, *sorted(later, key=lambda step: step.moment)]
+
+    def _new_task(self, slot: Slot) -> NewTask:
+        return NewTask(slot.name, slot.decided, None, self._after)
+
+    def _old_task(self, slot: Slot, stage: TaskStage) -> tuple[ShownTask, ...]:
+        return (ShownTask(slot.old_id, slot.name, slot.old_node, stage, self._before),) if slot.old_node else ()
+
+    def _first_slot(self, slot: Slot) -> list[Step]:
+        record = self._reports.snapshot.facts.tasks.get(slot.new_id)
+        together = [other for other in self.slots if other.decided.index == slot.decided.index]
+        stopping = {other.old_node: other.old_end for other in together if other.stops_first}
+        steps = [self._creation(slot), *progress_steps(self._new_task(slot), record, stopping, self._reports)]
+        if slot.old_end is not None:
+            position = sum(step.moment < slot.old_end.time for step in steps)
+            if is_stop(slot.old_end):
+                position = max(1, position)  # a node can report the stop before the leader reports its decision
+            steps.insert(position, self._old_end(slot, slot.old_end))
+        return steps
+
+    def _creation(self, slot: Slot) -> Step:
+        decided = slot.decided
+        text = f"the leader {decided.node} created a new task {slot.name}, to replace the old one"
+        why = "A task never changes. So an update replaces each task with a new one in the same slot."
+        if self.rollout.is_rollback:
+            text = f"to roll back, the leader {decided.node} created a task {slot.name} of the old version"
+            why = "A task never changes. So a rollback replaces each task of the new version."
+        row = event_at(decided.node, f"created {self._after} {slot.name}", "strong")
+        old = self._old_task(slot, TaskStage.STOPPING if slot.stops_first else TaskStage.RUNNING)
+        has_ended = slot.old_end is not None and not is_stop(slot.old_end) and slot.old_end.time <= decided.time
+        is_known = not has_ended and (slot.stops_first or slot.has_old_started)
+        return Step(Phase.SCHEDULE, text, decided.time, (row,), why, Scene(tasks=old if is_known else ()))
+
+    def _old_end(self, slot: Slot, end: Event) -> Step:
+        label = f"{self._before} {slot.name}"
+        text = f"{end.node} stopped the {label}" if is_stop(end) else f"the {label} ended: {describe_end(end)}"
+        why = f"The {self._before} task ends first, so the slot runs no task until the {self._after} one has started."
+        if slot.order is Order.STARTED_FIRST:
+            why = f"The {self._after} task started first, so both ran for a while and the slot was never empty."
+        elif slot.order is Order.NOT_STARTED and slot.new_end is not None:
+            why = f"The {self._after} task never started, so the slot is left without a running task."
+        row = event_at(end.node, f"{'stopped' if is_stop(end) else 'ended:'} {label}", "warn", glyph="■")
+        stage = TaskStage.FAILED if is_failure(end) else TaskStage.ENDED
+        return Step(Phase.STOP, text, end.time, (row,), why, Scene(tasks=self._old_task(slot, stage)))
+
+    def _other_slots(self, others: Sequence[Slot]) -> Step:
+        at_once = max(Counter(slot.decided.index for slot in self.slots).values())
+        how = "followed, one slot at a time" if at_once == 1 else f"followed, up to {at_once} slots at a time"
+        if at_once == len(self.slots):
+            how = "changed at the same time"
+        names = _describe_slots(others)
+        row = Exchange(f"then {names}" if at_once < len(self.slots) else f"also {names}")
+        moment = min(_last_report_time(others), self.rollout.ended_at)
+        crash = self.failed_slot.new_end if self.failed_slot is self.slots[0] else None
+        if crash is not None and others[-1].decided.time <= crash.time:
+            moment = min(moment, crash.time)  # so that the crash comes last, before its consequence
+        phase = Phase.ROLLBACK if self.rollout.is_rollback else Phase.UPDATE
+        scene = Scene(tasks=self._tasks_at(others, moment))
+        return Step(phase, f"{names} {how}", moment, (row,), self._describe_orders(others), scene)
+
+    def _tasks_at(self, slots: Sequence[Slot], moment: float) -> tuple[ShownTask, ...]:
+        """Return the slots' tasks at this moment. Those that have been replaced make room."""
+        tasks: list[ShownTask] = []
+        for slot in slots:
+            if slot.old_end is not None and slot.old_end.time <= moment:
+                tasks += self._old_task(slot, TaskStage.GONE)
+            has_started = slot.new_start is not None and slot.new_start.time <= moment
+            stage = TaskStage.RUNNING if has_started else TaskStage.ASSIGNED
+            if slot.new_end is not None and slot.new_end.time <= moment:
+                stage = TaskStage.FAILED if is_failure(slot.new_end) else TaskStage.GONE
+            if slot.new_node:
+                tasks.append(self._new_task(slot).shown(slot.new_node, stage))
+        return tuple(tasks)
+
+    def _describe_orders(self, slots: Sequence[Slot]) -> str:
+        """Say in which slots the old task stopped first, and in which the new one started first."""
+        by_order: dict[str, list[Slot]] = {}
+        for slot in slots:
+            by_order.setdefault(slot.order.format(before=self._before, after=self._after), []).append(slot)
+        return " ".join(f"In {_describe_slots(same)}, {order}." for order, same in by_order.items())
+
+    # ---- a rollback in brief, after the update that it undoes ----
+
+    def beginning(self, update: _Narrator) -> Step:
+        change = self.rollout.change
+        text = f"the leader {change.node} began a rollback of {self.rollout.service} to the old version"
+        why = update.failure or _quote(self.rollout.reports_of_state[0])
+        row = event_at(change.node, "rolls back", "warn", glyph="!")
+        return Step(Phase.ROLLBACK, text, change.time, (row,), why)
+
+    def restoration(self, update: _Narrator | None) -> list[Step]:
+        """Return the step in which the old version runs again, or in which it turns out to have run all along."""
+        updated = update.slots if update is not None else []
+        if restored := [slot for slot in self.slots if slot.new_start is not None]:
+            steps = [self._restored(restored, updated)]
+            failed = self.failed_slot
+            if failed is not None and failed.new_end is not None:
+                steps.append(crash_step(self._new_task(failed), failed.new_end))
+            return steps
+        kept = [slot for slot in updated if slot.has_old_started and slot.old_end is None and not slot.stops_first]
+        return [self._kept(kept)] if kept and not self.slots else []
+
+    def _restored(self, slots: Sequence[Slot], updated: Sequence[Slot]) -> Step:
+        moment = _last_report_time(slots)
+        nodes = tuple(dict.fromkeys(slot.new_node for slot in slots))
+        text = f"the rollback started the old version of {_describe_slots(slots)} again"
+        why = f"A rollback is an update to the previous version. That now runs on {describe_nodes(nodes)}."
+        # The tasks that were stopped make room, and one that has failed stays in view.
+        stopped = [ShownTask(slot.old_id, slot.name, slot.old_node, TaskStage.GONE) for slot in updated]
+        failed_ids = {slot.old_id for slot in slots if slot.old_end is not None and is_failure(slot.old_end)}
+        replaced_names = {slot.name for slot in slots}
+        tasks = [task for task in stopped if task.name in replaced_names]
+        tasks += [task for task in self._tasks_at(slots, moment) if task.id not in failed_ids]
+        row = Exchange("restored", ink="good", nodes=nodes if len(nodes) <= TASKS_NAMED_MAX else (), glyph="◎")
+        return Step(Phase.RESTORE, text, moment, (row,), why, Scene(tasks=tuple(tasks)))
+
+    def _kept(self, slots: Sequence[Slot]) -> Step:
+        text = f"the rollback keeps the old {_describe_slots(slots)}, which never stopped"
+        why = "This update starts a new task before it stops the old one, so there is nothing to start again."
+        tasks = tuple(
+            ShownTask(slot.old_id, slot.name, slot.old_node, TaskStage.RUNNING, self._after) for slot in slots
+        )
+        row = event_at(slots[0].old_node, "still runs", "good", glyph="◎")
+        moment = self.rollout.reports_of_state[0].time
+        return Step(Phase.RESTORE, text, moment, (row,), why, Scene(tasks=tasks), is_timed=False)
+
+    # ---- the end ----
+
+    def outcome(self, update: _Narrator | None = None) -> list[Step]:
+        """Return the step for the last state. A restart has none. `update` is the one that a rollback undoes."""
+        rollout = self.rollout
+        if rollout.state is None:
+            return []
+        last = rollout.reports_of_state[-1]
+        if rollout.state.is_under_way and rollout.successor is not None:
+            text = f"a later change of {rollout.service} took over before this one had finished"
+            return [Step(Phase.UPDATE, text, last.time, is_timed=False)]
+        if rollout.state.is_under_way:
+            name = "rollback" if rollout.is_rollback else "update"
+            text = f"no end of the {name} of {rollout.service} has been reported yet"
+            return [Step(Phase.WAITING, text, self._reports.snapshot.now, is_timed=False)]
+        scene = Scene(generation=self._after if rollout.is_completed else Generation.NONE)
+        return [attrs.evolve(self._state_step(last, rollout.state, self._explain_outcome(update)), scene=scene)]
+
+    def _state_step(self, report: Event, state: UpdateState, why: str) -> Step:
+        phase, text, label, ink, glyph = OUTCOMES[state]
+        row = event_at(report.node, label, ink, glyph=glyph)
+        return Step(phase, text.format(self.rollout.service), report.time, (row,), why)
+
+    def _explain_outcome(self, update: _Narrator | None) -> str:
+        quote = _quote(self.rollout.reports_of_state[-1])
+        if self.rollout.state is UpdateState.PAUSED:
+            return f"{quote} The other slots wait, until the update is resumed or rolled back."
+        if self.rollout.state is UpdateState.COMPLETED:
+            return self._describe_orders(self.slots)
+        if not self.rollout.is_completed:
+            return quote
+        old_ids = [slot.new_id for slot in self.slots] + [slot.old_id for slot in (update.slots if update else ())]
+        record = next(filter(None, map(self._reports.snapshot.facts.tasks.get, old_ids)), None)
+        version = "the version" if record is None else f"version {version_label(record.spec)},"
+        return f"That is {version} from before the update. {update.failure if update else ''}".rstrip()
 
 
-def follow_update(change: Event, reports: Reports) -> tuple[FollowedTask | None, list[Step]] | None:
-    """Return the steps of the update that this change of a service began, or None if it began none."""
-    history = [event for event in reports.events if _service_of(event) == change.object]
-    history.sort(key=lambda event: event.index)
-    later = [event for event in history if event.index > change.index]
-    beginnings = [event for event in _beginnings(history) if event.index >= change.index]
-    if change not in beginnings:
-        return None
-    successor = beginnings[1] if len(beginnings) > 1 else None
-    end = successor.index if successor else math.inf
-    slots = _slots(change, end, reports)
-    outcome = _outcome(change, later, beginnings, reports)
-    if not slots:
-        return None if outcome is None else (None, [outcome])
-    task, steps = _first_slot(slots[0], reports)
-    closing = [_other_slots(slots)] if slots[1:] else []
-    if outcome is not None:
-        closing.append(attrs.evolve(outcome, why=outcome.why or _describe_orders(slots)))
-    for step in closing:
-        steps.append(attrs.evolve(step, scene=_later_scene(steps[-1].scene, slots[0], step.moment)))
-    return task, steps
+def _last_report_time(slots: Sequence[Slot]) -> float:
+    return max(event.time for slot in slots for event in (slot.decided, slot.old_end, slot.new_start) if event)
 
 
-def _later_scene(scene: Scene, slot: _Slot, moment: float) -> Scene:
-    """Return the slot's two tasks at a later moment, by which the new one may have failed or been rolled back."""
-    task = scene.task
-    if task is not None and slot.new_end is not None and slot.new_end.time <= moment:
-        task = task[0], TaskStage.ENDED
-    return Scene(task=task, old_task=scene.old_task)
+def _describe_slots(slots: Sequence[Slot]) -> str:
+    return join_names(slot.name for slot in slots) if len(slots) <= TASKS_NAMED_MAX else f"{len(slots)} slots"
 
 
-def _service_of(event: Event) -> str:
-    update = TaskUpdate.from_event(event)
-    return update.service if update else event.object
-
-
-def _beginnings(events: Sequence[Event]) -> list[Event]:
-    """Return the changes of a service with which an update, a rollback or a restart began. A scale begins none.
-
-    A restart has no state, so only its first replaced task shows it.
-    """
-    beginnings = []
-    change = None
-    is_under_way = False
-    for event in events:
-        state = new_update_state(event)
-        if is_spec_change(event):
-            change = event
-        elif state is not None or (TaskUpdate.from_event(event) and not is_under_way):
-            if change is not None and (state is None or state.is_under_way):
-                beginnings.append(change)
-            change = None
-        if state is not None:
-            is_under_way = state.is_under_way
-    return beginnings
-
-
-def _slots(change: Event, end: float, reports: Reports) -> list[_Slot]:
-    facts = reports.snapshot.facts
-    starts = {event.object: event for event in reversed(reports.events) if reported_state(event) == RUNNING}
-    ends = end_reports(reports)
-    slots: dict[str, _Slot] = {}
-    for event in reports.events:
-        update = TaskUpdate.from_event(event)
-        if update is None or update.service != change.object or not change.index < event.index <= end:
-            continue
-        record = facts.tasks.get(event.object)
-        name = facts.task_name(record) if record else update.name
-        old_id = update.replaces
-        slot = _Slot(name, event, old_id, ends.get(old_id), starts.get(event.object), ends.get(event.object))
-        slots.setdefault(name, slot)
-    return list(slots.values())
-
-
-def _first_slot(slot: _Slot, reports: Reports) -> tuple[FollowedTask, list[Step]]:
-    facts = reports.snapshot.facts
-    decided = slot.decided
-    new_name = f"new {slot.name}"
-    text = f"the leader {decided.node} created a new task {slot.name}, to replace the old one"
-    why = "A task never changes. So an update replaces each task with a new one in the same slot."
-    steps = [Step(Phase.SCHEDULE, text, decided.time, (event_at(decided.node, f"created {new_name}", "strong"),), why)]
-    steps += progress_steps(NewTask(new_name, decided, None), facts.tasks.get(decided.object), reports)
-    old = facts.tasks.get(slot.old_id)
-    old_node = facts.node_name(old.node_id) if old and old.status.state is TaskState.RUNNING else ""
-    position = len(steps)
-    if slot.old_end is not None:
-        old_node = slot.old_end.node
-        position = _position_of_end(slot.old_end, steps)
-        scene = attrs.evolve(steps[position - 1].scene, notes={}) if position else Scene()
-        steps.insert(position, attrs.evolve(_old_end_step(slot, slot.old_end), scene=scene))
-    if old_node:
-        for number, step in enumerate(steps):
-            stage = TaskStage.RUNNING if number < position else TaskStage.ENDED
-            steps[number] = attrs.evolve(step, scene=attrs.evolve(step.scene, old_task=(old_node, stage)))
-    return FollowedTask(slot.name, decided.object, slot.old_id, is_update=True), steps
-
-
-def _position_of_end(end: Event, steps: Sequence[Step]) -> int:
-    """Return where the old task's end belongs among the steps of the new one."""
-    position = sum(step.moment < end.time for step in steps)
-    if reported_state(end) == SHUTDOWN:
-        return max(1, position)  # a node can report the stop before the leader reports its decision
-    return position
-
-
-def _old_end_step(slot: _Slot, end: Event) -> Step:
-    is_stop = reported_state(end) == SHUTDOWN
-    text = f"{end.node} stopped the old {slot.name}" if is_stop else f"the old {slot.name} ended by itself"
-    why = "The old task ends first, so the slot runs no task until the new one has started."
-    if slot.order == STARTED_FIRST:
-        why = "The new task started first, so both ran for a while and the slot was never empty."
-    elif slot.order == NOT_STARTED and slot.new_end is not None:
-        why = "The new task never started, so the slot is left without a running task."
-    row = event_at(end.node, f"{'stopped' if is_stop else 'ended:'} old {slot.name}", "warn", glyph="■")
-    return Step(Phase.STOP, text, end.time, (row,), why)
-
-
-def _describe_slots(slots: Sequence[_Slot]) -> str:
-    return join_names(slot.name for slot in slots) if len(slots) <= SLOTS_NAMED_MAX else f"{len(slots)} slots"
-
-
-def _describe_orders(slots: Sequence[_Slot]) -> str:
-    """Say in which slots the old task stopped first, and in which the new one started first."""
-    by_order: dict[str, list[_Slot]] = {}
-    for slot in slots:
-        by_order.setdefault(slot.order, []).append(slot)
-    return " ".join(f"In {_describe_slots(same)}, {order}." for order, same in by_order.items())
-
-
-def _other_slots(slots: Sequence[_Slot]) -> Step:
-    others = slots[1:]
-    at_once = max(Counter(slot.decided.index for slot in slots).values())
-    how = "followed, one slot at a time" if at_once == 1 else f"followed, up to {at_once} slots at a time"
-    if at_once == len(slots):
-        how = "changed at the same time"
-    reported = [event for slot in others for event in (slot.decided, slot.old_end, slot.new_start) if event]
-    row = Exchange(f"then {_describe_slots(others)}" if at_once < len(slots) else f"also {_describe_slots(others)}")
-    moment = max(event.time for event in reported)
-    return Step(Phase.UPDATE, f"{_describe_slots(others)} {how}", moment, (row,), _describe_orders(others))
-
-
-def _outcome(change: Event, later: Sequence[Event], beginnings: Sequence[Event], reports: Reports) -> Step | None:
-    """Return the step for the update's last state, or for that of its rollback. A restart has none unless it fails."""
-    record = RecordChange.from_event(change)
-    service = record.name if record else ""
-    last = change
-    state = None
-    is_replaced = False
-    for event in later:
-        is_replaced |= event in beginnings
-        new_state = new_update_state(event)
-        if new_state is None:
-            continue
-        if is_replaced and (state is None or state.is_rollback or not new_state.is_rollback):
-            break
-        is_replaced = False
-        last = event
-        state = new_state
-        if state in (UpdateState.COMPLETED, UpdateState.ROLLBACK_COMPLETED):
-            break
-    if state is None:
-        return None
-    if is_replaced and state.is_under_way:
-        text = f"a later change of {service} took over before this one had finished"
-        return Step(Phase.UPDATE, text, last.time, is_timed=False)
-    if state not in OUTCOMES:
-        text = f"no end of the update of {service} has been reported yet"
-        return Step(Phase.WAITING, text, reports.snapshot.now, is_timed=False)
-    text, label, ink, glyph = OUTCOMES[state]
-    _, _, message = (recorded_brief(last) or last.text).partition(": ")
-    why = "" if state is UpdateState.COMPLETED else f"The leader reported: “{message}”."
-    return Step(Phase.UPDATE, text.format(service), last.time, (event_at(last.node, label, ink, glyph=glyph),), why)
+def _quote(report_of_state: Event) -> str:
+    _, _, message = (recorded_brief(report_of_state) or report_of_state.text).partition(": ")
+    return f"The leader reported: “{message}”."

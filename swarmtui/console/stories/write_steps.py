@@ -12,11 +12,14 @@ from __future__ import annotations
 import math
 from collections.abc import Collection, Iterable, Sequence
 
+import attrs
+
 from swarmtui.console.drawing.ink import Span
 from swarmtui.console.drawing.log_boxes import EntryState
 from swarmtui.console.model.exchange import Arrow, Delivery, Exchange, event_at, messages
 from swarmtui.console.stories.entry_facts import NOT_REMEMBERED, EntryFacts, begins_term, entries_at, entry_facts
 from swarmtui.console.stories.fault_steps import ends_fault, fault_step, same_command
+from swarmtui.console.stories.leader_steps import election_in_one_step, new_term_steps
 from swarmtui.console.stories.reports import Reports
 from swarmtui.console.stories.story import Copy, EntryCopies, Phase, Scene, Step
 from swarmtui.explain.elections import find_win
@@ -80,6 +83,7 @@ class _Narrator:
             self._send(entry.receivers, EntryState.UNKNOWN)
             self._answer([name for name in entry.receivers if name in replied])
             self._wait_for_majority()
+            self._election()
             self._conflict()
             for term in sorted({event.term for event in entry.discards}):
                 self._overwrite([event for event in entry.discards if event.term == term])
@@ -283,6 +287,25 @@ class _Narrator:
         why = f"It waits until the leader has heard of {needed}. Until then it has no effect, and may be overwritten."
         self._add(Phase.WAITING, text, why, event_at(self._leader, f"on {copies}, needs {needed}", "warn", glyph="◐"))
 
+    def _add_timed(self, step: Step) -> None:
+        """Add a step that has its own time, beside the entry's copies. Its notes hold for this step only."""
+        self._moment = max(self._moment, step.moment)
+        scene = self._scene()
+        scene = attrs.evolve(step.scene, notes={**scene.notes, **step.scene.notes}, entry=scene.entry)
+        self._steps.append(attrs.evolve(step, scene=scene))
+
+    def _election(self) -> None:
+        """Show the election of the leader that has put another entry at this index."""
+        entry = self._entry
+        terms = [rival.term for rival in self._rivals if rival.is_committed] or [event.term for event in entry.discards]
+        win = find_win(self._reports.events, terms[0]) if terms and terms[0] > entry.term else None
+        if win is None:
+            return
+        step = election_in_one_step(win, self._leader)
+        if win.time < self._moment:  # the old leader had not heard of it when it appended the entry
+            step = attrs.evolve(step, exchanges=step.exchanges[-1:])
+        self._add_timed(step)
+
     def _conflict(self) -> None:
         """Show the entry that another leader committed at this index, if it did so before any repair."""
         entry = self._entry
@@ -315,6 +338,9 @@ class _Narrator:
         successor = self._reports.leader_of(term)
         leader = f"the leader {successor}" if successor else f"the leader of term {term}"
         self._end_fault(discards[0].time)
+        new_term = new_term_steps(self._reports).get(entry.term)
+        if new_term is not None and self._leader in names:
+            self._add_timed(new_term)
 
         self._moment = max(self._moment, discards[-1].time)
         self._mark(names, EntryState.CONFLICTING, "conflicts", "bad")

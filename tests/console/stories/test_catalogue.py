@@ -18,24 +18,16 @@ from swarmtui.console.panes.node_cards import build_card
 from swarmtui.console.panes.status_line import StatusLine
 from swarmtui.console.panes.story_pane import story_rows
 from swarmtui.console.stories.catalogue import NoStory, banner_story, election_story, entry_story
-from swarmtui.console.stories.story import Copy, Story, StoryFrame, TaskStage
+from swarmtui.console.stories.story import Copy, StoryFrame
 from swarmtui.console.view import View
 from swarmtui.explain.explanation import join_names
 from swarmtui.objects.operations import Put, Transaction
-from tests.console.support.story_console import story_console
+from tests.console.support.story_console import phases, story_console, texts
 from tests.system.virtual.world import World, simulated
 
 pytestmark = pytest.mark.slow
 
 COMMIT = "append replicate replicate commit commit apply apply"
-
-
-def phases(story: Story) -> str:
-    return " ".join(step.phase for step in story.steps)
-
-
-def texts(lines) -> list[str]:
-    return ["".join(text for text, _ in line) for line in lines]
 
 
 @simulated
@@ -82,20 +74,23 @@ async def test_a_write_without_a_majority_waits_and_is_then_overwritten(world: W
         term = console.reports.snapshot.leadership.term
         rival = Copy(EntryState.COMMITTED, term, f"no-op: new leader for term {term}")
         assert entry.rivals == {"n2": rival, "n3": rival}
-        for step in console.own_story.steps:
+        *earlier, election, _ = console.own_story.steps
+        assert election.text == f"meanwhile, {world.leader} won term {term} with the votes of n2 and n3"
+        assert [row.text for row in election.exchanges if row.arrows] == ["RequestVote", "vote granted"]
+        for step in (*earlier, conflict):
             assert step.scene.notes["n2"] == step.scene.notes["n3"] == ("", "")
 
         await console.run("heal", 3)
         repair = console.own_story
         assert (repair.title, phases(repair)) == (
             "A repair: put colour = red is overwritten",
-            "conflict heal repair repair",
+            "waiting win conflict heal repair repair",
         )
-        assert repair.steps[2].text.endswith(f"sent n1 its own entry {entry.index}, with which it began its term")
-        rows = texts(story_rows(StoryFrame(repair, 3), console.reports.snapshot, 78, 20))
+        assert repair.steps[4].text.endswith(f"sent n1 its own entry {entry.index}, with which it began its term")
+        rows = texts(story_rows(StoryFrame(repair, 5), console.reports.snapshot, 78, 20))
         assert "".join(rows).count(f"start of term {term}") == 3
         assert repair.steps[-1].text == "n1 replaced “put colour = red” with the leader's entry"
-        assert [step.scene.entry.copy_on("n1").term for step in repair.steps] == [*[entry.term] * 3, rival.term]
+        assert [step.scene.entry.copy_on("n1").term for step in repair.steps] == [*[entry.term] * 5, rival.term]
         winner = entry_story(entry.index, console.reports)
         assert winner.steps[0].scene.entry.copy_on("n1").text == "put colour = red"
 
@@ -108,7 +103,7 @@ async def test_the_header_does_not_count_a_repaired_manager_as_missing(world: Wo
         model = console.console.model
         parted = View(console.reports.snapshot, model.log, (), model.output, 0)
         await console.run("heal", 3)
-        views = [attrs.evolve(parted, story=StoryFrame(console.own_story, position)) for position in range(4)]
+        views = [attrs.evolve(parted, story=StoryFrame(console.own_story, position)) for position in range(2, 6)]
         conflict, *healed = (texts(StatusLine().draw(view, 160, 1))[0] for view in views)
         assert "2 of 3 managers" in conflict
         for header in healed:
@@ -145,7 +140,7 @@ async def test_an_update_follows_one_slot_and_sums_up_the_others(world: World, o
         assert (
             phases(story)
             .replace("schedule schedule stop", "schedule stop schedule")
-            .endswith(f"apply {slot_phases} update update")
+            .endswith(f"commit {slot_phases} update update")
         )
         *_, others, outcome = story.steps
         assert others.text == "web.2, web.3 and web.4 followed, one slot at a time"
@@ -165,20 +160,6 @@ async def test_a_small_card_shows_a_running_task_beside_the_ended_one(world: Wor
         tasks = "".join(rows[3:5])
         assert "● new web.1" in tasks
         assert (tasks.count("●"), tasks.count("○")) == (5, 1)
-
-
-@pytest.mark.parametrize(
-    ("action", "outcome"),
-    [("pause", "the update of web paused"), ("rollback", "web was rolled back to its previous version")],
-)
-@simulated
-async def test_a_failed_update_ends_with_its_outcome_and_the_reason(world: World, action, outcome):
-    async with story_console(world) as console:
-        await console.run(f"service update -d --update-failure-action {action} --args false web", 15)
-        last = console.own_story.steps[-1]
-        assert last.text == outcome
-        assert "web.1: exit 1" in last.why
-        assert last.scene.task[1] is TaskStage.ENDED
 
 
 @simulated
@@ -310,20 +291,21 @@ async def test_the_other_writes_of_a_shared_entry_are_counted(world: World):
 @simulated
 async def test_a_scale_and_a_drain_follow_one_task_until_it_runs(world: World):
     async with story_console(world) as console:
-        for line, count in (("drain n4", ""), ("service scale web=7", " It also created 2 more.")):
+        for line, others in (("drain n4", ""), ("service scale web=7", " run")):
             await console.run(line, 3)
             story = console.own_story
-            assert phases(story).replace(" stop", "") == f"{COMMIT} schedule schedule run run"
+            assert phases(story).replace(" stop", "") == f"commit schedule schedule run run{others}"
             assert ("stop" in phases(story)) == (line == "drain n4")
-            *_, created, chosen, _, running = (step for step in story.steps if step.phase != "stop")
-            assert re.search(rf"entry \d+\.{count}$", created.why)
+            commit, created, chosen, _, running, *_ = (step for step in story.steps if step.phase != "stop")
+            assert re.search(r"entry \d+\.$", created.why)
+            assert [row.text for row in commit.exchanges if row.arrows] == ["AppendEntries", "stored"]
             assert re.search(r"fewest web tasks.* n\d had \d", chosen.why)
             assert running.text.endswith(console.reports.snapshot.task(story.task.new_id).node)
             assert banner_story(console.reports.snapshot.banner, console.reports) == story
         await console.run("service scale web=2")
         scaled_down = console.own_story
         await world.must("service scale web=3")
-        assert phases(console.own_story) == phases(scaled_down) == f"{COMMIT} stop"
+        assert phases(console.own_story) == phases(scaled_down) == "commit stop"
 
 
 @simulated
@@ -344,7 +326,7 @@ async def test_a_takeover_goes_on_to_the_restored_task(world: World):
         story = console.own_story
         assert (
             phases(story)
-            == "before fault timeout pre-vote pre-vote vote vote vote lead detect schedule schedule run run"
+            == "before fault timeout pre-vote pre-vote vote vote win lead detect schedule schedule run run"
         )
         assert (
             story == election_story(console.reports) == banner_story(console.reports.snapshot.banner, console.reports)
@@ -358,14 +340,14 @@ async def test_a_lost_quorum_is_explained_and_so_is_its_return(world: World):
         await world.must("service scale web=5")
         await console.run("kill --yes n1 n2 n3", 10)
         _, no_quorum, task = console.own_story.steps
-        assert no_quorum.text == "there is no quorum: the largest connected group has 2 of 5 managers"
-        assert no_quorum.why.startswith("A leader needs the votes of 3 of the 5 managers.")
+        assert no_quorum.text == "no leader can be elected. 2 of 5 cannot win: 3 are needed"
+        assert "But n1, n2 and n3 are killed." in no_quorum.why
         assert task.text.endswith("is not replaced yet: there is no leader")
 
         await console.run("heal", 10)
         story = console.own_story
-        first_pre_vote = next(step for step in story.steps if step.phase == "pre-vote")
-        assert set(re.findall(r"n\d", first_pre_vote.text)) <= {"n4", "n5"}
+        assert phases(story).startswith("before fault no quorum quorum pre-vote")
+        assert story.steps[3].text == "n1, n2 and n3 are back: 5 of 5 managers are a majority again"
         (detection,) = (step for step in story.steps if step.phase == "detect")
         assert detection.text.endswith("started again, and reported that its tasks had ended")
         assert story.task.service == "web"

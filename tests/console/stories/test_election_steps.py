@@ -5,7 +5,9 @@ import pytest
 
 from swarmtui.console.model.exchange import Arrow, Delivery
 from swarmtui.console.stories.election_messages import elections_in
-from swarmtui.console.stories.election_steps import STEPS_MAX, summarise_election
+from swarmtui.console.stories.election_steps import summarise_election
+from swarmtui.console.stories.story import Kind
+from swarmtui.console.stories.turning_points import DETAILS_MAX, choose_steps
 from swarmtui.explain.faults import REPORT_DELAY_S
 from swarmtui.objects.events import Event
 from swarmtui.raft.effects import Role
@@ -17,7 +19,7 @@ LIVING = Why("living-leader", voter="n3", leader="n1", age_ms=80, min_ms=500)
 
 
 def election_steps(events):
-    return summarise_election(events).steps
+    return choose_steps(Kind.TAKEOVER, summarise_election(events).steps)
 
 
 def in_order(*events: Event) -> list[Event]:
@@ -60,8 +62,15 @@ def test_an_election_is_summarised_in_a_few_steps():
 def test_a_long_election_keeps_its_first_step_and_its_end():
     tries = (became("n2", Role.CANDIDATE, term=term) for term in range(1, 21))
     steps = election_steps(in_order(*tries, became("n2", Role.LEADER, term=20)))
-    assert len(steps) == STEPS_MAX
+    assert len(steps) == DETAILS_MAX + 1
     assert (steps[0].text[:17], steps[-1].text) == ("n2 started term 1", "n2 won term 20")
+
+
+def test_a_long_election_never_drops_the_old_leaders_step_down():
+    tries = [became("n2", Role.CANDIDATE, term=term) for term in range(1, 21)]
+    lost = became("n1", Role.FOLLOWER, Why("contact-lost", heard="1 of 3", needed=2, patience_ms=500), term=1)
+    steps = election_steps(in_order(*tries[:3], lost, *tries[3:], became("n2", Role.LEADER, term=20)))
+    assert "n1 stepped down: no majority answers" in [step.text for step in steps]
 
 
 def at(time: float, event: Event) -> Event:

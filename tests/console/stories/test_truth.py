@@ -19,14 +19,15 @@ from swarmtui.console.stories.entry_facts import entries_at
 from swarmtui.console.stories.reports import Reports
 from swarmtui.console.stories.story import Phase, Story, StoryFrame
 from swarmtui.explain.faults import is_fault_or_repair
-from tests.console.support.story_console import StoryConsole, story_console
+from tests.console.support.story_console import CRASHES, StoryConsole, story_console
 from tests.console.support.story_truth import Wiretap, check_story
+from tests.console.support.story_turns import TurningPoints, check_cards
 from tests.system.virtual.world import World, simulate
 
 COMMANDS_PER_RUN = 7
 SIZES = ((40, 8), (78, 20), (158, 44))
 FEW_EVENTS = 25
-FAULT = "A (fault|takeover|repair)"
+FAULT = "A (fault|takeover|repair|lost quorum)"
 UPDATE = "service update --detach --env-add V={number}"
 NOTHING = "no story"
 
@@ -42,7 +43,7 @@ COMMANDS = {
     "service scale --detach web={replicas}": "A (change|write): (service )?web",
     f"{UPDATE} web": "A (change|write): (service )?web",
     f"{UPDATE} --update-order start-first --update-parallelism 2 web": "A (change|write): (service )?web",
-    "service rollback --detach web": "A (change|write): (service )?web",
+    "service rollback --detach web": "A (rollback|change|write): (service )?web",
     "restart --yes web": "A (change|write): (service )?web",
     "service create --detach --name job{number} sleep 60": "A (change|write): (create service )?job{number}",
     "service rebalance --detach web": "A (change|write): (service )?web",
@@ -121,7 +122,38 @@ def overwriting_commands(world: World, managers: int, dice: random.Random) -> li
     return [f"partition --yes {side}", f"offer {world.leader} colour {dice.randrange(1000)}"]
 
 
-def check_seed(seed: int, commands=random_commands) -> Counter[Phase]:
+def failing_commands(world: World, managers: int, dice: random.Random) -> list[str]:
+    """Update the service to a version that crashes or works, roll it back, or scale it."""
+    order = dice.choice(("stop-first", "start-first"))
+    update = f"{UPDATE.format(number=dice.randrange(1000))} --update-order {order} --rollback-order {order}"
+    failing = f"{update} --args {dice.choice((CRASHES, 'false'))} --update-failure-action"
+    choices = [
+        f"{failing} rollback web",
+        f"{failing} pause web",
+        f"{update} --args 'sleep infinity' --update-parallelism {dice.choice((1, 2))} web",
+        "service rollback --detach web",
+        f"service scale --detach web={dice.randrange(2, 9)}",
+    ]
+    return [dice.choice(choices)]
+
+
+def quorum_commands(world: World, managers: int, dice: random.Random) -> list[str]:
+    """Take away the majority or pause the leader, or else bring back one manager or all."""
+    names = [f"n{number + 1}" for number in range(managers)]
+    if not world.leader or dice.random() < 0.3:
+        return [dice.choice(("heal", "heal", "undo", f"kill --yes {dice.choice(names)}"))]
+    most = " ".join(dice.sample(names, managers // 2 + 1))
+    choices = [f"kill --yes {most}", f"pause --yes {most}", f"partition --yes {' / '.join(names)}"]
+    return [dice.choice([*choices, f"pause --yes {world.leader}"])]
+
+
+def in_turn(*lines: str):
+    """Return a source of commands that gives these lines, one after another."""
+    remaining = iter(lines)
+    return lambda world, managers, dice: [next(remaining).format(leader=world.leader)]
+
+
+def check_seed(seed: int, commands=random_commands, waits_s=(0.05, 1, 3, 8)) -> Counter[Phase]:
     """Return how many steps of each phase were checked."""
     dice = random.Random(seed)
     managers = dice.choice((3, 5))
@@ -130,14 +162,21 @@ def check_seed(seed: int, commands=random_commands) -> Counter[Phase]:
     async def scenario(world: World) -> None:
         async with story_console(world, managers, hurry=dice.random() < 0.3) as console:
             first_index = console.reports.log.last_index
+            turning_points = TurningPoints(world, tap)
+            drawn = []
             for _ in range(COMMANDS_PER_RUN):
                 for line in commands(world, managers, dice):
                     await world.run(line)
-                await trio.sleep(dice.choice((0.05, 1, 3, 8)))
+                await trio.sleep(dice.choice(waits_s))
                 reports = console.reports
-                for story in all_stories(reports, first_index):
+                stories = all_stories(reports, first_index)
+                turning_points.check(stories, reports.snapshot)
+                for story in stories:
                     check_story(story, world, tap)
                     check_drawing(story, reports, dice)
+                    if story not in drawn:
+                        check_cards(story, console.timeline)
+                        drawn.append(story)
                     checked.update(step.phase for step in story.steps)
 
     with pytest.MonkeyPatch.context() as monkeypatch:
@@ -213,7 +252,16 @@ def test_the_keys_play_no_older_story_in_many_runs(seed):
 
 @pytest.mark.slow
 def test_every_kind_of_step_is_true():
-    checked = sum(map(check_seed, (2, 9)), Counter())
+    failures = in_turn(
+        "pause --yes {leader}",
+        "heal",
+        "link n1 n2 delay=20ms",
+        "partition --yes n1 / n2 / n3 / n4",
+        "heal",
+        f"service update --detach --args {CRASHES} web",
+        "service update --detach --args false --update-failure-action rollback web",
+    )
+    checked = check_seed(2) + check_seed(9) + check_seed(1, failures, waits_s=[7])
     assert set(checked) == set(Phase)
 
 
@@ -225,5 +273,6 @@ def test_the_stories_of_many_runs_are_true(seed):
 
 @pytest.mark.soak
 @pytest.mark.parametrize("seed", range(40))
-def test_the_stories_of_overwritten_writes_are_true(seed):
-    assert check_seed(seed, overwriting_commands)
+@pytest.mark.parametrize("commands", [overwriting_commands, failing_commands, quorum_commands])
+def test_the_stories_of_overwritten_writes_failed_updates_and_lost_quorums_are_true(commands, seed):
+    assert check_seed(seed, commands)

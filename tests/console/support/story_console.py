@@ -17,13 +17,16 @@ from swarmtui.console.history.recorder import log_tail_requests
 from swarmtui.console.history.timeline import Timeline
 from swarmtui.console.keys.commands import Invocation
 from swarmtui.console.live.log_requests import LogRequests
+from swarmtui.console.panes.story_pane import story_rows
 from swarmtui.console.stories.own_changes import OwnChanges
 from swarmtui.console.stories.reports import Reports
-from swarmtui.console.stories.story import Story
+from swarmtui.console.stories.story import Story, StoryFrame
 from tests.console.support.virtual_console import VirtualConsole, watching
+from tests.system.virtual.tasks import TaskProcess
 from tests.system.virtual.world import World
 
 FETCH_INTERVAL_S = 0.3
+CRASHES = "cat"  # a program that runs for half a second, and then exits with 1
 FILE = """
 [cluster]
 managers = {managers}
@@ -35,6 +38,14 @@ keep_entries = 2
 command = ["sleep", "infinity"]
 deploy = {{ replicas = {replicas}, update_config = {{ monitor = "1s" }} }}
 """
+
+
+def phases(story: Story) -> str:
+    return " ".join(step.phase for step in story.steps)
+
+
+def texts(lines) -> list[str]:
+    return ["".join(text for text, _ in line) for line in lines]
 
 
 class StoryConsole:
@@ -82,14 +93,27 @@ class StoryConsole:
         model = self.console.model
         return Reports(self.console.snapshot, model.log, model.events.events, self.timeline.marks_since)
 
+    def cards(self, story: Story, position: int) -> str:
+        """Return the cards of a step at 80 columns, drawn from the history as the player draws them."""
+        moment = story.steps[position].moment
+        snapshot = self.timeline.state_at(moment)[0].snapshot(moment)
+        return "\n".join(texts(story_rows(StoryFrame(story, position % len(story.steps)), snapshot, 78, 20))[:6])
+
     @property
     def own_story(self) -> Story:
         return self.press("I")
 
 
+async def _crash(task: TaskProcess) -> int:
+    await trio.sleep(0.5)
+    task.last_line = "no database"
+    return 1
+
+
 @asynccontextmanager
 async def story_console(world: World, managers: int = 3, *, hurry: bool = False) -> AsyncIterator[StoryConsole]:
     """Start a cluster in which n1 leads and each node runs a task, and watch it."""
+    world.programs[CRASHES] = _crash
     world.write("cluster.toml", FILE.format(managers=managers, replicas=managers + 1, hurry=str(hurry).lower()))
     await world.must("up -d")
     await world.lead("n1")

@@ -32,6 +32,7 @@ class Wiretap:
     """Records each Raft message with its time, by (source, target), and each commit by (node, index, term).
 
     `terms` has each (time, term) of a log's entry by (node, index), and `voters` the voters by (index, term).
+    `depositions` has the name and the time of each leader that became a follower, and whether it saw a new term.
     """
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -41,6 +42,7 @@ class Wiretap:
         self.terms = defaultdict(list)
         self.voters = {}
         self.led_terms = set()
+        self.depositions = []
         self._log_ends = {}
         feed = RaftCore.feed
         drain = RaftCore.drain
@@ -48,7 +50,10 @@ class Wiretap:
         def tapped_feed(core, event, now):
             if isinstance(event, Received):
                 self._note(self.received, core, event.message)
+            led_term = core.term if isinstance(core.role, Leader) else 0
             feed(core, event, now)
+            if led_term and not isinstance(core.role, Leader):
+                self.depositions.append((core.name(core.node_id), time.time(), core.term > led_term))
 
         def tapped_drain(core):
             effects = drain(core)
@@ -114,7 +119,8 @@ def is_drawn_message(message, at: float, name: str, arrow: Arrow, step: Step, ta
             return message.term == entry.term and carries(message, entry.index, entry.term)
         case "stored", AppendReply():
             committed_at = tap.committed_at[arrow.target, entry.index, entry.term]
-            is_in_order = at >= committed_at if step.phase is Phase.COMMIT else at <= committed_at
+            is_uncounted = step.phase is Phase.COMMIT and step.scene.notes[arrow.source][0] == "has it too"
+            is_in_order = at >= committed_at if is_uncounted else at <= committed_at
             return acknowledges(message, entry.index, entry.term) and (
                 is_in_order or arrow.delivery is Delivery.UNKNOWN
             )
@@ -172,8 +178,10 @@ def check_copies(story: Story, step: Step, tap: Wiretap) -> None:
 
 def check_task(story: Story, step: Step, world: World, tap: Wiretap) -> None:
     """Check that the process ran on that node, and that the other end of each arrow led at about that time."""
-    node, _ = step.scene.task
-    assert [task.node for task in world.tasks if story.task.new_id in task.environment["SWARMTUI_TASK"]] == [node]
+    for shown in step.scene.tasks:
+        if shown.stage is TaskStage.RUNNING:
+            assert process_of(shown.id, world).node == shown.node, step
+    node = step.scene.task(story.task.new_id).node
     for arrow in (arrow for exchange in step.exchanges for arrow in exchange.arrows):
         (leader,) = {arrow.source, arrow.target} - {node}
         sent = (item for (source, _), timed in tap.sent.items() if source == leader for item in timed)
@@ -193,7 +201,8 @@ def check_update(story: Story, world: World) -> None:
     if old and new and stop is not None and start is not None:
         assert (stop < start) == (old.ended_at <= new.started_at), story
         assert ("ends first" in story.steps[stop].why) == (stop < start), story
-        assert story.steps[stop].scene.old_task == (old.node, TaskStage.ENDED)
+        shown = story.steps[stop].scene.task(story.task.old_id)
+        assert (shown.node, shown.stage) == (old.node, TaskStage.FAILED if old.process.status == 1 else TaskStage.ENDED)
     outcome = story.steps[-1]
     for words, state in OUTCOME_STATES.items():
         if outcome.is_timed and words in outcome.text:
@@ -201,7 +210,7 @@ def check_update(story: Story, world: World) -> None:
 
 
 def check_story(story: Story, world: World, tap: Wiretap) -> None:
-    if story.task is not None and story.task.is_update:
+    if story.task is not None and story.task.is_update and story.task.new_id:
         check_update(story, world)
     for step in story.steps:
         if step.scene.entry is not None:

@@ -1,0 +1,171 @@
+"""Failed updates, rollbacks, lost quorums and paused leaders have their turning points, on the virtual cluster."""
+
+import re
+
+import pytest
+import trio
+
+from swarmtui.client.cluster import connect_to
+from swarmtui.console.stories.story import Kind, Phase, Story
+from swarmtui.console.stories.turning_points import TURNING_POINTS
+from tests.console.support.story_console import CRASHES, phases, story_console
+from tests.system.virtual.world import World, simulated
+
+pytestmark = pytest.mark.slow
+
+FAILING_UPDATE = f"service update -d --args {CRASHES}"
+
+
+def position_of(phase: Phase, story: Story) -> int:
+    return [step.phase for step in story.steps].index(phase)
+
+
+def running_tasks(cards: str) -> list[str]:
+    return sorted(re.findall(r"[●◎] \w+ web\.\d", cards))
+
+
+def test_every_kind_of_story_has_its_turning_points():
+    assert set(TURNING_POINTS) == set(Kind)
+
+
+@pytest.mark.parametrize(
+    ("order", "restoration"),
+    [
+        ("stop-first", "the rollback started the old version of web.1 again"),
+        ("start-first", "the rollback keeps the old web.1, which never stopped"),
+    ],
+)
+@simulated
+async def test_a_failed_update_shows_the_crash_and_then_the_restored_task(world: World, order, restoration):
+    async with story_console(world) as console:
+        program = CRASHES if order == "stop-first" else "false"
+        options = f"--update-failure-action rollback --update-order {order}"
+        await console.run(f"service update -d --args {program} {options} web", 15)
+        story = console.own_story
+        assert story.title == "A rollback: the update of web failed, and is undone"
+        assert phases(story).endswith("crash rollback restore rollback")
+        crash, _, restored, outcome = story.steps[-4:]
+        assert re.fullmatch(r"the new web\.1 failed on n\d: exit 1(: no database)?", crash.text)
+        assert "✗ new web.1" in console.cards(story, -4)
+        assert restored.text == restoration
+        assert outcome.text == "web was rolled back: every task runs the old version"
+        assert "The new web.1 had failed: exit 1" in outcome.why
+        assert console.reports.snapshot.service("web").version in outcome.why
+        assert running_tasks(console.cards(story, -1)) == [f"◎ old web.{slot}" for slot in (1, 2, 3, 4)]
+
+
+@simulated
+async def test_a_paused_update_shows_the_crash_and_its_rollback_restores_the_old_version(world: World):
+    async with story_console(world) as console:
+        await console.run(f"{FAILING_UPDATE} web", 4)
+        paused = console.own_story
+        assert paused.title == "A failed update: the update of web paused"
+        assert phases(paused).endswith("run crash pause")
+        assert "web.1: exit 1: no database" in paused.steps[-1].why
+
+        await console.run("service rollback -d web", 10)
+        story = console.own_story
+        assert story.title == "A rollback: web returns to its old version"
+        assert story.steps[0].text.endswith(": roll back web")
+        assert story.steps[0].why.endswith("The new web.1 had failed: exit 1: no database.")
+        assert story.steps[-2].text.startswith("old web.1 runs on ")
+        for position in (-2, -1):
+            assert running_tasks(console.cards(story, position)) == [f"◎ old web.{slot}" for slot in (1, 2, 3, 4)]
+
+
+@simulated
+async def test_a_rollback_of_a_paused_start_first_update_is_called_one(world: World):
+    async with story_console(world) as console:
+        await console.run("service update -d --args false --update-order start-first web", 4)
+        await console.run("service rollback -d web", 10)
+        story = console.own_story
+        assert (story.kind, phases(story)) == (Kind.ROLLBACK, "commit restore rollback")
+        assert running_tasks(console.cards(story, -1)) == [f"◎ old web.{slot}" for slot in (1, 2, 3, 4)]
+
+
+@simulated
+async def test_the_scheduler_does_not_say_none_beside_a_task_that_is_stopping(world: World):
+    async with story_console(world) as console:
+        for task in world.running("web"):
+            task.ignores_signals = True
+        await console.run("service update -d --env-add V=2 web", 13)
+        story = console.own_story
+        assert story.steps[2].why.endswith("n1 had none, not counting what it is stopping.")
+        assert "▽ old web.1" in console.cards(story, 2)
+
+
+@simulated
+async def test_a_scale_down_ends_with_all_the_tasks_that_were_stopped(world: World):
+    async with story_console(world) as console:
+        await world.must("service scale web=7")
+        await console.run("service scale web=3")
+        story = console.own_story
+        assert story.steps[-1].text.endswith("stopped web.4, web.5, web.6 and web.7")
+        cards = console.cards(story, -1)
+        assert (cards.count("○"), cards.count("●")) == (4, 3)
+
+
+@pytest.mark.parametrize("outage_s", [4, 40])
+@simulated
+async def test_a_lost_quorum_shows_the_step_down_the_missing_votes_and_the_return(world: World, outage_s):
+    async with story_console(world, 5) as console:
+        await console.run("kill --yes n3 n4 n5", outage_s)
+        assert phases(console.own_story).startswith("fault step down no quorum")
+        await console.run("heal", 5)
+        story = console.own_story
+        assert story.kind is Kind.LOST_QUORUM
+        assert [step.text for step in story.steps[1:5]] == [
+            "kill n3, kill n4, kill n5",
+            "the leader n1 stepped down: no majority answers",
+            "no leader can be elected. 2 of 5 cannot win: 3 are needed",
+            "n3, n4 and n5 are back: 5 of 5 managers are a majority again",
+        ]
+        assert console.cards(story, 3).count("KILLED") == 3
+        for position in range(4, len(story.steps)):
+            assert not re.search("KILLED|connecting", console.cards(story, position))
+
+
+@simulated
+async def test_a_manager_that_is_not_enough_is_not_called_a_majority(world: World):
+    async with story_console(world, 5) as console:
+        await console.run("kill --yes n2 n3 n4 n5", 3)
+        await console.run("start n2", 3)
+        assert console.own_story.steps[3].text.endswith("2 of 5 cannot win: 3 are needed")
+        await console.run("start n3", 5)
+        story = console.own_story
+        assert story.steps[position_of(Phase.QUORUM, story)].text == "n3 is back: 3 of 5 managers are a majority again"
+
+
+@simulated
+async def test_a_lost_minority_and_an_earlier_outage_are_no_lost_quorum(world: World):
+    async with story_console(world, 5) as console:
+        await console.run("kill --yes n3 n4 n5", 3)
+        await console.run("heal", 5)
+        await console.run(f"kill --yes {world.leader} n5", 5)
+        assert console.own_story.kind is Kind.TAKEOVER
+
+
+@simulated
+async def test_a_paused_leader_learns_of_the_new_term_before_its_write_is_overwritten(world: World):
+    async with story_console(world) as console, connect_to(world.cluster_directory) as cluster:
+        await world.must("partition n1")
+        world.start("offer n1 colour red")
+        await trio.sleep(0.2)
+        await cluster.host.power("n1", "pause")  # the command would take so long that n1 steps down first
+        await trio.sleep(4)
+        await console.run("heal", 3)
+        story = console.own_story
+        assert phases(story) == "waiting win conflict heal new term repair repair"
+        learned = position_of(Phase.NEW_TERM, story)
+        assert re.fullmatch(r"n1 learned of term 3 from n\d, and stepped down", story.steps[learned].text)
+        assert "LEADER?" in console.cards(story, learned - 1)
+        assert "LEADER?" not in console.cards(story, learned)
+
+
+@pytest.mark.parametrize(("fault", "expected"), [("pause", "fault new term repair"), ("kill", "fault repair")])
+@simulated
+async def test_only_a_leader_that_was_paused_still_takes_itself_for_the_leader(world: World, fault, expected):
+    async with story_console(world) as console:
+        await console.run(f"{fault} --yes n1", 3)
+        await console.run("heal", 3)
+        assert phases(console.own_story) == expected
