@@ -13,4 +13,31 @@ foreground, hints      `up --foreground`, and advice about the user's shell
 followed_host          tells `up --foreground` that its cluster has stopped
 differences            reports the settings and nodes in the file that `up` does not apply
 shell_changes          warns of shell variables that the processes of a running cluster do not get
+
+The steps of an `up`:
+
+1. On Linux, `cli/start.py` first starts the host's interpreter (`commands/machine/early_host.py`), because most of a
+   start goes to imports. `commands/verbs/up.py` then calls `commands/up/bring_up.py`, which drives the remaining steps.
+2. `commands/selection/` finds the project, and `commands/loading/project.py` reads its files into service specs, with
+   `project/`.
+3. `commands/up/facts.py` looks at the directory, the host and the container engine. `commands/up/plan.py` turns these
+   facts into steps, or into a refusal that changes nothing. If `commands/images/provide.py` has to build or pull, the
+   plan is made again afterwards.
+4. `commands/up/create.py` creates `.swarmtui/` if there is none (`host/provision/create.py`), and writes the markers of
+   `datadir/markers/left_out.py` if the cluster is stopped.
+5. `commands/machine/start_host.py` sends the directory to the host, which locks it and forks the nodes
+   (`host/forking/fork_server.py`). On macOS the host starts only now (`host/forking/early_nodes.py`). A running host is
+   kept, or restarted if it is of an older release.
+6. The agents do not register while the marker `hold-services` exists: they would report their lost tasks, and the
+   leader would replace those at once. Once there is a leader, the host (`host/startup.py`) stops the services that were
+   left out. It holds the others, and deletes `hold-services`. The agents now register, and report the tasks that they
+   have lost.
+7. If the last `down` has set the cluster's `shutting_down` flag in the store, the host clears it.
+   `commands/waiting/startup.py` waits for this and the previous step.
+8. `commands/apply/plan.py` reads one snapshot of the store, and decides what happens to each service, or refuses. If
+   the cluster was already running, `up` writes the markers only now, so that a refusal changes nothing.
+9. `commands/apply/carry_out.py` writes the planned changes to the store. It releases the held services
+   (`objects/run_state.py`), and their tasks start.
+10. `commands/waiting/cluster.py` waits until the project is healthy or part of it has failed, and `commands/progress/`
+    shows the progress.
 """

@@ -49,6 +49,10 @@ def test_links_to_sections_match_a_heading() -> None:
     assert broken == []
 
 
+def docstring_of(module: Path) -> str:
+    return ast.get_docstring(ast.parse(module.read_text()))
+
+
 def missing_paths(text: str) -> list[str]:
     paths = SOURCE_PATH.findall(text)
     assert paths
@@ -65,7 +69,11 @@ def test_the_source_paths_in_the_modules_steps_for_contributors_exist() -> None:
     modules = [ROOT / "swarmtui" / path for path in SOURCE_PATH.findall(section) if path.endswith(".py")]
     assert modules
     for module in modules:
-        assert missing_paths(ast.get_docstring(ast.parse(module.read_text()))) == [], module
+        assert missing_paths(docstring_of(module)) == [], module
+
+
+def test_the_source_paths_in_the_steps_of_an_up_exist() -> None:
+    assert missing_paths(docstring_of(ROOT / "swarmtui/commands/up/__init__.py")) == []
 
 
 def test_the_architecture_page_shows_every_top_level_package() -> None:
