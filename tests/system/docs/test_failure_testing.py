@@ -20,7 +20,7 @@ from tests.system.cluster.real_cluster import RealCluster
 
 ROOT = Path(__file__).parents[3]
 GUIDE = ROOT / "docs/guides/failure-testing.md"
-SENTINEL_PROJECT = ROOT / "examples/redis-sentinel"
+SENTINEL_PROJECT = ROOT / "docs/examples/redis-sentinel"
 FILE = re.compile(r"^```\w*\n# ([\w.]+)\n(.*?)^```", re.MULTILINE | re.DOTALL)
 WEB_APP = "A web app loses its Redis"
 DATABASE = "Your code loses its database"
