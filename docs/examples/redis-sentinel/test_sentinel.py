@@ -3,7 +3,6 @@ from contextlib import suppress
 
 import pytest
 import redis
-
 from app import save
 
 
