@@ -205,7 +205,6 @@ class ClusterScreen(Screen[None]):
         )
         for widget in (self.status, *self._focusable.values(), self.key_bar):
             widget.use_facts(self.facts)
-        self.status.shows_raft = shows_raft
         self.task_list.follow_selected_service()
 
     def _place_panes(self, next_focus: FocusablePane | None = None) -> None:
@@ -438,10 +437,6 @@ class ClusterScreen(Screen[None]):
     def target(self) -> KeyTarget | None:
         """The object that keys such as K act on: the selected row, or the source of the output."""
         return self.current_pane.target
-
-    @property
-    def output_target(self) -> KeyTarget | None:
-        return self.output_view.target
 
     @property
     def selected_output(self) -> KeyTarget | None:

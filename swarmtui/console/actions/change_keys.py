@@ -36,7 +36,7 @@ class ChangeKeys:
             self._app.notify(invocation.reason or self._screen.why_no_target)
             return
         self._dispatcher.submit(invocation)
-        is_followed = target == self._screen.output_target
+        is_followed = target == self._screen.output_view.target
         task = self._state.live_snapshot().task(target.id) if target is not None and is_followed else None
         if action == "restart" and task is not None:  # a new task will replace this one, so follow the service
             open_output(KeyTarget("service", task.service))

@@ -27,11 +27,10 @@ CONTEXT_SHARE = 4  # a Docker context's name may take a quarter, as it tells pro
 
 
 class StatusLine(LineWidget):
-    """The header. Without `shows_raft` it shows service counts, and without `shows_health` only the leader."""
+    """The header. Without `facts.shows_raft` it shows service counts, and without `shows_health` only the leader."""
 
     def __init__(self, *, id: str | None = None) -> None:
         super().__init__(id=id)
-        self.shows_raft = True
         self.shows_health = True
 
     def set_shows_health(self, shows_health: bool) -> None:
@@ -40,7 +39,7 @@ class StatusLine(LineWidget):
     def draw(self, view: View, width: int, height: int) -> list[Line]:
         snapshot = view.snapshot
         pen = _draw_cluster_name(view, width)
-        corner = _corner_spans(view, shows_live=self.shows_raft)
+        corner = _corner_spans(view, shows_live=self.facts.shows_raft)
         # The snapshot may be of another time than the story, or may not show its fault yet.
         if view.story is not None and (view.story.scene.conditions or not view.story.has_history):
             return [header_row(pen.line(), [], corner, width)]
@@ -48,10 +47,10 @@ class StatusLine(LineWidget):
         if (is_ahead_of_counts or not self.shows_health) and snapshot.connection is ConnectionState.LIVE:
             clauses = [_leader_clause(snapshot)] if snapshot.leadership.name else []
             return [header_row(pen.line(), clauses, corner, width)]
-        trouble = None if self.shows_raft else trouble_badge(view, width)
+        trouble = None if self.facts.shows_raft else trouble_badge(view, width)
         pen.write(*trouble or health_badge(snapshot, any_node_responds=view.any_node_responds))
-        clauses = _cluster_clauses(snapshot) if self.shows_raft else _service_clauses(snapshot)
-        is_routine = not self.shows_raft or snapshot.quorum.health is QuorumHealth.HEALTHY
+        clauses = _cluster_clauses(snapshot) if self.facts.shows_raft else _service_clauses(snapshot)
+        is_routine = not self.facts.shows_raft or snapshot.quorum.health is QuorumHealth.HEALTHY
         routine_clauses = clauses if is_routine else []
         if not trouble and snapshot.connection is ConnectionState.LIVE and snapshot.quorum.health.takes_writes:
             clauses = _with_updates(clauses, snapshot, pen.room - line_width(corner))

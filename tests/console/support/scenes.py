@@ -8,6 +8,7 @@ from typing import Any
 import attrs
 
 from swarmtui.console.app import ConsoleApp
+from swarmtui.console.facts import ScreenFacts
 from swarmtui.console.model.observations import TaskUsage, UsageSeen
 from swarmtui.console.panes.status_line import StatusLine
 from swarmtui.console.view import View
@@ -117,6 +118,6 @@ async def not_yet_connected(app: ConsoleApp, cluster: ScriptedCluster, pilot: An
 def project_header(observed: Any) -> str:
     """Return the header of a one-manager project on a wide screen."""
     status, model = StatusLine(), observed.model
-    status.shows_raft = False
+    status.use_facts(ScreenFacts(shows_raft=False))
     view = View(observed.snapshot(), model.log, (), model.output, observed.now)
     return "".join(text for text, _ in status.draw(view, 200, 1)[0])
