@@ -7,9 +7,14 @@ import pickle
 import sys
 from functools import partial
 from pathlib import Path
+from types import SimpleNamespace
+from unittest.mock import patch
 
+from swarmtui.node import answers
 from tests.bench.frames.frame import Frame
 from tests.system.virtual.world import World, simulate
+
+NODE_PID = 9_999_999  # a node's details would show this process's ID, which differs from run to run
 
 
 async def play(world: World, seed: int, inputs: int) -> dict[str, list[Frame]]:
@@ -29,5 +34,6 @@ async def play(world: World, seed: int, inputs: int) -> dict[str, list[Frame]]:
 if __name__ == "__main__":
     gc.set_threshold(100_000)
     seed, inputs, result = sys.argv[1:]
-    frames = simulate(partial(play, seed=int(seed), inputs=int(inputs)), int(seed))
+    with patch.object(answers, "os", SimpleNamespace(getpid=lambda: NODE_PID)):
+        frames = simulate(partial(play, seed=int(seed), inputs=int(inputs)), int(seed))
     Path(result).write_bytes(pickle.dumps(frames))
