@@ -80,10 +80,16 @@ def require_manager(name: str, info: EngineInfo, swarm: JsonFields) -> None:
         )
     if info.is_manager:
         return
+    # A recovery that fails leaves the state as it was. A machine that is joining knows at least one manager.
+    has_stopped = not info.node_id and not info.manager_hosts
+    restart = "if swarm init --force-new-cluster has failed there, restart Docker and try again"
     if state == "pending":
-        raise NoSwarmLeader(f"{name} is still connecting to its swarm")
+        connecting = f"{name} is still connecting to its swarm"
+        raise NoSwarmLeader(f"{connecting}; {restart}" if has_stopped else connecting)
     if state == "error":
         raise NotAManager(f"swarm mode has failed on {name}: {one_line(swarm.text('Error'))}")
+    if has_stopped:
+        raise NotAManager(f"swarm mode has stopped on {name}; {restart}")
     managers = ", ".join(sorted(info.manager_hosts.values()))
     hint = f" ({managers})" if managers else ""
     raise NotAManager(f"{name} is a worker node; use a context for a manager" + hint)

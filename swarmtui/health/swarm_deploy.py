@@ -134,7 +134,8 @@ class DeployedService:
         """Record a poll that has not found the service."""
         text = "the service was removed"
         self.is_migrating = False
-        self.trouble = Trouble(self.name, TroubleKind.FAILED, text, "see: swarmtui events", Wording.NAMED)
+        advice = f"see: swarmtui events --no-follow --filter text={self.name}"
+        self.trouble = Trouble(self.name, TroubleKind.FAILED, text, advice, Wording.NAMED)
         return SlotProgress(self.name, SlotMark.FAILED, text)
 
     def _make_trouble(self, kind: TroubleKind, text: str, verdict: ServiceVerdict) -> Trouble:

@@ -38,9 +38,9 @@ class Project(RealCluster):
         return done.stdout + done.stderr
 
     @contextmanager
-    def deploying(self, **streams):
+    def deploying(self, *words, **streams):
         streams = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, "stderr": subprocess.STDOUT} | streams
-        command = [*self.command, *self.options, "stack", "deploy"]
+        command = [*self.command, *self.options, "stack", "deploy", *words]
         with subprocess.Popen(command, cwd=self.directory, env=self.environment, text=True, **streams) as process:
             try:
                 yield process

@@ -127,7 +127,10 @@ async def _wait_with_timeout(context: Context, stack: str, condition: Callable[[
     async def check() -> bool:
         is_met = await condition()
         if not is_met and trio.current_time() > deadline:
-            raise CommandFailed(f"timed out waiting for {stack} to stop; try again with: swarmtui stack rm {stack}")
+            advice = "only its tasks are left, and Docker keeps stopping them"
+            if await _list_stack_objects(context, "network", stack):
+                advice = f"try again with: swarmtui stack rm {stack}"
+            raise CommandFailed(f"timed out waiting for {stack} to stop; {advice}")
         return is_met
 
     await wait_until(context, check)

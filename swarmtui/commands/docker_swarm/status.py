@@ -87,8 +87,6 @@ def _describe_missing_leader(swarm: DockerSwarm, error: NoSwarmLeader, problem: 
     if hosts:
         yield f"the managers that {swarm.context} knows: {', '.join(hosts)}"
     yield problem.next_step
-    if not hosts:  # a machine that is joining knows at least one
-        yield f"if swarm init --force-new-cluster has failed on {swarm.context}, restart Docker there, and ask again"
     yield _recovery_advice(swarm)
 
 

@@ -70,6 +70,8 @@ def test_a_manager_that_a_failed_recovery_has_stopped_is_restarted(fake_nodes, s
     assert "restart Docker" not in status("n1").out
     fake_nodes[0].swarm_info["RemoteManagers"] = None
     assert "restart Docker" in status("n1").out
+    fake_nodes[0].swarm_info["LocalNodeState"] = "active"
+    assert "restart Docker" in status("n1", expect=1).err
 
 
 def test_the_local_command_for_a_recovery_leads_to_status(shell):

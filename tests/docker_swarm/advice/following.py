@@ -57,13 +57,16 @@ class Operator(Project):
             command = command.replace(placeholder, value)
         return self.paste(command, expect=expect, stdin=stdin)
 
-    def paste(self, command, *, expect=0, stdin="", node=None):
-        """Run a line in a shell on `node`, by default the first, and return all its output."""
-        node = node or self.swarm.nodes[0]
+    def enter_shell(self, command, line):
+        """Run a command that opens a shell on a terminal, type a line there, and return what the terminal showed."""
+        return self.paste(shlex.join(["script", "-qec", command, "/dev/null"]), stdin=f"{line}; exit\n")
+
+    def paste(self, command, *, expect=0, stdin=""):
+        """Run a line in a shell, and return all its output. A docker command without a context goes to n1."""
         done = subprocess.run(
             ["sh", "-c", f'swarmtui() {{ {PYTHON} -m swarmtui "$@"; }}; {command}'],
             cwd=self.directory,
-            env=self.environment | {"DOCKER_HOST": node.address},
+            env=self.environment | {"DOCKER_HOST": self.swarm.nodes[0].address},
             input=stdin,
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,

@@ -3,11 +3,13 @@
 The tests share one swarm, and each leaves it with the managers n1 to n3, the worker n4 and the service web.
 """
 
+import json
 import re
 
 import pytest
 
 from tests.docker_swarm.advice.following import Operator, command_after, eventually
+from tests.docker_swarm.projects import box
 from tests.docker_swarm.real_swarm import real_swarm
 from tests.support.real_engine.container_engine import why_unavailable
 
@@ -59,13 +61,15 @@ def replace(operator, node, note):
     assert "joined a swarm as a manager" in operator.follow(note, JOIN, NEW=node.name)
 
 
-def test_a_dead_worker_is_drained(operator, swarm):
+def test_a_dead_worker_is_drained_and_removed(operator, swarm):
     worker = swarm.nodes[3]
     worker.kill()
     operator.follow(operator.wait_for_status("n4 is down"), "if it is not needed, use:")
     assert operator.status()["headline"] == "HEALTHY"
-    worker.start()
-    operator.type("--write activate n4")
+    operator.follow(operator.type("--write node rm n4", expect=1), "use:")
+    assert len(operator.status()["nodes"]) == 3
+    worker.reinstall()
+    worker.docker("swarm", "join", "--token", swarm.docker("swarm", "join-token", "-q", "worker"), swarm.nodes[0].ip)
 
 
 def test_a_promotion_that_does_not_end_leads_to_the_nodes(operator, swarm):
@@ -100,7 +104,7 @@ def test_without_a_leader_a_container_is_found_and_the_managers_are_started(oper
     said = operator.type("--write exec web sh", expect=4)
     container = operator.follow(said, "find this one on its node:").splitlines()[1].split()[0]
     entry = command_after(said, "and enter it with:").replace("CONTAINER", container).replace("CONTEXT", "n1")
-    assert "42" in operator.paste(f"script -qec '{entry}' /dev/null", stdin="echo $((6 * 7)); exit\n")
+    assert "42" in operator.enter_shell(entry, "echo $((6 * 7))")
     for node in swarm.nodes[1:3]:
         node.start()
 
@@ -127,7 +131,7 @@ def test_a_recovery_without_the_address_is_repeated_after_a_restart_of_docker(op
     recovery = command_after(operator.wait_for_status(RECOVERY), RECOVERY)
     assert "multiple addresses" in operator.paste(re.sub(" --advertise-addr.*", "", recovery), expect=1)
     assert "This node is not a swarm manager" in operator.paste(recovery, expect=1)
-    assert "restart Docker" in operator.type("status")
+    assert "restart Docker" in operator.type("status", expect=None)
     n1.kill()
     n1.start()
     operator.follow(operator.wait_for_status(RECOVERY), RECOVERY)
@@ -135,6 +139,19 @@ def test_a_recovery_without_the_address_is_repeated_after_a_restart_of_docker(op
     said = operator.type("status")
     for node in (n2, n3):
         replace(operator, node, note_on(said, node.name))
+
+
+def test_a_deploy_that_loses_the_swarm_leads_to_status(operator, swarm):
+    operator.write({"db": box(healthcheck={"test": ["CMD", "true"], "interval": "1h"})})
+    with operator.deploying("--timeout=60s", "--resolve-image=never", "--format=json") as deploy:
+        assert any("app_db: " in line for line in deploy.stdout)
+        for node in swarm.nodes[1:3]:
+            node.kill()
+        result = json.loads(next(line for line in deploy.stdout if '"Problems"' in line))
+    assert "start the managers that are down" in operator.follow(result["Problems"][0]["next_step"], "see:")
+    for node in swarm.nodes[1:3]:
+        node.start()
+    eventually(lambda: not swarm.nodes[0].run("service", "rm", "app_db").returncode, "the removal")
 
 
 def test_a_swarm_is_created_and_unlocked(tmp_path):

@@ -1,9 +1,15 @@
 """What a refusal or a warning advises instead does what the user wanted."""
 
+import asyncio
 import shutil
 
 import pytest
+import trio
 
+from swarmtui.console.live.swarm_link import SwarmLink
+from swarmtui.console.swarm_app import SwarmApp
+from swarmtui.docker_swarm.client import DockerSwarm
+from tests.console.test_swarm_app import Screen
 from tests.docker_swarm.advice.following import command_after, eventually
 from tests.docker_swarm.projects import PASSWORD, REGISTRY, box, private_registry
 from tests.support.real_engine.container_engine import IMAGE
@@ -78,6 +84,37 @@ def test_a_service_that_has_left_the_file_is_removed_with_the_named_option(opera
     option = command_after(operator.deploy("--detach"), "keeps running; remove it with")
     operator.deploy("--detach", option)
     assert operator.names("service") == ["app_web"]
+
+
+def test_a_stack_that_has_the_projects_former_name_is_updated(operator):
+    operator.write({"web": box()})
+    operator.deploy("--detach")
+    operator.write({"web": box(), "cache": box()})
+    operator.environment["COMPOSE_PROJECT_NAME"] = "staging"
+    operator.type("--write " + command_after(operator.deploy("--dry-run"), "instead, run:"))
+    assert operator.names("service") == ["app_cache", "app_web"]
+
+
+def test_a_read_only_console_has_the_docker_command_for_a_shell(operator, monkeypatch):
+    operator.write({"web": box()})
+    operator.deploy()
+    swarm = DockerSwarm("n1")
+    trio.run(swarm.open)
+    app = SwarmApp(SwarmLink(swarm), ascii_only=False, paint_interval_s=None)
+    hints = []
+
+    async def press_the_key():
+        async with app.run_test(size=(160, 48)) as pilot:
+            screen = Screen(app, pilot)
+            await screen.shows("HEALTHY", "app_web")
+            monkeypatch.setattr(app, "notify", lambda text, **_: hints.append(text))
+            await screen.press("2", "E")
+
+    try:
+        asyncio.run(press_the_key())
+    finally:
+        trio.run(swarm.aclose)
+    assert "42" in operator.enter_shell(command_after(hints[-1], "on n1, run:"), "echo $((6 * 7))")
 
 
 def test_an_image_that_the_swarm_cannot_pull_is_pushed(operator):

@@ -108,6 +108,7 @@ def test_a_service_that_a_drain_has_ended_is_started_again(operator):
 
 def test_an_unfinished_or_interrupted_deploy_leads_to_its_tasks(operator):
     said = deploy(operator, box(deploy=NOWHERE), "--timeout=3s", expect=1)
+    assert "no suitable node" in operator.follow(said, "app_web: see:")
     assert "no suitable node" in operator.follow(said, "Docker continues; see:")
     with operator.deploying() as process:
         assert any("no suitable node" in line for line in process.stdout)
@@ -121,7 +122,7 @@ def test_a_service_that_is_removed_during_its_deploy_leads_to_the_event(operator
         assert any("no suitable node" in line for line in process.stdout)
         operator.swarm.docker("service", "rm", "app_web")
         said = process.stdout.read()
-    assert "app_web" in operator.follow(said, "app_web: see:")
+    assert "service app_web removed" in operator.follow(said, "app_web: see:")
 
 
 def test_a_failed_change_leads_to_its_cause(operator):
@@ -130,12 +131,34 @@ def test_a_failed_change_leads_to_its_cause(operator):
     assert "no suitable node" in operator.follow(said, "see:")
 
 
-def test_a_removal_that_has_timed_out_is_finished(operator, monkeypatch):
-    slow_web = {"image": box()["image"], "command": ["sleep", "1000"], "stop_grace_period": "8s"}
-    operator.write({"web": slow_web | {"networks": ["host"], "configs": ["page"]}}, configs={"page": {"content": "x"}})
+def test_a_job_that_fails_again_leads_to_its_output(operator):
+    deploy(operator, box(CRASH, NEVER | {"mode": "replicated-job"}), "--detach")
+    said = operator.type("--write service update --force app_web", expect=1)
+    assert "no such table" in operator.follow(said, "see:")
+
+
+def test_a_deploy_that_docker_has_rejected_halfway_is_finished_by_the_next(operator):
+    def deploy_with(driver, expect):
+        networks = {"host": {"external": True}, "back": {"driver": driver}}
+        services = {"web": box(networks=["back"], configs=["page"])}
+        operator.write(services, networks=networks, configs={"page": {"content": "x"}})
+        return operator.deploy("--resolve-image=never", expect=expect)
+
+    assert "deploy it again to finish" in deploy_with("missing", expect=1)
+    assert "stack app is healthy" in deploy_with("bridge", expect=0)
+    operator.type("--write stack rm app")
+
+
+@pytest.mark.parametrize("network", ["host", "back"])
+def test_a_removal_that_has_timed_out_is_finished(operator, monkeypatch, network):
+    slow_web = box(networks=[network], stop_grace_period="8s")
+    operator.write({"web": slow_web}, networks={"host": {"external": True}, "back": {"driver": "bridge"}})
     operator.deploy("--resolve-image=never")
     monkeypatch.setattr(removal, "STOP_TIMEOUT_S", 0)
     said = Shell("n1", monkeypatch)("--write stack rm app", expect=1).err
-    operator.follow(said, "try again with:")
-    assert operator.names("config") == []
-    assert operator.swarm.docker("ps", "--quiet") == ""
+    if network == "back":
+        operator.follow(said, "try again with:")
+    else:
+        assert "Docker keeps stopping them" in said
+    assert "app_back" not in operator.names("network")
+    eventually(lambda: not operator.swarm.docker("ps", "--quiet"), "the task to stop")
