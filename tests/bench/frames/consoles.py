@@ -94,6 +94,10 @@ async def _crash(task) -> int:
     return 1
 
 
+async def _serve(task) -> None:
+    await trio.sleep_forever()
+
+
 class Scenes:
     """Each scene gives its application this many inputs, and returns the frames."""
 
@@ -103,6 +107,7 @@ class Scenes:
         self._inputs = inputs
         self._chance = random.Random(seed)
         world.programs["crash"] = _crash
+        world.programs["while"] = _serve  # a lesson's services are loops of the shell
 
     async def console(self, name: str, *, managers: int, workers: int) -> list[Frame]:
         """Use the console on a new cluster, and leave a recording for `replay`."""
