@@ -4,12 +4,14 @@ This is the only module that depends on the wording of our own messages. Its cal
 stored data, in a recording, or in the answer of a running older cluster. A Docker swarm has no such fields either, and
 words its task errors and update messages in the same way.
 
-The patterns describe what was released, so they never change.
+The patterns describe what was released, so they never change. The sentences of the last section have no fields yet,
+and are still written today.
 """
 
 from __future__ import annotations
 
 import re
+from collections.abc import Iterable
 from functools import lru_cache
 
 from swarmtui.objects.events import EventKind
@@ -24,6 +26,9 @@ _ENDS_WITH_TASK_ID = re.compile(r"of task \w{25}$")
 _CONSTRAINTS = re.compile("the placement constraints|scheduling constraints")  # our words, and Docker's
 _UPDATE_OUTCOME = re.compile("^(update paused|update rolled back|rollback paused):? *")
 _SERVICE_EVENT = re.compile(r"service \S+ (\w+)")
+_FIRST_ENTRY = re.compile(r"no-op: |leader of term \d+ begins")
+_END_OF_CHANGE = r"($|[,;]| if version )"
+_VALUE_LETTERS_COMPARED = 20  # a log line has only the beginning of a value
 _EVENT_SUBTYPES = {
     (EventKind.HOST, "shutting down"): EventName.SHUTDOWN,
     (EventKind.RAFT, "members"): EventName.MEMBERS,
@@ -171,3 +176,60 @@ def without_condition(entry_text: str) -> str:
     This only saves room on the screen, so no release has a field for it.
     """
     return re.sub(r" if version \d+(?=[,;]|$)", "", entry_text)
+
+
+# ---- what a replay reads ----
+
+
+def begins_term(entry_text: str) -> bool:
+    """Whether this is a leader's first entry. The report of a discarded entry does not have its kind."""
+    return _FIRST_ENTRY.match(entry_text) is not None
+
+
+def voters_and_learners(configuration: str) -> tuple[tuple[str, ...], tuple[str, ...]]:
+    """Read a configuration such as `voters n1 n2 n3 learners n4+(for n3)`. Outgoing voters count as voters."""
+    voters: list[str] = []
+    learners: list[str] = []
+    lists = {"voters": voters, "outgoing": voters, "learners": learners}
+    names = voters
+    for word in configuration.split():
+        if word in lists:
+            names = lists[word]
+        elif not word.endswith(")"):
+            names.append(word.partition("+")[0])
+    return tuple(dict.fromkeys(voters)), tuple(learners)
+
+
+def key_change_pattern(key: str, value: str | None) -> re.Pattern[str]:
+    """Return a pattern for an entry's text that puts this value, or removes the key if it is None.
+
+    It does not match a longer key or value that begins alike.
+    """
+    if value is None:
+        return re.compile(re.escape(f"remove key {key}") + _END_OF_CHANGE)
+    shown = value or '""'
+    pattern = re.escape(f"put {key} = {shown[:_VALUE_LETTERS_COMPARED]}")
+    if len(shown) <= _VALUE_LETTERS_COMPARED:
+        pattern += _END_OF_CHANGE
+    return re.compile(pattern)
+
+
+def without_put(entry_text: str) -> str:
+    """Shorten `put a = 1` to `a = 1`, for a narrow box."""
+    return entry_text.removeprefix("put ")
+
+
+def without_table(event_text: str, table: str) -> str:
+    """Shorten `service web updated` to `web updated`."""
+    return event_text.removeprefix(f"{table} ")
+
+
+def update_message(event_text: str) -> str:
+    """Return the message in the event that reports an update's state."""
+    return event_text.partition(": ")[2]
+
+
+def nodes_in_banner(parts: Iterable[str], node_names: Iterable[str]) -> tuple[str, ...]:
+    """Return the nodes that a row of "What happened" names. A recording has only the text of its first row."""
+    words = " ".join(parts).split()
+    return tuple(name for name in node_names if name in words)

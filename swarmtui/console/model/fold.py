@@ -38,6 +38,7 @@ from swarmtui.console.model.write_rate import WriteRate
 from swarmtui.explain.event_fields import event_subtype
 from swarmtui.explain.facts import Facts
 from swarmtui.health.problems import HealthFacts, find_problems
+from swarmtui.objects import older_wording
 from swarmtui.objects.events import Event, EventKind
 from swarmtui.objects.events.data import EventName, Truncation, new_role
 from swarmtui.objects.manifest import Manifest, NodeEntry
@@ -422,8 +423,7 @@ class Model:
 
 
 def _restore_banner(recorded: observations.RecordedBanner, node_names: Iterable[str]) -> Banner:
-    words = " ".join(recorded.parts).split()  # a recording has only the text of its first banner
-    nodes = tuple(name for name in node_names if name in words)
+    nodes = older_wording.nodes_in_banner(recorded.parts, node_names)
     return Banner(recorded.parts, recorded.settled, recorded.ink, recorded.since, recorded.why, nodes=nodes)
 
 

@@ -16,9 +16,9 @@ from swarmtui.console.model.cluster_snapshot import ClusterSnapshot, NodeRow
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.panes.node_cards import availability_spans, build_card
 from swarmtui.console.panes.node_tasks import ENDED, FAILED, LOST, OLD_GLYPH, RUNNING, STARTING, STOPPING, NodeTasks
-from swarmtui.console.stories.entry_facts import begins_term
 from swarmtui.console.stories.story import Copy, EntryCopies, FollowedTask, Scene, ShownTask, StoryFrame, TaskStage
 from swarmtui.health.update_progress import Generation
+from swarmtui.objects.older_wording import without_put
 
 FRAMED_ENTRY_ROWS = 3
 UPDATE_TASK_ROWS = 2  # the old and the new task may be on one node
@@ -169,7 +169,7 @@ def _first_that_fits(texts: Sequence[str], room: int) -> str:
 
 def _entry_text(copy: Copy, room: int) -> str:
     text = one_line(copy.text)
-    forms = (f"start of term {copy.term}", "term start") if begins_term(text) else (text, text.removeprefix("put "))
+    forms = (f"start of term {copy.term}", "term start") if copy.begins_term else (text, without_put(text))
     return fit_to_width(_first_that_fits(forms, room).center(room), room)
 
 

@@ -45,6 +45,7 @@ from swarmtui.explain.explanation import join_names
 from swarmtui.explain.faults import REPORT_DELAY_S, is_fault_or_repair
 from swarmtui.explain.tasks import why_not_replaced
 from swarmtui.health.quorum import QuorumHealth
+from swarmtui.objects import older_wording
 from swarmtui.objects.events import Event, EventKind
 from swarmtui.objects.events.data import (
     EventName,
@@ -181,7 +182,7 @@ def _members_story(first_index: int, last_index: int, reports: Reports) -> Story
 def _change_story(change: Event, entry: EntryFacts | None, reports: Reports) -> Story:
     """Return the story of a committed change to a service or a node, and of the tasks that it led to."""
     kind = Kind.CHANGE
-    action = change.text.removeprefix(f"{change.kind} ")
+    action = older_wording.without_table(change.text, change.kind)
     subject = action
     reason = ""
     scene = Scene()
@@ -402,7 +403,7 @@ def _first_commit(win: Event, reports: Reports) -> list[Step]:
     sent = messages(APPEND_ENTRIES, (Arrow(win.node, name) for name in entry.counted if name != win.node), "key")
     stored = messages(STORED, (Arrow(arrow.target, win.node) for arrow in sent.arrows), "good")
     states = dict.fromkeys(entry.counted, EntryState.UNCOMMITTED) | {win.node: EntryState.COMMITTED}
-    scene = Scene({win.node: ("", "")}, EntryCopies(entry.index, entry.term, entry.text, states))
+    scene = Scene({win.node: ("", "")}, EntryCopies(entry.index, entry.term, entry.text, states, begins_term=True))
     why = f"It is committed like any write. Only the majority that counted is drawn: {join_names(entry.counted)}."
     return [Step(Phase.LEAD, text, leading.time, (sent, stored, committed), why, scene)]
 

@@ -17,11 +17,11 @@ from swarmtui.console.stories.members import Members, members_at
 from swarmtui.console.stories.reports import Reports
 from swarmtui.explain.entries import truncations_in
 from swarmtui.explain.explanation import natural_order
+from swarmtui.objects import older_wording
 from swarmtui.objects.events import Event
-from swarmtui.objects.older_wording import without_condition
 
 NOT_REMEMBERED = 0.0  # the time of something that is older than the history
-NO_OP_PREFIX = "no-op: "  # of the text of the entry with which a leader begins its term
+NO_OP = "noop"  # the kind of the entry with which a leader begins its term
 
 
 @attrs.frozen
@@ -31,6 +31,7 @@ class EntryFacts:
     index: int
     term: int
     text: str
+    begins_term: bool
     write_count: int
     leader: str  # "" if it is not known
     members: Members | None  # at this index, if they are known
@@ -66,9 +67,12 @@ class EntryFacts:
         return self.informed_at.get(name, math.inf) <= moment
 
 
-def begins_term(text: str) -> bool:
-    """Whether this is the text of a leader's first entry."""
-    return text.startswith(NO_OP_PREFIX)
+def begins_term(index: int, term: int, reports: Reports) -> bool:
+    """Whether the entry at this index and of this term is its leader's first."""
+    lines = (log.lines[index] for log in reports.log.nodes.values() if index in log.lines)
+    if kinds := [kind for line_term, kind, _ in lines if line_term == term]:
+        return kinds[0] == NO_OP
+    return older_wording.begins_term(entries_at(index, reports).get(term, ""))
 
 
 def entries_at(index: int, reports: Reports) -> dict[int, str]:
@@ -124,7 +128,8 @@ def entry_facts(index: int, reports: Reports, term: int = 0) -> EntryFacts | Non
     return EntryFacts(
         index=index,
         term=term,
-        text=without_condition(texts[term]),
+        text=older_wording.without_condition(texts[term]),
+        begins_term=begins_term(index, term, reports),
         write_count=max((log.write_counts.get(index, 1) for log in holders.values()), default=1),
         leader=leader,
         members=members,

@@ -9,11 +9,10 @@ from __future__ import annotations
 import attrs
 
 from swarmtui.console.stories.reports import Reports
+from swarmtui.objects import older_wording
 from swarmtui.objects.events.data import EventName, RaftNote, Truncation, event_name
 
 CONFIGURATION = "configuration"  # the kind of a log entry
-LEARNERS = "learners"
-HEADINGS = ("voters", "outgoing", LEARNERS)
 
 
 @attrs.frozen
@@ -33,15 +32,15 @@ def member_changes(reports: Reports) -> list[Members]:
     for event in reports.events:
         note = RaftNote.from_event(event) if event_name(event) == EventName.MEMBERS else None
         if note is not None and note.configuration and note.since:
-            changes.setdefault(note.since, _parse(event.term, note.since, note.configuration))
+            changes.setdefault(note.since, _change(event.term, note.since, note.configuration))
         elif truncation := Truncation.from_event(event):
             for index, _, text in truncation.entries:
-                if index in changes and changes[index] == _parse(changes[index].term, index, text):
+                if index in changes and changes[index] == _change(changes[index].term, index, text):
                     del changes[index]
     for log in reports.log.nodes.values():
         for index, (term, kind, text) in log.lines.items():
             if kind == CONFIGURATION and log.committed_entry(index):
-                changes[index] = _parse(term, index, text)
+                changes[index] = _change(term, index, text)
     return [changes[index] for index in sorted(changes)]
 
 
@@ -63,14 +62,6 @@ def members_at(index: int, term: int, reports: Reports) -> Members | None:
     return before if set(before.voters) == set(after.voters) else None
 
 
-def _parse(term: int, index: int, text: str) -> Members:
-    """Read the notation of `raft.Configuration`, such as `voters n1 n2 n3 learners n4+(for n3)`."""
-    voters: list[str] = []
-    learners: list[str] = []
-    names = voters
-    for word in text.split():
-        if word in HEADINGS:
-            names = learners if word == LEARNERS else voters
-        elif not word.endswith(")"):
-            names.append(word.partition("+")[0])
-    return Members(term, index, tuple(dict.fromkeys(voters)), tuple(learners), is_change=True)
+def _change(term: int, index: int, text: str) -> Members:
+    voters, learners = older_wording.voters_and_learners(text)
+    return Members(term, index, voters, learners, is_change=True)

@@ -7,7 +7,6 @@ appear while the command runs. Only a command that failed without changing anyth
 from __future__ import annotations
 
 import math
-import re
 from collections.abc import Iterable, Mapping, Sequence
 from itertools import takewhile
 
@@ -16,14 +15,13 @@ import attrs
 from swarmtui.console.model.fold import Model
 from swarmtui.explain.event_fields import is_spec_change
 from swarmtui.explain.faults import is_fault_or_repair
+from swarmtui.objects import older_wording
 from swarmtui.objects.events import Event, EventKind
 from swarmtui.objects.events.data import EventName, RaftNote, RaftRole, RecordChange, event_name, new_role
 from swarmtui.objects.records import Node
 
 REPORT_WAIT_S = 2.0  # how long after a command's end the reports of its effect may arrive
 COMMANDS_MAX = 20
-VALUE_LETTERS_COMPARED = 20  # a log line has only the beginning of a value
-_END_OF_CHANGE = r"($|[,;]| if version )"  # in a log line
 
 # What a command can lead to, by the last word of its name. Any other command changes records.
 FAULT_VERBS = frozenset({"kill", "pause", "unpause", "resume", "partition", "cut", "link", "heal", "undo"})
@@ -136,7 +134,7 @@ class OwnChanges:
 
 def _find_write(command: OwnCommand, model: Model) -> OwnChange | None:
     """Find the write by its line in the log, which is all that a node reports about an entry's contents."""
-    pattern = _log_pattern(command)
+    pattern = older_wording.key_change_pattern(command.key, command.value)
     for name, log in model.log.nodes.items():
         if log.follows:  # it may be catching up on an older write of the same value
             continue
@@ -144,17 +142,6 @@ def _find_write(command: OwnCommand, model: Model) -> OwnChange | None:
             if index > command.log_ends.get(name, 0) and pattern.search(text):
                 return attrs.evolve(command.change(), index=index, term=term)
     return None
-
-
-def _log_pattern(command: OwnCommand) -> re.Pattern[str]:
-    """Return a pattern for the command's change, which does not match a longer key or value that begins alike."""
-    if command.value is None:
-        return re.compile(re.escape(f"remove key {command.key}") + _END_OF_CHANGE)
-    value = command.value or '""'
-    pattern = re.escape(f"put {command.key} = {value[:VALUE_LETTERS_COMPARED]}")
-    if len(value) <= VALUE_LETTERS_COMPARED:
-        pattern += _END_OF_CHANGE
-    return re.compile(pattern)
 
 
 def _find_event(command: OwnCommand, model: Model) -> OwnChange | None:

@@ -70,6 +70,7 @@ class Copy:
     state: EntryState
     term: int
     text: str
+    begins_term: bool = False
 
 
 @attrs.frozen
@@ -81,9 +82,10 @@ class EntryCopies:
     text: str
     states: Mapping[str, EntryState]
     rivals: Mapping[str, Copy] = attrs.field(factory=dict)
+    begins_term: bool = False
 
     def copy_on(self, name: str) -> Copy:
-        return self.rivals.get(name) or Copy(self.states[name], self.term, self.text)
+        return self.rivals.get(name) or Copy(self.states[name], self.term, self.text, self.begins_term)
 
 
 class TaskStage(enum.Enum):

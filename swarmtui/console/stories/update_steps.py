@@ -20,6 +20,7 @@ from swarmtui.console.stories.task_steps import TASKS_NAMED_MAX, crash_step, des
 from swarmtui.explain.event_fields import new_update_state
 from swarmtui.explain.explanation import join_names
 from swarmtui.health.update_progress import Generation
+from swarmtui.objects import older_wording
 from swarmtui.objects.events import Event
 from swarmtui.objects.events.data import recorded_brief
 from swarmtui.objects.states import UpdateState
@@ -324,5 +325,5 @@ def _describe_slots(slots: Sequence[Slot]) -> str:
 
 
 def _quote(report_of_state: Event) -> str:
-    _, _, message = (recorded_brief(report_of_state) or report_of_state.text).partition(": ")
+    message = older_wording.update_message(recorded_brief(report_of_state) or report_of_state.text)
     return f"The leader reported: “{message}”."

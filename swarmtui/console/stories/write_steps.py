@@ -24,7 +24,7 @@ from swarmtui.console.stories.reports import Reports
 from swarmtui.console.stories.story import Copy, EntryCopies, Phase, Scene, Step
 from swarmtui.explain.elections import find_win
 from swarmtui.explain.explanation import join_names, natural_order
-from swarmtui.explain.faults import REPORT_DELAY_S, why_unreachable
+from swarmtui.explain.faults import REPORT_DELAY_S, fault_between
 from swarmtui.objects.events import Event
 from swarmtui.objects.events.data import Truncation
 from swarmtui.objects.membership import majority
@@ -101,8 +101,9 @@ class _Narrator:
                 if self._states.get(name) in WITHOUT_COPY and self._has_rival(name, rival):
                     is_committed = rival.is_known_committed(name, self._moment)
                     state = EntryState.COMMITTED if is_committed else EntryState.UNCOMMITTED
-                    rivals[name] = Copy(state, rival.term, rival.text)
-        return Scene(dict(self._notes), EntryCopies(entry.index, entry.term, entry.text, dict(self._states), rivals))
+                    rivals[name] = Copy(state, rival.term, rival.text, rival.begins_term)
+        copies = EntryCopies(entry.index, entry.term, entry.text, dict(self._states), rivals, entry.begins_term)
+        return Scene(dict(self._notes), copies)
 
     def _has_rival(self, name: str, rival: EntryFacts) -> bool:
         """Whether the manager has this other entry at this point."""
@@ -121,10 +122,13 @@ class _Narrator:
             self._notes[name] = note, ink
 
     def _absent_followers(self) -> dict[str, str]:
-        """Return the followers that a fault keeps from the leader at this point, each with the reason."""
+        """Return the followers that a fault keeps from the leader at this point.
+
+        Each has the state of its process, such as `killed`, or "" if it is only cut off.
+        """
         events = [event for event in self._reports.events if event.time <= self._moment]
-        reasons = {name: why_unreachable(name, self._leader, self._moment, events) for name in self._followers}
-        return {name: reason for name, reason in reasons.items() if reason}
+        faults = {name: fault_between(name, self._leader, self._moment, events) for name in self._followers}
+        return {name: fault.traits.power_state for name, fault in faults.items() if fault is not None}
 
     def _tell_unknown_origin(self) -> None:
         entry = self._entry
@@ -149,7 +153,7 @@ class _Narrator:
 
     def _send(self, receivers: Sequence[str], state_of_others: EntryState) -> None:
         entry = self._entry
-        absent = {name: reason for name, reason in self._absent_followers().items() if name not in receivers}
+        absent = {name: state for name, state in self._absent_followers().items() if name not in receivers}
         unsure = [name for name in entry.receivers if name not in receivers and name not in absent]
         arrows = [Arrow(self._leader, name) for name in receivers]
         arrows += [Arrow(self._leader, name, Delivery.UNKNOWN) for name in unsure]
@@ -163,12 +167,13 @@ class _Narrator:
         if not receivers:
             text = f"no follower is known to have got the entry from {self._leader}"
         notes = [f"{self._leader} has no answer from {join_names(unsure)} yet."] if unsure else []
-        for reason in dict.fromkeys(absent.values()):
-            names = [name for name in absent if absent[name] == reason]
-            if reason == f"cut off from {self._leader}" and not entry.is_committed:
-                notes.append(f"{self._leader} was cut off from {join_names(names)}.")
-            else:
+        for power_state in dict.fromkeys(absent.values()):
+            names = [name for name in absent if absent[name] == power_state]
+            if power_state or entry.is_committed:
+                reason = power_state or f"cut off from {self._leader}"
                 notes.append(f"{join_names(names)} {'was' if len(names) == 1 else 'were'} {reason}.")
+            else:
+                notes.append(f"{self._leader} was cut off from {join_names(names)}.")
         stored = Exchange(STORED, nodes=tuple(receivers))
         self._add(Phase.REPLICATE, text, " ".join(notes), messages(APPEND_ENTRIES, arrows, "key"), stored)
 
@@ -322,7 +327,7 @@ class _Narrator:
         self._mark(entry.copies, EntryState.CONFLICTING, "conflicts", "bad")
         leader = winner.leader or "another leader"
         text = f"the majority follows {leader} in term {winner.term}, and has committed a different entry {entry.index}"
-        if begins_term(winner.text):
+        if winner.begins_term:
             text = f"the majority committed another entry {entry.index}, with which {leader} began its term"
         why = self._why_lost(f"“{entry.text}”")
         why += f" It is overwritten once {leader} reaches {join_names(entry.copies)}."
@@ -346,7 +351,7 @@ class _Narrator:
         self._mark(names, EntryState.CONFLICTING, "conflicts", "bad")
         index = _first_discarded(discards[0])
         text = f"{leader} sent its own entry {index} to {join_names(names)}"
-        if begins_term(entries_at(index, self._reports).get(term, "")):
+        if begins_term(index, term, self._reports):
             text = f"{leader} sent {join_names(names)} its own entry {index}, with which it began its term"
         why = "Where two logs differ, the leader's wins. It was elected by a majority, so it has every committed entry."
         sent = messages(APPEND_ENTRIES, (Arrow(successor, name) for name in names if successor), "key")

@@ -72,7 +72,7 @@ async def test_a_write_without_a_majority_waits_and_is_then_overwritten(world: W
         entry = conflict.scene.entry
         assert conflict.text.endswith(f"another entry {entry.index}, with which {world.leader} began its term")
         term = console.reports.snapshot.leadership.term
-        rival = Copy(EntryState.COMMITTED, term, f"no-op: new leader for term {term}")
+        rival = Copy(EntryState.COMMITTED, term, f"no-op: new leader for term {term}", begins_term=True)
         assert entry.rivals == {"n2": rival, "n3": rival}
         *earlier, election, _ = console.own_story.steps
         assert election.text == f"meanwhile, {world.leader} won term {term} with the votes of n2 and n3"

@@ -1,0 +1,110 @@
+"""Each sentence that a replay reads is read as the code that writes it means it, and old recordings still replay."""
+
+import pytest
+
+from swarmtui.client.recording_file import RecordingReader
+from swarmtui.console.stories.catalogue import entry_story, fault_story
+from swarmtui.console.stories.entry_facts import NO_OP, entry_facts
+from swarmtui.console.stories.members import CONFIGURATION, member_changes
+from swarmtui.console.stories.reports import Reports
+from swarmtui.explain.event_fields import is_spec_change, new_update_state
+from swarmtui.explain.faults import is_fault_or_repair
+from swarmtui.objects import older_wording
+from swarmtui.objects.operations import Put, Remove, Transaction
+from swarmtui.objects.records import KeyValue, Service
+from swarmtui.raft.configuration import Configuration, Member, Promotion
+from swarmtui.store.describe import describe
+from tests.console.support.recordings import RECORDING, loaded_replay
+from tests.console.support.story_console import phases, story_console
+from tests.system.virtual.world import World, simulated
+
+RECORDING_0_15 = RECORDING.with_name("recording-0.15.0.rec")
+
+
+def members(*names: str) -> tuple[Member, ...]:
+    return tuple(Member(f"id-{name}", name, "127.0.0.1:1") for name in names)
+
+
+@pytest.mark.parametrize("instead_of", ["", "id-n3"])
+def test_a_configuration_is_read_as_raft_writes_it(instead_of):
+    promotions = (Promotion("id-n4", instead_of),)
+    learning = Configuration(voters=members("n1", "n2", "n3"), learners=members("n4", "n5"), promotions=promotions)
+    assert older_wording.voters_and_learners(str(learning)) == (("n1", "n2", "n3"), ("n4", "n5"))
+    joint = Configuration(voters=members("n1", "n4"), outgoing=members("n1", "n3"))
+    assert older_wording.voters_and_learners(str(joint)) == (("n1", "n4", "n3"), ())
+
+
+@pytest.mark.parametrize("value", ["red", "", "a.b*", "x" * 100])
+@pytest.mark.parametrize("expected", [None, 7])
+def test_a_write_is_found_in_the_text_of_its_entry(value, expected):
+    text = describe(Transaction((Put("colour", value.encode(), expected), Put("other", b"1"))))
+    assert older_wording.key_change_pattern("colour", value).search(text)
+    assert not older_wording.key_change_pattern("colo", value).search(text)
+    assert not older_wording.key_change_pattern("colour", "re").search(text)
+
+
+def test_a_removal_is_found_in_the_text_of_its_entry():
+    text = describe(Transaction((Remove(KeyValue.TABLE, "job10"),)))
+    assert older_wording.key_change_pattern("job10", None).search(text)
+    assert not older_wording.key_change_pattern("job1", None).search(text)
+
+
+def test_a_narrow_box_leaves_out_the_verb_of_a_put():
+    assert older_wording.without_put(describe(Transaction((Put("a", b"1"),)))) == "a = 1"
+
+
+@pytest.mark.slow
+@simulated
+async def test_a_running_cluster_writes_what_is_read(world: World):
+    async with story_console(world) as console:
+        await console.run("service update -d --args false web", 3)
+        change = next(event for event in reversed(world.events) if is_spec_change(event))
+        assert older_wording.without_table(change.text, change.kind) == "web updated"
+        paused = next(event for event in reversed(world.events) if new_update_state(event))
+        assert older_wording.update_message(paused.text) == world.store.by_name(Service, "web").update_status.message
+
+        await console.run("kill n1", 3)
+        snapshot = console.reports.snapshot
+        names = [node.name for node in snapshot.nodes]
+        assert older_wording.nodes_in_banner(snapshot.banner.parts, names) == ("n1", world.leader)
+
+        await console.run("node promote n4", 3)
+        lines = console.reports.log.nodes[world.leader].lines.values()
+        assert {NO_OP, CONFIGURATION} <= {kind for _, kind, _ in lines}
+        for _, kind, text in lines:
+            assert older_wording.begins_term(text) == (kind == NO_OP)
+
+
+def reports_at_end(path) -> Reports:
+    replay = loaded_replay(RecordingReader(path))
+    held = replay.show(replay.ends)
+    return Reports(held.snapshot, held.log, held.model.events.events, replay.timeline.marks_since)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("path", [RECORDING, RECORDING_0_15], ids=lambda path: path.stem)
+def test_the_first_entry_of_a_term_is_recognised_in_an_old_recording(path):
+    reports = reports_at_end(path)
+    lines = {index: line for log in reports.log.nodes.values() for index, line in log.lines.items()}
+    assert any(kind == NO_OP for _, kind, _ in lines.values())
+    for index, (term, kind, text) in lines.items():
+        assert entry_facts(index, reports, term).begins_term == older_wording.begins_term(text) == (kind == NO_OP)
+
+
+@pytest.mark.slow
+def test_a_recording_of_0_15_replays_an_overwrite_a_rollback_and_a_promotion():
+    """It was made on three real managers and a worker. Never regenerate it."""
+    reports = reports_at_end(RECORDING_0_15)
+    *_, heal = filter(is_fault_or_repair, reports.events)
+    repair = fault_story(heal, reports)
+    assert repair.title == "A repair: put colour = red is overwritten"
+    assert phases(repair) == "waiting win conflict heal repair repair"
+    assert repair.steps[2].text.endswith("began its term")
+
+    update = next(event for event in reports.events if is_spec_change(event) and event.time > heal.time)
+    rollback = entry_story(update.index, reports)
+    assert rollback.title == "A rollback: the update of web failed, and is undone"
+    assert rollback.steps[-1].why.endswith("had failed: exit 1.")
+
+    learner, voter = member_changes(reports)[-2:]
+    assert (learner.learners, voter.voters) == (("n4",), ("n1", "n2", "n3", "n4"))
