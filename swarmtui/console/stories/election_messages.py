@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import math
 from collections import Counter, defaultdict
-from collections.abc import Hashable, Iterable, Iterator, Sequence
+from collections.abc import Collection, Hashable, Iterable, Iterator, Mapping, Sequence
 
 import attrs
 
@@ -42,6 +42,19 @@ NO_ANSWER = "(no answer)"
 LEADER_LOSSES = (ReasonCode.DIAL_REFUSED, ReasonCode.CONTACT_LOST)
 
 
+@attrs.define
+class VoteAnswer:
+    """One voter's answer to one request for a vote or a pre-vote.
+
+    `report` is the voter's event, or the candidate's if the voter has reported none. `moves_voter` means that the
+    request made the voter move to the candidate's term.
+    """
+
+    report: Event
+    delivery: Delivery
+    moves_voter: bool = False
+
+
 def elections_in(events: Iterable[Event]) -> dict[int, list[Event]]:
     """Group election events, oldest first, by the term being contested. Pre-votes take place in the term before.
 
@@ -56,19 +69,9 @@ def elections_in(events: Iterable[Event]) -> dict[int, list[Event]]:
         if event.kind != EventKind.ELECTION:
             continue
         step = election_step(event)
-        asked_term = requested_term(event)
+        term = contested_term(event, pre_vote_terms)
         if step in PRE_VOTE_STARTS:
-            term = pre_vote_terms[event.node] = event.term + 1
-        elif step in ANSWERS and asked_term:
-            term = asked_term
-        elif step in PRE_VOTE_ANSWERS:
-            term = pre_vote_terms.get(candidate_of(event), event.term + 1)
-        elif step == EventName.VOTE_REFUSED:  # a voter in contact with its leader does not adopt the candidate's term
-            term = max(event.term, pre_vote_terms.get(recipient(event), 0))
-        elif step == RaftRole.FOLLOWER and reason_code(event) in LEADER_LOSSES:
-            term = event.term + 1  # it has lost the leader of the term before
-        else:
-            term = event.term
+            pre_vote_terms[event.node] = term
         terms[term].append(_marked_if_dropped(event, faults) if step in ANSWERS else event)
     contested = (*PRE_VOTE_STARTS, *ANSWERS, RaftRole.CANDIDATE, RaftRole.LEADER)
     elections = {}
@@ -76,6 +79,22 @@ def elections_in(events: Iterable[Event]) -> dict[int, list[Event]]:
         if any(election_step(event) in contested for event in terms[term]):
             elections[term] = without_earlier_attempts(terms[term], term, terms.get(term - 1, ()))
     return elections
+
+
+def contested_term(event: Event, pre_vote_terms: Mapping[str, int]) -> int:
+    """Return the term whose election the event belongs to, given the term of each node's latest pre-vote."""
+    step = election_step(event)
+    if step in PRE_VOTE_STARTS:
+        return event.term + 1
+    if step in ANSWERS and (asked_term := requested_term(event)):
+        return asked_term
+    if step in PRE_VOTE_ANSWERS:
+        return pre_vote_terms.get(candidate_of(event), event.term + 1)
+    if step == EventName.VOTE_REFUSED:  # a voter in contact with its leader does not adopt the candidate's term
+        return max(event.term, pre_vote_terms.get(recipient(event), 0))
+    if step == RaftRole.FOLLOWER and reason_code(event) in LEADER_LOSSES:
+        return event.term + 1  # it has lost the leader of the term before
+    return event.term
 
 
 def _marked_if_dropped(answer: Event, faults: Sequence[Event]) -> Event:
@@ -110,23 +129,61 @@ def election_exchanges(events: Sequence[Event], voters: Sequence[str] = ()) -> I
     if not began_with_closed_port(events):
         events = [event for event in events if not notices_closed_port(event)]
     events = _leader_first(events)
-    arrived, repeated = _match_answers(events)
-    # Draw the request before the voter's change of term, because the request caused that change.
-    answers = {(event.node, event.seq, recipient(event)) for event in events if election_step(event) in ANSWERS}
-    in_new_term: set[tuple[str, int]] = set()
-    for position, event in enumerate(events):
-        sender = reason_operands(event).of
-        if position in repeated:
+    for item in _with_vote_answers(events):
+        if isinstance(item, VoteAnswer):
+            yield from ((item.report.time, row) for row in _answer_rows(item))
             continue
-        if reason_code(event) == ReasonCode.NEWER_TERM and (event.node, event.seq + 1, sender) in answers:
-            in_new_term.add((event.node, event.seq + 1))
+        yield item.time, _event_row(item)
+        if election_step(item) == RaftRole.CANDIDATE:
+            yield from ((item.time, row) for row in _unanswered_requests(item.node, voters, events))
+
+
+def _with_vote_answers(events: Sequence[Event]) -> list[Event | VoteAnswer]:
+    """Replace the events that belong to one answer with a `VoteAnswer`.
+
+    There are up to three: the voter's move to the candidate's term, the voter's report, and the candidate's report.
+    """
+    wins = (event for event in events if new_role(event) == RaftRole.LEADER)
+    counted_votes = {(voter, win.node) for win in wins for voter in winning_votes(win)}
+    items: list[Event | VoteAnswer] = []
+    unconfirmed: defaultdict[tuple[str, str, str], list[VoteAnswer]] = defaultdict(list)
+    last_events: dict[str, Event] = {}  # by node
+    for event in events:
+        step = election_step(event)
+        if step not in ANSWERS:
+            items.append(event)
+            last_events[event.node] = event
+            continue
+        sent = unconfirmed[voter_of(event), candidate_of(event), step]
+        if voter_of(event) == event.node:
+            answer = VoteAnswer(event, _delivery(event, counted_votes))
+            previous = last_events.get(event.node)
+            if previous is not None and _is_move_for_answer(previous, event):
+                answer.moves_voter = True
+                items.remove(last_events.pop(event.node))
+            items.append(answer)
+            if answer.delivery is not Delivery.ARRIVED:
+                sent.append(answer)
+        elif sent:  # the candidate confirms the voter's report
+            sent.pop().delivery = Delivery.ARRIVED
         else:
-            rows = _event_to_rows(event, has_arrived=position in arrived)
-            if (event.node, event.seq) in in_new_term:
-                rows.insert(1, event_at(event.node, f"{event.node} moves to term {event.term}", ink="follower"))
-            if election_step(event) == RaftRole.CANDIDATE:
-                rows += _unanswered_requests(event.node, voters, events)
-            yield from ((event.time, row) for row in rows)
+            items.append(VoteAnswer(event, Delivery.ARRIVED))
+    return items
+
+
+def _delivery(answer: Event, counted_votes: Collection[tuple[str, str]]) -> Delivery:
+    """Return what became of the answer that a voter reports. `counted_votes` has each (voter, winner)."""
+    if election_step(answer) == EventName.VOTE_GRANTED and (answer.node, recipient(answer)) in counted_votes:
+        return Delivery.ARRIVED
+    note = RaftNote.from_event(answer)
+    return Delivery.LOST if note is not None and note.dropped else Delivery.UNKNOWN
+
+
+def _is_move_for_answer(event: Event, answer: Event) -> bool:
+    """Whether the voter moved to a newer term in this event, on the request that it then answered."""
+    is_directly_before = event.seq + 1 == answer.seq
+    is_move = reason_code(event) == ReasonCode.NEWER_TERM
+    return is_directly_before and is_move and reason_operands(event).of == recipient(answer)
 
 
 def _unanswered_requests(candidate: str, voters: Sequence[str], events: Sequence[Event]) -> list[Exchange]:
@@ -164,33 +221,6 @@ def fold_pre_votes(timed_rows: Iterable[tuple[float, Exchange]]) -> list[tuple[f
     return folded
 
 
-def _match_answers(events: Sequence[Event]) -> tuple[set[int], set[int]]:
-    """Return two sets of positions in `events`: the answers known to have arrived, and the duplicates.
-
-    Both ends can report one answer. The voter's event has the field `to`, and the candidate's has `by`. If both exist,
-    the voter's event counts as arrived and the candidate's is the duplicate. A vote has also arrived if the winner
-    lists its voter.
-    """
-    wins = (event for event in events if new_role(event) == RaftRole.LEADER)
-    counted = {(voter, win.node) for win in wins for voter in winning_votes(win)}
-    unconfirmed: defaultdict[tuple[str, str, str], list[int]] = defaultdict(list)
-    arrived: set[int] = set()
-    repeated: set[int] = set()
-    for position, event in enumerate(events):
-        step = election_step(event)
-        if step not in ANSWERS:
-            continue
-        if voter_of(event) != event.node:
-            if sent := unconfirmed[voter_of(event), event.node, step]:
-                repeated.add(position)
-            arrived.add(sent.pop() if sent else position)
-        elif step == EventName.VOTE_GRANTED and (event.node, recipient(event)) in counted:
-            arrived.add(position)
-        else:
-            unconfirmed[event.node, recipient(event), step].append(position)
-    return arrived, repeated
-
-
 def _leader_first(events: Sequence[Event]) -> list[Event]:
     """Put the leader's win before its followers' reports, which can have earlier timestamps."""
     heard_times = (event.time for event in events if reason_code(event) == ReasonCode.LEADER_HEARD)
@@ -202,41 +232,39 @@ def _leader_first(events: Sequence[Event]) -> list[Event]:
     return sorted(retimed, key=lambda event: (event.time, reason_code(event) == ReasonCode.LEADER_HEARD))
 
 
-def _request_and_answer(event: Event, *, has_arrived: bool) -> list[Exchange]:
-    step = election_step(event)
-    voter = voter_of(event)
-    candidate = candidate_of(event)
-    delivery = Delivery.ARRIVED
-    if not has_arrived:
-        note = RaftNote.from_event(event)
-        delivery = Delivery.LOST if note is not None and note.dropped else Delivery.UNKNOWN
+def _answer_rows(answer: VoteAnswer) -> list[Exchange]:
+    """Draw the request, the change of term that it caused, and the answer."""
+    report = answer.report
+    step = election_step(report)
+    voter = voter_of(report)
+    candidate = candidate_of(report)
     request = messages(PRE_VOTE if step in PRE_VOTE_ANSWERS else REQUEST_VOTE, [Arrow(candidate, voter)])
-    answer = messages(step, [Arrow(voter, candidate, delivery)], "good")
+    reply = messages(step, [Arrow(voter, candidate, answer.delivery)], "good")
     if step not in GRANTS:
-        answer = messages(f"{step}:", answer.arrows, "bad", describe_reason(event, candidate))
-    if step not in PRE_VOTE_ANSWERS:
-        return [request, answer]
-    refusal = (voter, reason_code(event)) if answer.detail else None
-    group = candidate, refusal, delivery
-    return [attrs.evolve(request, group=(candidate, "request")), attrs.evolve(answer, group=group)]
+        reply = messages(f"{step}:", reply.arrows, "bad", describe_reason(report, candidate))
+    if step in PRE_VOTE_ANSWERS:
+        refusal = (voter, reason_code(report)) if reply.detail else None
+        request = attrs.evolve(request, group=(candidate, "request"))
+        reply = attrs.evolve(reply, group=(candidate, refusal, answer.delivery))
+    if answer.moves_voter:
+        return [request, event_at(voter, f"{voter} moves to term {report.term}", ink="follower"), reply]
+    return [request, reply]
 
 
-def _event_to_rows(event: Event, *, has_arrived: bool) -> list[Exchange]:
+def _event_row(event: Event) -> Exchange:
     node = event.node
     step = election_step(event)
-    if step in ANSWERS:
-        return _request_and_answer(event, has_arrived=has_arrived)
     if step in PRE_VOTE_STARTS:
         start = event_at(node, f"{node} starts a pre-vote:", "candidate", describe_reason(event), "△")
-        return [attrs.evolve(start, group=node)]
+        return attrs.evolve(start, group=node)
     if step == RaftRole.CANDIDATE:
-        return [event_at(node, f"{node} becomes a candidate", "candidate", "and votes for itself", "▲")]
+        return event_at(node, f"{node} becomes a candidate", "candidate", "and votes for itself", "▲")
     if step == RaftRole.LEADER:
         votes = f"with the votes of {join_names(winning_votes(event))}" if winning_votes(event) else ""
-        return [event_at(node, f"{node} becomes leader", "leader", votes, "◆")]
+        return event_at(node, f"{node} becomes leader", "leader", votes, "◆")
     leader = reason_operands(event).leader if reason_code(event) == ReasonCode.LEADER_HEARD else None
     if leader:
-        return [messages(f"{node} hears from leader {leader}", [Arrow(leader, node)], "follower")]
+        return messages(f"{node} hears from leader {leader}", [Arrow(leader, node)], "follower")
     if new_role(event):
-        return [event_at(node, f"{node} is a {step}:", "follower", describe_reason(event))]
-    return [event_at(node, event.text, "quiet")]
+        return event_at(node, f"{node} is a {step}:", "follower", describe_reason(event))
+    return event_at(node, event.text, "quiet")
