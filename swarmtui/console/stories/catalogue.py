@@ -21,7 +21,7 @@ from swarmtui.console.stories.fault_steps import (
     same_command,
     votes_needed,
 )
-from swarmtui.console.stories.leader_steps import new_term_steps, with_resumed_leader
+from swarmtui.console.stories.leader_steps import with_new_terms, with_resumed_leader
 from swarmtui.console.stories.member_steps import describe_change, member_steps, voters_before, waiting_for_members
 from swarmtui.console.stories.members import member_changes
 from swarmtui.console.stories.own_changes import ROLE_VERBS, EntryKey, OwnChange
@@ -335,16 +335,19 @@ def fault_story(fault: Event, reports: Reports, own_write: EntryKey | None = Non
             break
     faults = same_command(fault, reports.events)
     task, sequel = _after_faults(faults, reports)
-    of_managers = [*_resumed_leader(faults, reports), *catch_up_steps(faults, reports)]
-    consequences = list(heapq.merge(of_managers, sequel, key=lambda step: step.moment))
-    if (outage := _outage_of(faults, reports)) is not None:
+    consequences = list(heapq.merge(catch_up_steps(faults, reports), sequel, key=lambda step: step.moment))
+    outage = _outage_of(faults, reports)
+    if outage is None:
+        steps = [fault_step(faults, faults[-1].time)]
+    else:
         steps = outage_steps(outage, reports.events, reports.snapshot.now)
-        if outage.recovery is not None and not consequences:
-            consequences = [_without_consequence(reports)]
-        return _outage_story(outage, steps[0].text, [*steps, *consequences], task, reports)
-    first = fault_step(faults, faults[-1].time)
-    kind = Kind.REPAIR if ends_fault(fault) else Kind.FAULT
-    return _story(kind, first.text, [first, *(consequences or [_without_consequence(reports)])], reports, task)
+    last_faults = faults if outage is None else outage.faults[-1:]
+    told = with_new_terms([*steps, *consequences], next_command_time(last_faults, reports.events), reports)
+    if told == steps and (outage is None or outage.recovery is not None):
+        told.append(_without_consequence(reports))
+    if outage is not None:
+        return _outage_story(outage, steps[0].text, told, task, reports)
+    return _story(Kind.REPAIR if ends_fault(fault) else Kind.FAULT, steps[0].text, told, reports, task)
 
 
 def _outage_story(
@@ -369,19 +372,10 @@ def _outage_of(faults: Sequence[Event], reports: Reports) -> Outage | None:
     return outage
 
 
-def _resumed_leader(faults: Sequence[Event], reports: Reports) -> list[Step]:
-    """Return the step in which a leader learns of a newer term because these faults ended, if one did."""
-    if not any(map(ends_fault, faults)):
-        return []
-    since = faults[0].time - REPORT_DELAY_S
-    until = next_command_time(faults, reports.events)
-    return [step for step in new_term_steps(reports).values() if since < step.moment < until]
-
-
 def _takeover(election: ElectionSummary, reports: Reports) -> Story:
     win = election.win
     task, sequel = _after_faults(election.faults, reports, since=win.time)
-    steps = [*election.steps, *_first_commit(win, reports), *sequel]
+    steps = [*with_new_terms(election.steps, win.time, reports), *_first_commit(win, reports), *sequel]
     if election.outage is not None:
         subject = f"the majority returns, and elects a leader for term {win.term}"
         return _outage_story(election.outage, subject, steps, task, reports)

@@ -34,16 +34,31 @@ def same_command(fault: Event, events: Iterable[Event]) -> list[Event]:
 
 
 def by_command(faults: Iterable[Event]) -> list[list[Event]]:
-    """Group faults and repairs, which are in time order. Those of one command or of one moment form a group."""
+    """Group faults and repairs, which are in time order, by the command that they came from."""
     groups: list[list[Event]] = []
     for fault in faults:
-        last = groups[-1][-1] if groups else None
-        is_same_order = last is not None and _order(fault) is not None and _order(fault) == _order(last)
-        if last is not None and (fault.time - last.time < SAME_HEAL_S or (is_same_order and not ends_fault(fault))):
+        if groups and _is_of_same_command(groups[-1], fault):
             groups[-1].append(fault)
         else:
             groups.append([fault])
     return groups
+
+
+def _is_of_same_command(group: Sequence[Event], later: Event) -> bool:
+    first = group[0]
+    is_close = later.time - group[-1].time < SAME_HEAL_S
+    if ends_fault(first):
+        return is_close and ends_fault(later)
+    if ends_fault(later):
+        return is_close and _replaces(group[-1], later)
+    return is_close or (_order(first) is not None and _order(first) == _order(later))
+
+
+def _replaces(beginning: Event, end: Event) -> bool:
+    """Whether a fault has ended because another one of the same nodes began, as a pause does with a kill."""
+    new = HostFault.from_event(beginning)
+    old = HostFault.from_event(end)
+    return new is not None and old is not None and new.id != old.id and new.nodes == old.nodes
 
 
 def next_command_time(faults: Sequence[Event], events: Iterable[Event]) -> float:

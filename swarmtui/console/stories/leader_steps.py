@@ -14,6 +14,7 @@ from swarmtui.console.stories.reports import Reports
 from swarmtui.console.stories.story import Phase, Scene, Step
 from swarmtui.explain.event_fields import reason_operands, winning_votes
 from swarmtui.explain.explanation import join_names
+from swarmtui.explain.faults import REPORT_DELAY_S
 from swarmtui.objects.events import Event
 from swarmtui.objects.events.data import EventName, FaultAction, HostFault, new_role
 from swarmtui.objects.fault_kinds import traits_of
@@ -51,12 +52,27 @@ def new_term_steps(reports: Reports) -> dict[int, Step]:
     return steps
 
 
+def with_new_terms(steps: Sequence[Step], until: float, reports: Reports) -> list[Step]:
+    """Insert the step of each paused leader that learned of a newer term between the first step and `until`."""
+    told = list(steps)
+    for new_term in new_term_steps(reports).values():
+        if not steps[0].moment - REPORT_DELAY_S < new_term.moment < until:
+            continue
+        # The host can report the end of the pause after its effect.
+        delays_s = {Phase.FAULT: REPORT_DELAY_S, Phase.QUORUM: REPORT_DELAY_S}
+        is_earlier = [step.moment <= new_term.moment + delays_s.get(step.phase, 0.0) for step in told]
+        position = max((number + 1 for number, earlier in enumerate(is_earlier) if earlier), default=0)
+        told.insert(position, new_term)
+    return told
+
+
 def with_resumed_leader(steps: Sequence[Step]) -> list[Step]:
     """Show a leader that was resumed as it was before it learned of the new term, which takes it no time."""
     shown = list(steps)
     for position, (step, following) in enumerate(pairwise(steps)):
         if following.phase is Phase.NEW_TERM and step.phase in (Phase.FAULT, Phase.HEAL):
             conditions = dict.fromkeys(following.exchanges[0].nodes, NodeCondition.DOUBTED)
+            conditions |= step.scene.conditions
             moment = min(step.moment, following.moment - JUST_BEFORE_S)
             shown[position] = attrs.evolve(step, moment=moment, scene=attrs.evolve(step.scene, conditions=conditions))
     return shown

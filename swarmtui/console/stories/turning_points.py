@@ -20,7 +20,7 @@ DETAILS_MAX = 7  # in a row
 
 COMMIT_STAGES = (Phase.APPEND, Phase.REPLICATE, Phase.COMMIT, Phase.APPLY)
 OVERWRITE = (Phase.WIN, Phase.CONFLICT, Phase.HEAL, Phase.NEW_TERM, Phase.REPAIR)
-NEW_LEADER = (Phase.FAULT, Phase.STEP_DOWN, Phase.WIN, Phase.LEAD)
+NEW_LEADER = (Phase.FAULT, Phase.STEP_DOWN, Phase.NEW_TERM, Phase.WIN, Phase.LEAD)
 TASKS = (Phase.STOP, Phase.RUN, Phase.CRASH)
 
 TURNING_POINTS: Mapping[Kind, tuple[Phase, ...]] = {
@@ -31,7 +31,7 @@ TURNING_POINTS: Mapping[Kind, tuple[Phase, ...]] = {
     Kind.ROLLBACK: (Phase.COMMIT, *TASKS, Phase.PAUSE, Phase.ROLLBACK, Phase.RESTORE),
     Kind.FAULT: (Phase.FAULT, *TASKS),
     Kind.TAKEOVER: (*NEW_LEADER, *TASKS),
-    Kind.LOST_QUORUM: (*NEW_LEADER, Phase.NO_QUORUM, Phase.QUORUM, Phase.NEW_TERM, *TASKS),
+    Kind.LOST_QUORUM: (*NEW_LEADER, Phase.NO_QUORUM, Phase.QUORUM, *TASKS),
     Kind.REPAIR: (Phase.FAULT, *COMMIT_STAGES, *OVERWRITE),
 }
 

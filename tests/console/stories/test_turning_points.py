@@ -169,3 +169,20 @@ async def test_only_a_leader_that_was_paused_still_takes_itself_for_the_leader(w
         await console.run(f"{fault} --yes n1", 3)
         await console.run("heal", 3)
         assert phases(console.own_story) == expected
+
+
+@simulated
+async def test_a_paused_leader_also_learns_of_the_new_term_before_another_election(world: World):
+    async with story_console(world) as console:
+        await console.run("pause --yes n1", 3)
+        await console.run(f"kill --yes {world.leader}", 3)
+        await console.run("resume n1", 5)
+        assert re.search("quorum.* new term .*win", phases(console.own_story))
+
+
+@simulated
+async def test_a_kill_that_replaces_a_pause_does_not_end_the_lost_quorum(world: World):
+    async with story_console(world) as console:
+        await console.run("pause --yes n2 n3", 3)
+        await console.run("kill --yes n2 n3", 3)
+        assert phases(console.own_story).startswith("fault step down fault no quorum")
