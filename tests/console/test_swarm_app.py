@@ -18,7 +18,6 @@ from swarmtui.console.live import swarm_link
 from swarmtui.console.live.swarm_link import SwarmLink
 from swarmtui.console.model.swarm_assessment import SwarmAssessment
 from swarmtui.console.swarm_app import SwarmApp
-from swarmtui.console.terminal.screen_files import screen_text
 from swarmtui.docker_swarm import split_check
 from swarmtui.docker_swarm.client import DockerSwarm
 from swarmtui.health import stalled_update
@@ -27,30 +26,13 @@ from swarmtui.objects.specs import NodeSpec
 from swarmtui.objects.states import NodeState
 from tests.commands.docker_swarm.shell import writes
 from tests.console.support.real_terminal import on_terminal
+from tests.console.support.swarm_screen import Screen
 from tests.docker_swarm.fake_containers import check_runs, end_containers, inspections
 from tests.docker_swarm.fake_engine import force_new_cluster
 from tests.docker_swarm.real_swarm import real_swarm
 from tests.support.real_engine.container_engine import why_unavailable
 from tests.support.waiting import wait_for
-from tests.system.cluster.real_cluster import PATIENCE_S, RealCluster
-
-
-class Screen:
-    def __init__(self, app, pilot):
-        self.app, self.press = app, pilot.press
-
-    async def shows(self, *texts):
-        deadline = time.monotonic() + PATIENCE_S
-        while True:
-            self.app.paint()
-            await asyncio.sleep(0.02)
-            screen = screen_text(self.app)
-            if all(text in screen for text in texts):
-                return screen
-            assert time.monotonic() < deadline, f"not all of {texts} in\n{screen}"
-
-    async def type(self, line):
-        await self.press("colon", *line, "enter")
+from tests.system.cluster.real_cluster import RealCluster
 
 
 @pytest.fixture

@@ -89,7 +89,7 @@ def test_a_ports_holder_is_named_without_root(server: socket.socket, monkeypatch
 
 def test_the_port_of_airplay_gets_a_hint(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(port_holders, "IS_MACOS", True)
-    monkeypatch.setattr(port_holders, "find_listener", lambda port: SimpleNamespace(name=lambda: "ControlCenter"))
+    monkeypatch.setattr(port_holders, "find_listener", lambda *_: SimpleNamespace(name=lambda: "ControlCenter"))
     assert "AirPlay Receiver" in port_holders.describe_port_holder(5000)
 
 

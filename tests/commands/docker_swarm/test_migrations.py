@@ -9,7 +9,7 @@ from swarmtui.health.swarm_deploy import STUCK_S, SUCCESS_ROLLED_BACK, DeployedS
 from swarmtui.health.verdict import find_troubles
 from tests.commands.docker_swarm.stack_files import DRY_RUN, WEB, write
 from tests.commands.docker_swarm.stack_files import shell as shell
-from tests.docker_swarm.test_deploy_health import ON_FAILURE, PORTS, service_json, task, verdict
+from tests.docker_swarm.listed_objects import ON_FAILURE, PORTS, service_json, task, verdict
 
 NEVER = {"Condition": "none"}
 OLD_RUN = task("old", "complete", "shutdown", is_current=False)

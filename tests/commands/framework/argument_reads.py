@@ -9,6 +9,7 @@ from __future__ import annotations
 import ast
 import inspect
 import itertools
+import re
 import textwrap
 from collections.abc import Callable, Iterator
 from functools import cache, partial
@@ -44,7 +45,9 @@ def find_reads(function: Callable[..., Any], given: Bindings | None = None, path
     if function in path or not getattr(function, "__module__", "").startswith("swarmtui."):
         return set()
     if inspect.isclass(function):
-        return {Read(UNKNOWN, function.__qualname__, False)}  # an object that keeps them is not followed
+        if re.search(rf"\.{VARIABLE}\b|= {VARIABLE}$|^    _?{VARIABLE}: ", inspect.getsource(function), re.MULTILINE):
+            return {Read(UNKNOWN, function.__qualname__, False)}  # an object that keeps them is not followed
+        function = function.__init__
     return set(_Function(function, given, (*path, function)).reads())
 
 

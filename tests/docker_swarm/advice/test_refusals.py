@@ -9,7 +9,7 @@ import trio
 from swarmtui.console.live.swarm_link import SwarmLink
 from swarmtui.console.swarm_app import SwarmApp
 from swarmtui.docker_swarm.client import DockerSwarm
-from tests.console.test_swarm_app import Screen
+from tests.console.support.swarm_screen import Screen
 from tests.docker_swarm.advice.following import command_after, eventually
 from tests.docker_swarm.projects import PASSWORD, REGISTRY, box, private_registry
 from tests.support.real_engine.container_engine import IMAGE
