@@ -103,6 +103,10 @@ class RecordingReader:
             raise RecordingError(f"{path} is not a recording; create one with: swarmtui record FILE")
         self.manifest: Manifest = manifest
 
+    def note_damage(self, damage: str) -> None:
+        """Record what is wrong with an item that was read whole, but could not be used."""
+        self.damage = damage
+
     def take_damage(self) -> str:
         """Return `damage` and clear it, so that it is reported only once."""
         damage = self.damage

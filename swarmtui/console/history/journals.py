@@ -33,7 +33,7 @@ def prepend_journals(
     """Prepend the journals' contents to the timeline, yielding between batches. The key "" is the host's journal."""
     earlier = Timeline(manifest)
     earlier.is_complete = True  # keep the cluster's start-up, so that its first election is shown
-    earlier.is_rewound = True
+    earlier.set_rewound(True)
     sources = (_observations(node, journal) for node, journal in journals.items())
     latest = 0.0
     for number, (moment, observation) in enumerate(heapq.merge(*sources, key=itemgetter(0))):

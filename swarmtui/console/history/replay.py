@@ -55,7 +55,7 @@ class Replay(Travel):
             batch = list(islice(self._observations, READ_AT_ONCE))
         except RecordingError as error:
             batch = []
-            self.reader.damage = str(error)
+            self.reader.note_damage(str(error))
         for now, observation in batch:
             self.timeline.add(observation, now)
         if len(batch) < READ_AT_ONCE:

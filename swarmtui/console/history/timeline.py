@@ -63,7 +63,7 @@ class Timeline:
         self.ends = 0.0
         self.is_complete = False
         self.has_dropped_chunks = False
-        self.is_rewound = False  # whether the user is looking at the past, which raises the memory limit
+        self._is_rewound = False
         self.landmarks: list[Landmark] = []
         self._chunk_weight = chunk_weight or CHUNK_WEIGHT
         self._model = Model(manifest)
@@ -164,9 +164,13 @@ class Timeline:
         self.is_complete = True
         self.has_dropped_chunks = False
 
+    def set_rewound(self, is_rewound: bool) -> None:
+        """Say whether the user is looking at the past, which raises the memory limit."""
+        self._is_rewound = is_rewound
+
     @property
     def is_full(self) -> bool:
-        factor = REWOUND_BYTES_FACTOR if self.is_rewound else 1
+        factor = REWOUND_BYTES_FACTOR if self._is_rewound else 1
         return sum(chunk.size for chunk in self._chunks) > TIMELINE_BYTES_MAX * factor
 
     def drop_old_chunks(self, *, before: float = 0.0, keep_from: float = math.inf) -> None:

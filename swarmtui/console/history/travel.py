@@ -43,7 +43,7 @@ class Travel:
 
     def tick(self) -> None:
         self.timeline.flush(self._now())
-        self.timeline.is_rewound = self.held is not None
+        self.timeline.set_rewound(self.held is not None)
         shown = math.inf if self.held is None else self.held.moment
         self.timeline.drop_old_chunks(before=min(shown, self.ends - REMEMBERED_S))
 
