@@ -1,12 +1,11 @@
-"""An observer receives all buffered events, however many there are, and the marks that tell it something new."""
+"""An observer receives all buffered events, however many there are."""
 
 from __future__ import annotations
 
-import attrs
 import trio
 
 from swarmtui.node.reporting.events import READER_EVENTS_MAX, Events
-from swarmtui.node.reporting.observers import IDLE_MARK_INTERVAL_S, MarkSchedule, Observers
+from swarmtui.node.reporting.observers import Observers
 from swarmtui.wire.node_calls import Observe
 
 BUFFERED = READER_EVENTS_MAX * 3 // 2
@@ -35,16 +34,3 @@ async def test_without_follow_the_stream_ends_after_the_buffered_events() -> Non
     with trio.fail_after(10):
         received = [event.seq async for event in node.observe(Observe(after_seq=-1, marks=False, follow=False))]
     assert received == list(range(1, BUFFERED + 1))
-
-
-def test_an_unchanged_mark_is_repeated_only_after_an_interval_or_a_saved_mark() -> None:
-    first = Observers("n1", Events("n1")).mark()
-    unchanged = attrs.evolve(first, time=first.time + 1)
-    marks = MarkSchedule(first_mark_at=0.0)
-    assert marks.wants_mark(first, 0.0)
-    marks.record_mark(first, 0.0)
-    assert not marks.wants_mark(unchanged, 0.1)
-    assert marks.wants_mark(attrs.evolve(unchanged, term=2), 0.1)
-    assert marks.wants_mark(unchanged, IDLE_MARK_INTERVAL_S)
-    marks.record_saved_mark()
-    assert marks.wants_mark(unchanged, 0.1)

@@ -7,10 +7,8 @@ observer delays no other: it reads the event buffer at its own pace, and gets a 
 
 from __future__ import annotations
 
-import math
 import time
-from collections.abc import AsyncIterator, Callable, Iterator
-from contextlib import contextmanager
+from collections.abc import AsyncIterator, Callable
 
 import attrs
 import trio
@@ -41,34 +39,9 @@ def _batch_interval_s(changes: list[Change]) -> float:
     return min(max(RECORDS_INTERVAL_S, task_count * TASK_INTERVAL_S), RECORDS_INTERVAL_MAX_S)
 
 
-class MarkSchedule:
-    """Decides which marks one observer gets. It reads no clock.
-
-    A mark is sent if the state has changed, and at `repeat_at` even if it has not.
-    """
-
-    def __init__(self, first_mark_at: float) -> None:
-        self.repeat_at = first_mark_at
-        self.last_mark: Mark | None = None  # not counting saved marks
-        self._shows_saved_mark = False  # the observer then has an older state, which the next mark must replace
-
-    def wants_saved_mark(self, event: Event) -> bool:
-        """Whether a mark that was saved for this event would be newer than the observer's last one."""
-        return self.last_mark is not None and event.time > self.last_mark.time
-
-    def record_saved_mark(self) -> None:
-        self._shows_saved_mark = True
-
-    def wants_mark(self, mark: Mark, now: float) -> bool:
-        if self.last_mark is None or self._shows_saved_mark or now >= self.repeat_at:
-            return True
-        # After most heartbeats, a leader's mark differs only in its time.
-        return attrs.evolve(self.last_mark, time=mark.time) != mark
-
-    def record_mark(self, mark: Mark, now: float) -> None:
-        self.repeat_at = now + IDLE_MARK_INTERVAL_S
-        self.last_mark = mark
-        self._shows_saved_mark = False
+def _differs(before: Mark | None, after: Mark) -> bool:
+    """Whether more than the time has changed. A leader's status is the same after most heartbeats."""
+    return before is None or attrs.evolve(before, time=after.time) != after
 
 
 class Observers:
@@ -148,54 +121,57 @@ class Observers:
 
     async def observe(self, call: Observe) -> AsyncIterator[Mark | Event]:
         """Yield events and Raft state summaries until closed. Without `follow`, stop after the buffered events."""
+        wakeup = Wakeup()
+        status_changed = Wakeup()
+        notify_changed = self._combine_wakeups(wakeup, status_changed)
+        self._events.listen(wakeup.set)
+        if call.marks:
+            self._mark_listeners.add(notify_changed)
         # An `after_seq` of 0 asks for new events only, and -1 for all that are still buffered.
         seq = self._events.seq if call.after_seq == 0 else max(0, call.after_seq)
-        marks = MarkSchedule(first_mark_at=trio.current_time() if call.marks else math.inf)
-        with self._listen(call) as (wakeup, status_changed):
+        mark: Mark | None = None
+        mark_due = trio.current_time() if call.marks else float("inf")  # when to check next whether the state changed
+        repeat_due = mark_due  # when a mark is sent even if nothing has changed
+        try:
             while True:
-                # Read this before the events, so that a mark follows the events of its change.
-                has_status_changed = status_changed.is_set()
                 batch = self.events_after(seq, report_gap=call.after_seq >= 0)
                 for event in batch:
-                    if marks.wants_saved_mark(event) and (saved_mark := self.mark_saved_for(event)):
-                        yield saved_mark
-                        marks.record_saved_mark()
+                    # A saved mark is sent only if it is newer than the last one that the observer got.
+                    if mark is not None and event.time > mark.time:
+                        saved_mark = self.mark_saved_for(event)
+                        if saved_mark is not None:
+                            yield saved_mark
+                            repeat_due = trio.current_time()  # the next mark must replace this older state
                     yield event
                     seq = event.seq
                 if not call.follow and not batch:
                     return
                 if not call.follow or len(batch) >= READER_EVENTS_MAX:
                     wakeup.set()  # more events may be buffered
-
-                if has_status_changed or trio.current_time() >= marks.repeat_at:
-                    mark = self.mark(marks.last_mark)
-                    if marks.wants_mark(mark, trio.current_time()):
+                if trio.current_time() >= mark_due:
+                    current = self.mark(mark)
+                    if trio.current_time() >= repeat_due or _differs(mark, current):
+                        mark = current
                         yield mark
-                        marks.record_mark(mark, trio.current_time())
+                        repeat_due = trio.current_time() + IDLE_MARK_INTERVAL_S
+                    mark_due = repeat_due
                     status_changed.clear()
                     await trio.sleep(MARK_INTERVAL_S)
-
-                with trio.move_on_at(marks.repeat_at):
+                with trio.move_on_at(mark_due):
                     await wakeup.wait()
-
-    @contextmanager
-    def _listen(self, call: Observe) -> Iterator[tuple[Wakeup, Wakeup]]:
-        """Yield a signal for anything that the call asks for, and one for changes of the Raft status alone."""
-        wakeup = Wakeup()
-        status_changed = Wakeup()
-
-        def on_status_changed() -> None:
-            wakeup.set()
-            status_changed.set()
-
-        self._events.listen(wakeup.set)
-        if call.marks:
-            self._mark_listeners.add(on_status_changed)
-        try:
-            yield wakeup, status_changed
+                if status_changed.is_set():
+                    mark_due = trio.current_time()
         finally:
             self._events.unlisten(wakeup.set)
-            self._mark_listeners.discard(on_status_changed)
+            self._mark_listeners.discard(notify_changed)
+
+    @staticmethod
+    def _combine_wakeups(first: Wakeup, second: Wakeup) -> Callable[[], None]:
+        def notify() -> None:
+            first.set()
+            second.set()
+
+        return notify
 
     def events_after(self, seq: int, *, report_gap: bool) -> list[Event]:
         """Return the next buffered events after `seq`. With `report_gap`, a `gap` event reports missed ones."""
