@@ -59,7 +59,7 @@ def is_left_out(node: Node) -> bool:
 def left_out_repair(node: Node, swarm: SwarmFacts) -> Repair:
     cause = f"{node.name} does not answer, and is no longer a manager"
     removal = f"if it is gone for good, keep it off and remove it with: {_removal(node, swarm)}"
-    return Repair(cause, f"{removal}; {_join_advice(swarm)}")
+    return Repair(cause, f"{removal}; then {_join_advice(swarm)}")
 
 
 def down_manager_repair(node: Node, cause: str, nodes: Sequence[Node], swarm: SwarmFacts) -> Repair:
@@ -70,11 +70,18 @@ def down_manager_repair(node: Node, cause: str, nodes: Sequence[Node], swarm: Sw
     same_address = [other for other in others if address and swarm.manager_addresses.get(other.id) == address]
     if not same_address:
         removal = f"bring it back or, if it is gone for good, remove it with: {commands}"
-        return Repair(cause, f"{removal}; {_join_advice(swarm)}")
+        return Repair(cause, f"{removal}; then {_join_advice(swarm)}")
     if any(other.status.state is NodeState.READY for other in same_address):
         cause = f"{node.name} is an old entry of the manager at {address}: it counts as a manager, but cannot vote"
         return Repair(cause, f"remove it with: {commands}")
     return Repair(cause, "bring it back, or replace it")  # either entry may be the one that votes
+
+
+def third_manager_repair(nodes: Sequence[Node], swarm: SwarmFacts) -> Repair | None:
+    """Return the rest of a replacement once the dead manager is removed: two managers are less safe than one."""
+    if sum(node.spec.role is NodeRole.MANAGER for node in nodes) != 2:
+        return None
+    return Repair("the swarm has two managers, so the failure of either stops writes", _join_advice(swarm))
 
 
 def _removal(node: Node, swarm: SwarmFacts) -> str:
@@ -86,4 +93,4 @@ def _join_advice(swarm: SwarmFacts) -> str:
     token = f'"$(docker --context {swarm.context} swarm join-token -q manager)"'
     address = shlex.quote(swarm.manager_addresses.get(swarm.node_id, "MANAGER"))
     join = f"docker --context NEW swarm join --token {token} {address}"
-    return f"then let a new machine, whose context is NEW, join with: {join}"
+    return f"let a new machine, whose context is NEW, join with: {join}"

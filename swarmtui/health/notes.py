@@ -29,7 +29,7 @@ RECOVERY_FACTOR = 2  # a task has recovered once it has run this many times as l
 class HealthNote(Struct, frozen=True):
     """A note, with the fields of the JSON output. `text` names the subject, as in `api: port 80 closed 9 s ago`."""
 
-    subject: str  # the name of a service
+    subject: str  # the name of a service or node, or "" for the whole swarm
     port: int  # 0 for a note on an update or on tasks
     text: str
 

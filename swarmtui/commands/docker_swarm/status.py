@@ -16,7 +16,13 @@ from swarmtui.docker_swarm.end_causes import with_end_causes
 from swarmtui.docker_swarm.errors import NoSwarmLeader
 from swarmtui.docker_swarm.snapshot import Snapshot
 from swarmtui.health.assessment import Quorum
-from swarmtui.health.manager_repair import SwarmFacts, is_left_out, left_out_repair, recovery_advice
+from swarmtui.health.manager_repair import (
+    SwarmFacts,
+    is_left_out,
+    left_out_repair,
+    recovery_advice,
+    third_manager_repair,
+)
 from swarmtui.health.notes import HealthNote
 from swarmtui.health.polled_facts import polled_facts
 from swarmtui.health.problems import Problem, ProblemKind, find_problems, leaderless_swarm_problem
@@ -56,7 +62,7 @@ async def _with_causes_of_failures(swarm: DockerSwarm, snapshot: Snapshot) -> Sn
 def _status_with_leader(swarm: DockerSwarm, snapshot: Snapshot) -> Document:
     verdicts = judge_services(snapshot.services, snapshot.tasks, snapshot.nodes)
     status, problems = judge_swarm(swarm, snapshot, verdicts)
-    notes = [*_note_left_out_managers(swarm, snapshot, problems), *list_notes(swarm, snapshot, verdicts)]
+    notes = [*_notes_on_managers(swarm, snapshot, problems), *list_notes(swarm, snapshot, verdicts)]
     updates = list(_describe_updates(verdicts, notes))
     advice = "" if snapshot.quorum.is_held or swarm.sides else _quorum_advice(swarm)
     text = format_status(status, problems, advice, waiting=updates, notes=notes, is_local=False)
@@ -134,12 +140,13 @@ def _swarm_facts(swarm: DockerSwarm, snapshot: Snapshot) -> SwarmFacts:
     return SwarmFacts(swarm.context, swarm.node_id, snapshot.quorum.addresses)
 
 
-def _note_left_out_managers(
-    swarm: DockerSwarm, snapshot: Snapshot, problems: Sequence[Problem]
-) -> Iterator[HealthNote]:
-    """Name those that are no problem, because they are drained or Docker does not call them down yet."""
+def _notes_on_managers(swarm: DockerSwarm, snapshot: Snapshot, problems: Sequence[Problem]) -> Iterator[HealthNote]:
+    """Note the repairs that no problem names. A left-out manager is none if it is drained, or not called down yet."""
     if not snapshot.quorum.is_held:
         return
+    third = third_manager_repair(snapshot.nodes, _swarm_facts(swarm, snapshot))
+    if third is not None and not swarm.sides:
+        yield HealthNote("", port=0, text=f"{third.cause}; {third.next_step}")
     named = {problem.subject for problem in problems if problem.kind is ProblemKind.NODE}
     for node in snapshot.nodes:
         if is_left_out(node) and node.name not in named:

@@ -130,7 +130,7 @@ def crash_step(task: NewTask, end: Event) -> Step:
     """Return the step in which a new task ends by itself."""
     verb = "failed" if is_failure(end) else "exited"
     text = f"{'the ' if task.generation else ''}{task.label} {verb} on {end.node}: {describe_end(end)}"
-    why = "The leader monitors the tasks that it replaces. One that ends too soon counts as a failure of its version."
+    why = "The leader monitors the new tasks. One that ends too soon counts as a failure of its version."
     row = event_at(end.node, f"{task.label} {verb}", "bad", glyph="✗")
     stage = TaskStage.FAILED if is_failure(end) or task.generation else TaskStage.ENDED
     scene = Scene(tasks=(task.shown(end.node, stage),))

@@ -86,6 +86,17 @@ def test_a_dead_manager_gets_the_commands_that_replace_it(shell, fake_swarm):
     assert 'swarm join --token "$(docker --context prod swarm join-token -q manager)" 192.0.2.1:2377\n' in text
 
 
+def test_the_command_to_join_stays_until_the_third_manager_is_back(shell, fake_swarm):
+    assert "NOTE" not in shell("status").out
+    node = fake_swarm.find("nodes", "n3")
+    del node["ManagerStatus"]
+    node["Spec"]["Role"] = "worker"
+    text = shell("status").out
+    assert text.startswith("prod: HEALTHY,")
+    assert "\nNOTE: the swarm has two managers, so the failure of either stops writes; let a new machine" in text
+    assert "docker --context NEW swarm join --token" in text
+
+
 @pytest.mark.parametrize(
     ("state", "availability", "headline", "count"),
     [
