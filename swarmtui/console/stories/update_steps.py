@@ -91,8 +91,14 @@ def _rollback_story(rollback: _Narrator, update: _Narrator | None) -> UpdateStor
         Generation.NEW if update is None else Generation.OLD,
         subject=f"{service} returns to its old version",
         action=f"roll back {service}",
-        reason=f"A rollback is an update to the previous version. {update.failure if update else ''}".rstrip(),
+        reason=_after_failure(update, "A rollback is an update to the previous version."),
     )
+
+
+def _after_failure(update: _Narrator | None, explanation: str) -> str:
+    """Put the update's failure before an explanation, because a caption that is too long loses its end."""
+    failure = update.failure if update else ""
+    return f"{failure} {explanation}".lstrip()
 
 
 def _rolled_back_update_story(update: _Narrator, rollback: _Narrator) -> UpdateStory:
@@ -313,7 +319,7 @@ class _Narrator:
         old_ids = [slot.new_id for slot in self.slots] + [slot.old_id for slot in (update.slots if update else ())]
         record = next(filter(None, map(self._reports.snapshot.facts.tasks.get, old_ids)), None)
         version = "the version" if record is None else f"version {version_label(record.spec)},"
-        return f"That is {version} from before the update. {update.failure if update else ''}".rstrip()
+        return _after_failure(update, f"The tasks run {version} from before the update.")
 
 
 def _last_report_time(slots: Sequence[Slot]) -> float:

@@ -2,10 +2,12 @@
 
 import re
 
+import attrs
 import pytest
 import trio
 
 from swarmtui.client.cluster import connect_to
+from swarmtui.console.panes.story_pane import _caption_text
 from swarmtui.console.stories.story import Kind, Phase, Story
 from swarmtui.console.stories.turning_points import TURNING_POINTS
 from tests.console.support.story_console import CRASHES, phases, story_console
@@ -49,9 +51,21 @@ async def test_a_failed_update_shows_the_crash_and_then_the_restored_task(world:
         assert "✗ new web.1" in console.cards(story, -4)
         assert restored.text == restoration
         assert outcome.text == "web was rolled back: every task runs the old version"
-        assert "The new web.1 had failed: exit 1" in outcome.why
+        assert outcome.why.startswith("The new web.1 had failed: exit 1")
         assert console.reports.snapshot.service("web").version in outcome.why
         assert running_tasks(console.cards(story, -1)) == [f"◎ old web.{slot}" for slot in (1, 2, 3, 4)]
+
+
+@simulated
+async def test_a_caption_cuts_the_explanation_before_the_error(world: World):
+    error = "KeyError: the variable DATABASE_URL is not set, and no default is configured"
+    async with story_console(world) as console:
+        await console.run(f"{FAILING_UPDATE} --update-failure-action rollback web", 15)
+        story = console.own_story
+        last = attrs.evolve(story.steps[-1], why=story.steps[-1].why.replace("no database", error))
+        caption = " ".join(text.strip() for row in _caption_text(last, 80) for text, _ in row)
+        assert error in caption
+        assert caption.endswith("…")
 
 
 @simulated
@@ -67,7 +81,7 @@ async def test_a_paused_update_shows_the_crash_and_its_rollback_restores_the_old
         story = console.own_story
         assert story.title == "A rollback: web returns to its old version"
         assert story.steps[0].text.endswith(": roll back web")
-        assert story.steps[0].why.endswith("The new web.1 had failed: exit 1: no database.")
+        assert story.steps[0].why.startswith("The new web.1 had failed: exit 1: no database.")
         assert story.steps[-2].text.startswith("old web.1 runs on ")
         for position in (-2, -1):
             assert running_tasks(console.cards(story, position)) == [f"◎ old web.{slot}" for slot in (1, 2, 3, 4)]

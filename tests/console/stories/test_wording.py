@@ -104,7 +104,7 @@ def test_a_recording_of_0_15_replays_an_overwrite_a_rollback_and_a_promotion():
     update = next(event for event in reports.events if is_spec_change(event) and event.time > heal.time)
     rollback = entry_story(update.index, reports)
     assert rollback.title == "A rollback: the update of web failed, and is undone"
-    assert rollback.steps[-1].why.endswith("had failed: exit 1.")
+    assert rollback.steps[-1].why.startswith("The new web.1 had failed: exit 1.")
 
     learner, voter = member_changes(reports)[-2:]
     assert (learner.learners, voter.voters) == (("n4",), ("n1", "n2", "n3", "n4"))
