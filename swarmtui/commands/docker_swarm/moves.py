@@ -9,7 +9,7 @@ import attrs
 
 from swarmtui.commands.framework.docker_text import counted
 from swarmtui.commands.framework.effects import TargetView
-from swarmtui.objects.constraints import meets_placement
+from swarmtui.objects.constraints import meets_placement, node_attribute
 from swarmtui.objects.records import Node, Service
 from swarmtui.objects.specs import ReplicatedMode, TaskSpec
 from swarmtui.objects.states import Availability, MountType, TaskState
@@ -37,6 +37,38 @@ def constraint_change_warnings(
             f"new tasks of {name} may start on other nodes than {_join(used_names.values())}; "
             f"{_describe_volumes(volumes)}"
         )
+
+
+def replacement_warning(
+    name: str, old: TaskSpec, new: TaskSpec, data_node_ids: Collection[str], replicas: int, nodes: Collection[Node]
+) -> str:
+    """Warn if the replacement of a task may start on a node that lacks its data, or return "".
+
+    Docker places it like any new task, without regard to its volumes. `data_node_ids` are the nodes that may have the
+    data. Nodes that the new constraints exclude are left to `constraint_change_warnings`.
+    """
+    volumes = _local_volumes(old) & _local_volumes(new)
+    data_nodes = [node for node in nodes if node.id in data_node_ids]
+    allowed = [node for node in nodes if meets_placement(node, new.placement)]
+    if not volumes or not data_nodes or any(node not in allowed for node in data_nodes):
+        return ""
+    has_other_node = any(is_available(node) and node not in data_nodes for node in allowed)
+    if not has_other_node and len(data_nodes) <= replicas:
+        return ""
+    names = _join([node.name for node in data_nodes])
+    if len(data_nodes) == 1:
+        advice = f'to keep it on {names}, add the placement constraint "{_constraint_for(data_nodes[0], nodes)}"'
+    else:
+        advice = 'label the nodes with its data, and add a placement constraint such as "node.labels.data == yes"'
+    places = f"other nodes than {names}" if has_other_node else f"any of {names}"
+    return f"new tasks of {name} may start on {places}; {_describe_volumes(volumes)}; {advice}"
+
+
+def _constraint_for(node: Node, nodes: Collection[Node]) -> str:
+    """Return a constraint that only this node meets."""
+    hostnames = [node_attribute(other, "node.hostname") for other in nodes]
+    hostname = node_attribute(node, "node.hostname")
+    return f"node.hostname == {hostname}" if hostnames.count(hostname) == 1 else f"node.id == {node.id}"
 
 
 def rollback_warnings(service: Service, view: TargetView) -> Iterator[str]:

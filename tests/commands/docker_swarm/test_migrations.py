@@ -73,8 +73,28 @@ def test_a_server_is_still_rolled_back(service, other_tasks):
 )
 def test_a_service_with_the_new_release_gets_a_rollback_if_docker_has_an_older_version(previous, is_offered):
     trouble = Trouble("migrate", TroubleKind.FAILED, "it has failed", "see: swarmtui logs migrate")
-    advice = with_new_release(trouble, {"web"}, [verdict(service_json() | previous, [task("new")])]).see
+    advice = with_new_release(trouble, {"web"}, [verdict(service_json() | previous, [task("new")])], {"migrate"}).see
     assert advice.startswith("web already has the new release; see: swarmtui logs migrate")
+    assert advice.endswith("swarmtui service rollback web") is is_offered
+
+
+@pytest.mark.parametrize(
+    ("state", "migrations", "is_named", "is_offered"),
+    [
+        ("rollback_completed", (), True, True),
+        ("rollback_paused", (), True, True),
+        ("rollback_completed", ("web",), True, False),  # that would run the previous migration
+        ("paused", (), False, False),
+    ],
+)
+def test_after_a_rollback_the_services_that_kept_the_release_are_named(state, migrations, is_named, is_offered):
+    api = updated(state)
+    api["Spec"]["Name"] = "api"
+    web = service_json() | {"PreviousSpec": service_json(ForceUpdate=1)["Spec"]}
+    verdicts = [verdict(api, [task("old")]), verdict(web, [task("new")])]
+    trouble = Trouble("api", TroubleKind.ROLLED_BACK, "it has failed", "see: swarmtui service ps api")
+    advice = with_new_release(trouble, {"api", "web"}, verdicts, migrations).see
+    assert advice.startswith("web kept the new release; see:") is is_named
     assert advice.endswith("swarmtui service rollback web") is is_offered
 
 

@@ -58,6 +58,19 @@ def placement_warnings(spec: Json, nodes: Collection[Node]) -> Iterator[str]:
         )
 
 
+def filled_variable_warnings(plan: DeployPlan, posted: Mapping[str, Any]) -> Iterator[str]:
+    """Name each variable that is empty in the file, and that the docker command fills from its own environment."""
+    for key, service in plan.tables["services"].items():
+        pairs = JsonFields(posted[plan.full_name(key)])["TaskTemplate"]["ContainerSpec"].text_list("Env")
+        for pair in pairs:
+            name, _, value = pair.partition("=")
+            if value and service.get("environment", {}).get(name) == "":
+                yield (
+                    f"{key}: {name} is empty in the file, so Docker gives it the value from this shell; "
+                    "to keep it empty, unset it in the shell"
+                )
+
+
 def check_networks(plan: DeployPlan, created: Sequence[tuple[str, str]]) -> None:
     """Report network conflicts and changes. `created` holds the (kind, name) of each object that Docker would add."""
     existing = plan.existing["networks"]

@@ -18,6 +18,7 @@ from swarmtui.commands.docker_swarm.deploy.checks import (
     check_networks,
     check_specs,
     check_volume_subpaths,
+    filled_variable_warnings,
     placement_warnings,
     volume_warnings,
 )
@@ -194,6 +195,7 @@ async def _prepare_deploy(
                 label_port_changes(plan, to_replace)
                 preview, deployed, diffs = await compare()
             plan.warnings += _docker_warnings(preview)
+            plan.warnings += filled_variable_warnings(plan, preview.specs)
             plan.warnings += migration_warnings(plan, project.file, preview.specs)
             check_specs(plan, preview, version_numbers(swarm.api_version))
             plan.warnings += await resumed_update_warnings(swarm, deployed.services.values())
@@ -278,7 +280,8 @@ def _build_report(
                 f"{diff.name}: Docker Engine {context.swarm.info.version} is too old for {fields}, and ignores it"
             )
     plan.warnings += [text for spec in specs for text in placement_warnings(spec, deployed.nodes.values())]
-    plan.warnings += [text for spec in specs for text in moved_volume_warnings(spec, deployed)]
+    for diff in diffs:
+        plan.warnings += moved_volume_warnings(preview.specs[diff.name], diff, deployed)
     changes = [*(f"create {kind} {name}" for kind, name in sorted(preview.created)), *plan.changes]
     conversions = defaultdict[str, list[str]](list)
     for conversion in plan.conversions:

@@ -9,7 +9,7 @@ from typing import Any
 
 import attrs
 
-from swarmtui.commands.docker_swarm.moves import constraint_change_warnings
+from swarmtui.commands.docker_swarm.moves import constraint_change_warnings, replacement_warning
 from swarmtui.docker_swarm.client import DockerSwarm, filters
 from swarmtui.docker_swarm.engine import version_numbers
 from swarmtui.docker_swarm.fields import JsonFields
@@ -120,13 +120,31 @@ def without_replacements(diffs: Sequence[ServiceDiff], services: Collection[Serv
     return [attrs.evolve(diff, replacement=Replacement.NONE) if diff.name in names else diff for diff in diffs]
 
 
-def moved_volume_warnings(posted: Json, deployed: Deployed) -> Iterator[str]:
-    service = deployed.services.get(posted["Name"])
+def moved_volume_warnings(posted: Json, diff: ServiceDiff, deployed: Deployed) -> Iterator[str]:
+    """Warn if the deploy may take a service away from its local volumes, by new tasks or by new constraints."""
+    service = deployed.services.get(diff.name)
+    if service is None:
+        return
+    old = read_task_spec(JsonFields(service["Spec"]["TaskTemplate"]))
     new = read_task_spec(JsonFields(posted["TaskTemplate"]))
-    if service and new.placement.constraints:  # the plan already warns of a service that loses all its constraints
-        old = read_task_spec(JsonFields(service["Spec"]["TaskTemplate"]))
-        in_use = {task.node.id for task in _current_tasks(service, deployed) if task.node}
-        yield from constraint_change_warnings(posted["Name"], old, new, in_use, deployed.nodes.values())
+    nodes = deployed.nodes.values()
+    tasks = list(_current_tasks(service, deployed))
+    is_global = any(mode.startswith("Global") for mode in posted["Mode"])  # each task is replaced on its own node
+    if diff.replacement is not Replacement.NONE and not is_global:
+        data_node_ids = _data_node_ids(deployed.tasks.get(service["ID"], ()))
+        if warning := replacement_warning(diff.name, old, new, data_node_ids, len(tasks), nodes):
+            yield warning
+            return
+    if new.placement.constraints:  # the plan already warns of a service that loses all its constraints
+        in_use = {task.node.id for task in tasks if task.node}
+        yield from constraint_change_warnings(diff.name, old, new, in_use, nodes)
+
+
+def _data_node_ids(tasks: Sequence[Json]) -> set[str]:
+    """Return the nodes of the running tasks, or, if none runs, those of all tasks that have had a container."""
+    running = [task for task in tasks if task["Status"]["State"] == "running"]
+    started = [task for task in tasks if JsonFields(task)["Status"]["ContainerStatus"].text("ContainerID")]
+    return {task.get("NodeID", "") for task in running or started}
 
 
 def _current_tasks(service: Json, deployed: Deployed) -> Iterator[CurrentTask]:

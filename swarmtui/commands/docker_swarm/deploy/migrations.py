@@ -1,4 +1,4 @@
-"""What a deploy says about a file's migrations, before it starts and after one has failed. No I/O."""
+"""What a deploy says about a file's migrations, and about who has the new release after a failure. No I/O."""
 
 from __future__ import annotations
 
@@ -39,8 +39,14 @@ def find_released_services(plan: DeployPlan, file: SwarmFile, diffs: Iterable[Se
     return changed | {plan.full_name(dependency.service) for dependency in file.completion_dependencies}
 
 
-def with_new_release(trouble: Trouble, released: Collection[str], verdicts: Sequence[ServiceVerdict]) -> Trouble:
-    """Add to a failed migration's trouble which of the `released` services Docker has updated regardless."""
+def with_new_release(
+    trouble: Trouble, released: Collection[str], verdicts: Sequence[ServiceVerdict], migrations: Collection[str]
+) -> Trouble:
+    """If a migration has failed or Docker has rolled a service back, add which `released` services are ahead of it."""
+    is_migration = trouble.service in migrations
+    failed = (verdict.service for verdict in verdicts if verdict.service.name == trouble.service)
+    if not is_migration and not any(map(is_rolled_back, failed)):
+        return trouble
     services = [
         verdict.service
         for verdict in verdicts
@@ -50,13 +56,21 @@ def with_new_release(trouble: Trouble, released: Collection[str], verdicts: Sequ
         return trouble
     names = ", ".join(service.name for service in services)
     verb = "has" if len(services) == 1 else "have"
-    advice = f"{names} already {verb} the new release; {trouble.see}"
-    if revertible := [service.name for service in services if _has_previous_version(service)]:
+    fact = f"already {verb} the new release" if is_migration else "kept the new release"
+    advice = f"{names} {fact}; {trouble.see}"
+    servers = (service for service in services if service.name not in migrations)
+    if revertible := [service.name for service in servers if _has_previous_version(service)]:
+        condition = "the previous version suits the schema" if migrations else "their versions must match"
         advice += (
-            f"; if the previous version suits the schema, you can roll back {', '.join(revertible)} meanwhile, "
+            f"; if {condition}, you can roll back {', '.join(revertible)} meanwhile, "
             f"for example: swarmtui service rollback {revertible[0]}"
         )
     return replace(trouble, see=advice)
+
+
+def is_rolled_back(service: Service) -> bool:
+    """Whether Docker has returned to the previous spec. A deploy clears the status of any earlier update."""
+    return service.update_status is not None and service.update_status.state.is_rollback
 
 
 def _has_previous_version(service: Service) -> bool:
@@ -67,6 +81,4 @@ def _has_previous_version(service: Service) -> bool:
 
 def _has_new_tasks(verdict: ServiceVerdict) -> bool:
     """Whether tasks of the deployed spec exist. They may well be crashing, for lack of the new schema."""
-    status = verdict.service.update_status
-    is_rolled_back = status is not None and status.state.is_rollback
-    return not is_rolled_back and any(slot.attempts for slot in verdict.slots)
+    return not is_rolled_back(verdict.service) and any(slot.attempts for slot in verdict.slots)

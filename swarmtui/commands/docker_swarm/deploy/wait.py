@@ -76,8 +76,8 @@ class StackWatch:
         """Wait until the services are healthy, or raise CommandFailed. Raises TryLater if the swarm is unreachable.
 
         In each case, the last line that it shows has the result. `migrations` names the services that must complete.
-        It is no failure if only their runs are under way at the limit. If one fails, the result says which of the
-        `released` services have been updated.
+        It is no failure if only their runs are under way at the limit. If one fails, or if Docker rolls a service
+        back, the result says which of the `released` services have been updated.
         """
         services = {
             name: DeployedService(name, self._earlier_exit_ids, self._earlier_live_ids, is_migration=name in migrations)
@@ -96,10 +96,7 @@ class StackWatch:
                 await self._wait_for_recoveries(services.values())
         has_failed = not all(services[state.name].is_migrating for state in unhealthy)
         found = (services[state.name].trouble or self._stalls.get(state.name) for state in unhealthy)
-        troubles = [
-            with_new_release(trouble, released, self._verdicts) if trouble.service in migrations else trouble
-            for trouble in filter(None, found)
-        ]
+        troubles = [with_new_release(trouble, released, self._verdicts, migrations) for trouble in filter(None, found)]
         timed_out = [state for state in unhealthy if services[state.name].trouble is None]
         unfinished = [unfinished_problem(state, limit_s, self._swarm.name) for state in timed_out]
         await self._report_result(unhealthy if has_failed else (), troubles, unfinished)
