@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from swarmtui.version import __version__
 from tests.system.promises.history import NO_HISTORY, unpack_commit
 
 FILE = '[cluster]\nmanagers = 1\n[services.web]\ncommand = ["sleep", "1000"]\n'
@@ -30,6 +31,7 @@ RELEASES = {
     "0.13.0": "d7df2a96",
     "0.14.0": "6a04a133",
     "0.15.0": "a408788f",
+    "0.16.0": "5e2995f4",
 }
 
 
@@ -50,6 +52,8 @@ def start_release(cluster, tmp_path_factory, monkeypatch):
 @pytest.mark.soak
 @pytest.mark.parametrize("version", RELEASES)
 def test_up_takes_over_a_running_cluster_with_its_data(cluster, start_release, version):
+    if version == __version__:
+        pytest.skip("the version has not been raised since this release")
     has_volumes = version not in ("0.1.0", "0.2.0")
     start_release(RELEASES[version], FILE + WRITER * has_volumes)
     cluster.run("scale", "web=2")
