@@ -79,6 +79,12 @@ class Problems:
         first_errors = {error.key or error.message: error for error in reversed(self.errors)}
         return list(reversed(first_errors.values()))
 
+    def take(self, keys: Collection[str]) -> list[InvalidClusterFile]:
+        """Remove the errors of these keys, and return the first one of each key."""
+        taken = [error for error in self.first_per_key() if error.key in keys]
+        self.errors = [error for error in self.errors if error.key not in keys]
+        return taken
+
     @contextmanager
     def collecting(self) -> Iterator[None]:
         """Record an InvalidClusterFile raised in the block, and continue after the block."""

@@ -47,7 +47,14 @@ from swarmtui.project.compose.secrets import ValueSource, read_sources
 from swarmtui.project.compose.service import ReadFile, ServiceInputs, read_service
 from swarmtui.project.compose.volumes import check_declared_volumes, protected_volumes, volume_names
 from swarmtui.project.file_text import FileText
-from swarmtui.project.jobs import Job, read_jobs, refuse_dependencies_on_jobs, with_jobs_as_services, with_key_of_job
+from swarmtui.project.jobs import (
+    Job,
+    keys_needed_only_to_run,
+    read_jobs,
+    refuse_dependencies_on_jobs,
+    with_jobs_as_services,
+    with_key_of_job,
+)
 from swarmtui.project.loader import ProjectReader, is_cluster_file
 from swarmtui.project.normalize.services import ProjectServices, normalize_services, with_relative_source_paths
 from swarmtui.project.timing_profiles import PROFILES, Profile
@@ -72,6 +79,7 @@ CLUSTER_KEYS = (
 )
 RAFT_KEYS = ("heartbeat", "election_timeout", "snapshot_every", "keep_entries", "disk_reserve", "hurry")
 
+_SECTIONS = ("cluster", "raft", "nodes", "services", "networks", "secrets", "configs")
 _IGNORED_KEYS = ("version", "volumes", "models")
 
 
@@ -95,6 +103,7 @@ class ClusterFile:
     has_explicit_nodes: bool = True  # whether nodes were given, by name or by count; if not, the defaults apply
     inactive_services: tuple[str, ...] = ()  # defined but not selected, such as those of an inactive profile
     jobs: Mapping[str, Job] = {}  # the services, also inactive ones, that the file has under `jobs`
+    job_errors: Mapping[str, str] = {}  # why a manual job cannot run, by its name; its spec is then incomplete
     builds: Mapping[str, Build] = {}  # images to build, by service
     service_profiles: frozenset[str] = frozenset()  # every profile that a service names
     protected_volumes: frozenset[str] = frozenset()  # see `compose.volumes.protected_volumes`
@@ -181,7 +190,11 @@ def parse_project(
             reasons = (_no_services_message(services.inactive), *map(provider_warning, services.provided))
             raise InvalidClusterFile("", "; ".join(reasons))
         tables = root.without("volumes", "jobs").plain()  # their settings are now in the mounts and the services
-        cluster_file = _read_cluster(tables, name, managers, workers, inputs, problems, _default_manager_count(root))
+        top = FileTable(tables, "", _SECTIONS, problems, skipped=_IGNORED_KEYS)
+        sources = read_sources(top, inputs.environment)
+        specs = _read_services(top, attrs.evolve(inputs, sources=sources))
+        job_errors = _take_job_errors(problems, root, jobs, specs, services.inactive)
+        cluster_file = _read_cluster(top, name, managers, workers, specs, _default_manager_count(root))
         refuse_dependencies_on_jobs(cluster_file.services, jobs, problems)
     if cluster_file is None or problems.errors:
         errors = [with_key_of_job(error, jobs) for error in problems.first_per_key()]
@@ -197,9 +210,10 @@ def parse_project(
     notes += ignored_key_warnings(problems.skipped, cluster_file.services)
     return attrs.evolve(
         cluster_file,
-        sources=tuple(_with_variable_value(source, root) for source in cluster_file.sources),
+        sources=tuple(_with_variable_value(source, root) for source in sources),
         inactive_services=services.inactive,
         jobs=jobs,
+        job_errors=job_errors,
         protected_volumes=protected,
         volume_names=names_by_key,
         builds=services.builds,
@@ -207,6 +221,24 @@ def parse_project(
         notes=tuple(notes),
         tables=tables,
     )
+
+
+def _take_job_errors(
+    problems: Problems,
+    root: Located,
+    jobs: Mapping[str, Job],
+    specs: Mapping[str, ServiceSpec],
+    inactive: Collection[str],
+) -> dict[str, str]:
+    """Remove from `problems` the errors that matter only when a manual job runs, and return their text for each job."""
+    texts_by_job = {}
+    for name, spec in specs.items():
+        if name not in jobs or not jobs[name].is_manual:
+            continue
+        taken = problems.take(keys_needed_only_to_run(name, spec, inactive))
+        if errors := [with_key_of_job(error, jobs) for error in taken]:
+            texts_by_job[name] = str(combine_errors(errors, root, show_files=True))
+    return texts_by_job
 
 
 def _with_variable_value(source: ValueSource, root: Located) -> ValueSource:
@@ -254,24 +286,19 @@ def _with_location(error: InvalidClusterFile, root: Located, show_files: bool) -
 
 
 def _read_cluster(
-    values: dict[str, Any],
+    top: FileTable,
     name: str,
     managers: int | None,
     workers: int | None,
-    inputs: ServiceInputs,
-    problems: Problems,
+    services: Mapping[str, ServiceSpec],
     managers_default: int,
 ) -> ClusterFile:
-    sections = ("cluster", "raft", "nodes", "services", "networks", "secrets", "configs")
-    top = FileTable(values, "", sections, problems, skipped=_IGNORED_KEYS)
     cluster = top.table("cluster", CLUSTER_KEYS)
     profile_name = cluster.read("profile", _parse_profile_name, "fast")
     profile = PROFILES[profile_name]
-    sources = read_sources(top, inputs.environment)
-    services = _read_services(top, attrs.evolve(inputs, sources=sources))
     has_counts = managers is not None or workers is not None or "managers" in cluster or "workers" in cluster
     nodes: tuple[NodeDefinition, ...] = ()
-    with problems.collecting():
+    with top.problems.collecting():
         nodes = read_nodes(cluster, top, managers, workers, has_counts, managers_default)
     heartbeat_s, timeout_s = _read_agent_timers(cluster, profile)
     return ClusterFile(
@@ -291,7 +318,6 @@ def _read_cluster(
         allow_volumes=tuple(cluster.read("allow_volumes", texts, list[str]())),
         nodes=nodes,
         services=services,
-        sources=sources,
         has_explicit_nodes=has_counts or "nodes" in top,
     )
 

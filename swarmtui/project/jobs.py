@@ -1,7 +1,8 @@
 """Translates Compose's top-level `jobs` into services, so that the cluster needs to know nothing about them.
 
 A job with a schedule becomes a scheduled service. One without is *manual*: only `run` starts it, as a one-off command,
-and `selection` keeps it from every other command.
+and `selection` keeps it from every other command. What it lacks on this machine, such as an env file, is an error only
+for `run`. A mistake in its keys is an error for every command.
 """
 
 from __future__ import annotations
@@ -27,6 +28,7 @@ _KEYS_OF_SERVICES = (
     *("post_start", "pre_start", "pre_stop", "provider", "scale", *TRANSLATED_KEYS),
 )
 _SCHEDULE_KEYS = ("cron", "timezone", "concurrency", "missed_fires")
+_KEYS_OF_FILES = ("env_file", "label_file")
 _CRON = re.compile(r"[0-9*,/-]+( [0-9*,/-]+){4}")
 
 
@@ -158,6 +160,14 @@ def refuse_dependencies_on_jobs(services: Mapping[str, ServiceSpec], jobs: Colle
             if name not in jobs and dependency.service in jobs:
                 hint = "make it a service, and wait for it with service_completed_successfully"
                 problems.add(f"services.{name}.depends_on", f"{dependency.service} is a job", hint)
+
+
+def keys_needed_only_to_run(name: str, spec: ServiceSpec, inactive: Collection[str]) -> list[str]:
+    """Return the keys of a manual job that may be right although they fail on this machine or with these profiles."""
+    keys = list(_KEYS_OF_FILES)
+    if any(dependency.required and dependency.service in inactive for dependency in spec.depends_on):
+        keys.append("depends_on")
+    return [f"services.{name}.{key}" for key in keys]
 
 
 def with_key_of_job(error: InvalidClusterFile, jobs: Collection[str]) -> InvalidClusterFile:

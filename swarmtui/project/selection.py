@@ -8,6 +8,7 @@ import attrs
 
 from swarmtui.objects.dependencies import dependency_graph, topological_groups
 from swarmtui.objects.specs import ServiceSpec
+from swarmtui.parsing.tables import join_names
 from swarmtui.project.cluster_file import ClusterFile
 
 
@@ -44,6 +45,32 @@ def without_manual_jobs(file: ClusterFile, kept: Collection[str] = ()) -> Cluste
             on_services = tuple(dependency for dependency in spec.depends_on if dependency.service not in file.jobs)
             services[name] = attrs.evolve(spec, depends_on=on_services)
     return attrs.evolve(file, services=services, inactive_services=(*file.inactive_services, *manual_names))
+
+
+def describe_skipped_jobs(file: ClusterFile) -> list[str]:
+    """Return a warning for each scheduled job that depends on other jobs, which its scheduled runs do not start."""
+    warnings = []
+    for name, spec in file.services.items():
+        job = file.jobs.get(name)
+        if job is None or job.is_manual:
+            continue
+        if skipped := [dependency.service for dependency in spec.depends_on if dependency.service in file.jobs]:
+            problem = f"{name} depends on {join_names(skipped)}, but a scheduled run starts no other job"
+            warnings.append(f"{problem}; do all the steps in the command of {name}")
+    return warnings
+
+
+def required_jobs(file: ClusterFile, name: str) -> set[str]:
+    """Return the jobs without which `name` must not run: those that it reaches without a `required: false`."""
+    required: set[str] = set()
+    pending = [name]
+    while pending:
+        for dependency in file.services[pending.pop()].depends_on:
+            other = dependency.service
+            if dependency.required and other in file.jobs and other in file.services and other not in required:
+                required.add(other)
+                pending.append(other)
+    return required
 
 
 def jobs_before(file: ClusterFile, name: str) -> list[str]:

@@ -11,7 +11,7 @@ from swarmtui.project.compose.service import ServiceInputs
 from swarmtui.project.export.cluster_toml import as_toml
 from swarmtui.project.export.stack_file import build_swarm_file
 from swarmtui.project.file_text import FileText
-from swarmtui.project.selection import jobs_before, without_manual_jobs
+from swarmtui.project.selection import describe_skipped_jobs, jobs_before, without_manual_jobs
 from tests.objects.project_files import args, env, project, refusal
 
 FILE = """
@@ -49,6 +49,36 @@ def test_what_up_starts_has_no_manual_job_and_waits_for_none() -> None:
 def test_a_job_runs_after_the_jobs_that_it_depends_on() -> None:
     file = project(FILE)
     assert [jobs_before(file, name) for name in ("db", "migrate", "backup")] == [[], [], ["migrate", "seed"]]
+
+
+def test_only_a_scheduled_job_that_depends_on_a_job_gets_a_warning() -> None:
+    assert describe_skipped_jobs(project(FILE)) == [
+        "backup depends on seed, but a scheduled run starts no other job; do all the steps in the command of backup"
+    ]
+    assert describe_skipped_jobs(project(FILE.replace("[db, seed]", "[db]"))) == []
+
+
+@pytest.mark.parametrize(
+    ("keys", "error"),
+    [
+        ("env_file: absent", "jobs.tidy.env_file: 'absent' cannot be read"),
+        ("image: shop, env_file: [absent]", "jobs.tidy.env_file: 'absent' cannot be read"),
+        ("image: shop, label_file: absent", "jobs.tidy.label_file: "),
+        ("depends_on: [mail]", "jobs.tidy.depends_on: mail belongs to an inactive profile; use --profile tools"),
+    ],
+)
+def test_what_a_manual_job_lacks_here_is_an_error_of_that_job_alone(keys: str, error: str) -> None:
+    mail = "services: {mail: {command: mail, profiles: [tools]}}"
+    file = project(with_job(f"{keys}, triggers: {{manual: true}}"), mail)
+    assert list(file.job_errors) == ["tidy"]
+    assert f"1.yaml: line 3: {error}" in file.job_errors["tidy"]
+    assert error in refusal(with_job(f"{keys}, triggers: {{schedule: ['0 3 * * *']}}"), mail)
+
+
+def test_a_manual_job_that_cannot_run_hides_no_other_error() -> None:
+    text = with_job("env_file: absent, triggers: {manual: true}")
+    assert "must be at least twice" in refusal(text, "x-swarmtui: {raft: {heartbeat: 1s, election_timeout: 1s}}")
+    assert "no such service: bd" in refusal(text, "jobs: {tidy: {depends_on: [bd]}}")
 
 
 def test_the_output_of_config_has_the_same_jobs() -> None:

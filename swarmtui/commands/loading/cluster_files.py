@@ -30,7 +30,7 @@ from swarmtui.project.compose.service import ServiceInputs
 from swarmtui.project.file_text import FileText, is_yaml
 from swarmtui.project.naming import choose_project_name
 from swarmtui.project.normalize.services import ALL_PROFILES
-from swarmtui.project.selection import select_services, without_manual_jobs
+from swarmtui.project.selection import describe_skipped_jobs, select_services, without_manual_jobs
 
 
 @attrs.frozen
@@ -138,7 +138,9 @@ def read_project_files(
         file = _with_paths_beside_link(file, directory, entered)
     notes = (*texts.notes, *file.notes, *_unknown_profiles(project, file))
     file = _select_services(attrs.evolve(file, notes=notes), choice)
-    return file if choice.with_manual_jobs else without_manual_jobs(file)
+    if choice.with_manual_jobs:
+        return file
+    return without_manual_jobs(attrs.evolve(file, notes=(*file.notes, *describe_skipped_jobs(file))))
 
 
 def read_unselected_services(project: ResolvedProject, selected: ClusterFile) -> list[ServiceSpec]:

@@ -32,6 +32,8 @@ async def show_config(context: Context, arguments: Arguments) -> None:
         context.out.show(Note(project.introduction))
     for note in project.file.notes:
         context.out.show(Note(note))
+    for name, error in project.file.job_errors.items():
+        context.out.show(Note(f"{name} cannot run: {error}"))
     if (names := _requested_names(project.file, arguments)) is not None:
         for name in names:
             context.out.show(Line(name))

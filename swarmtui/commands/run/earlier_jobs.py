@@ -4,39 +4,76 @@ from __future__ import annotations
 
 import os
 import sys
-from collections.abc import Iterator
+from collections.abc import Awaitable, Callable, Iterator
 from contextlib import contextmanager
 
 from swarmtui.commands.framework.errors import CommandFailed, FailedWith
+from swarmtui.commands.framework.output import Note, Output
 from swarmtui.commands.framework.signals import INTERRUPTING_SIGNALS
 from swarmtui.commands.interactive.local_terminal import SIGNALED
+from swarmtui.parsing.tables import join_names
 from swarmtui.project.cluster_file import ClusterFile
-from swarmtui.project.selection import jobs_before
+from swarmtui.project.selection import jobs_before, required_jobs
+from swarmtui.util.errors import ExpectedError
 
 STDIN = 0
 STDOUT = 1
 STDERR = 2
 
+RunJob = Callable[[str], Awaitable[int]]
+"""Runs the job with this name, and returns its exit code."""
 
-def find_earlier_jobs(file: ClusterFile | None, name: str, *, no_deps: bool) -> list[str]:
-    """Return them in order. Raises CommandFailed if one of them, or `name` itself, may not be run by hand."""
+
+async def run_earlier_jobs(file: ClusterFile | None, name: str, run_job: RunJob, out: Output, *, no_deps: bool) -> bool:
+    """Run the jobs that `name` depends on, and return whether it has any.
+
+    Raises ExpectedError if `name` must not run. A job that it does not require may fail, and then gets only a warning.
+    """
     if file is None or name not in file.jobs:
-        return []
+        return False
     earlier_jobs = [] if no_deps else jobs_before(file, name)
-    for job in (name, *earlier_jobs):
-        if not file.jobs[job].allows_run:
-            problem = f"{job} has manual: false"
-            if job != name:
-                problem += f", and {name} depends on it"
-            raise CommandFailed(f"{problem}; to run it by hand, remove that from its triggers")
-    return earlier_jobs
+    required = required_jobs(file, name)
+    for job in (name, *earlier_jobs):  # refuse before any job has changed something
+        if job == name or job in required:
+            _refuse_unrunnable_job(file, job, name)
+    failed: set[str] = set()
+    for job in earlier_jobs:
+        if causes := sorted(failed & required_jobs(file, job)):
+            out.show(Note(f"{job} did not run, because it depends on {join_names(causes)}"))
+            continue
+        try:
+            _refuse_unrunnable_job(file, job)
+            code = await run_job(job)
+        except ExpectedError as error:
+            if job in required or _is_interruption(error.exit_code):
+                raise
+            problem = f"{job} did not run: {error.problem}" if error.problem else f"{job} did not run"
+        else:
+            if not code:
+                continue
+            problem = f"{job} exited with {code}"
+            if _is_interruption(code):
+                raise FailedWith(f"{job} was interrupted, so {name} did not run", code)
+            if job in required:
+                raise CommandFailed(f"{problem}, and {name} depends on it")
+        failed.add(job)
+        out.show(Note(f"{problem}; continuing, because {name} does not require it"))
+    return bool(earlier_jobs)
 
 
-def earlier_job_error(job: str, code: int, requested_job: str) -> CommandFailed:
-    """Return the error for a job that has ended with the exit code `code`, which is not 0."""
-    if code - SIGNALED in INTERRUPTING_SIGNALS:
-        return FailedWith(f"{job} was interrupted, so {requested_job} did not run", code)
-    return CommandFailed(f"{job} exited with {code}, and {requested_job} depends on it")
+def _refuse_unrunnable_job(file: ClusterFile, job: str, dependent: str = "") -> None:
+    """Raise CommandFailed if the job may not be run by hand, or lacks a file or a profile."""
+    if not file.jobs[job].allows_run:
+        problem = f"{job} has manual: false"
+        if dependent not in ("", job):
+            problem += f", and {dependent} depends on it"
+        raise CommandFailed(f"{problem}; to run it by hand, remove that from its triggers")
+    if error := file.job_errors.get(job):
+        raise CommandFailed(error)
+
+
+def _is_interruption(exit_code: int) -> bool:
+    return exit_code - SIGNALED in INTERRUPTING_SIGNALS
 
 
 @contextmanager

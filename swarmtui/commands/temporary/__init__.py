@@ -2,6 +2,7 @@
 
     directory     creates a temporary cluster's directory, and deletes it with everything that ran in it
     isolation     changes a project so that it shares no name, volume or network with its other clusters
+    manual_jobs   keeps its manual jobs for `run`, without starting them
     redis         gives its Redis processes a directory of their own
     ports         gives it published ports of its own, and updates the addresses that refer to the old ones
     sharing       lists what it would still share with other programs

@@ -15,7 +15,7 @@ from swarmtui.objects.compose_containers import NAME_LABEL
 from swarmtui.objects.image_label import with_container
 from swarmtui.objects.manifest import TEMPORARY_SUFFIX
 from swarmtui.objects.networks import NetworkAttachment
-from swarmtui.objects.specs import NAME_LENGTH_MAX, TESTED_PROJECT_LABEL, ContainerSpec, TaskSpec
+from swarmtui.objects.specs import NAME_LENGTH_MAX, TESTED_PROJECT_LABEL, ContainerSpec, ServiceSpec, TaskSpec
 from swarmtui.project.cluster_file import ClusterFile
 
 
@@ -40,12 +40,16 @@ def isolate_project(file: ClusterFile, project: Path, allowed_volumes: Collectio
     )
 
 
+def shared_volumes(spec: ServiceSpec) -> set[str]:
+    """Return the service's volumes that other clusters share. Processes never share volumes."""
+    if not spec.task_template.is_container:
+        return set()
+    return {mount.source for mount in spec.task_template.container_spec.mounts if mount.external}
+
+
 def _refuse_shared_volumes(file: ClusterFile, allowed: Collection[str]) -> None:
-    """Raise CommandFailed if a container mounts a volume that other clusters share. Processes never share volumes."""
-    containers = (
-        spec.task_template.container_spec for spec in file.services.values() if spec.task_template.is_container
-    )
-    shared = {mount.source for container in containers for mount in container.mounts if mount.external}
+    """Raise CommandFailed if a container mounts a volume that other clusters share."""
+    shared = {volume for spec in file.services.values() for volume in shared_volumes(spec)}
     if refused := sorted(shared.difference(allowed)):
         raise CommandFailed(
             f"a test could change the data in volumes that are `external` or have a `name`: {', '.join(refused)}; "

@@ -35,6 +35,7 @@ from swarmtui.commands.selection.scopes import Scope
 from swarmtui.commands.selection.variables import read_dot_env
 from swarmtui.commands.temporary.allowed_data import describe_used_databases
 from swarmtui.commands.temporary.isolation import isolate_project
+from swarmtui.commands.temporary.manual_jobs import with_idle_manual_jobs
 from swarmtui.commands.temporary.ports import describe_old_ports_left, with_own_ports
 from swarmtui.commands.temporary.redis import with_own_redis_data
 from swarmtui.commands.temporary.sharing import TemporaryPlan, describe_shared, list_shared
@@ -44,12 +45,11 @@ from swarmtui.engine.virtual_machine import wait_for_release
 from swarmtui.health.readiness import has_exited_before_healthy, why_server_exited
 from swarmtui.objects.dependencies import names_to_complete
 from swarmtui.objects.records import Task
-from swarmtui.objects.specs import ReplicatedMode, ServiceSpec
+from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.states import TaskState
 from swarmtui.platforms.ports import bind_error
 from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.project.naming import cluster_name_for
-from swarmtui.project.selection import without_manual_jobs
 from swarmtui.util import loopback
 from swarmtui.util.errors import ExpectedError
 
@@ -82,18 +82,9 @@ def read_isolated_project(context: Context, request: StartRequest) -> IsolatedPr
     choice = Choice(services=request.services, with_manual_jobs=True)
     file = read_project_files(resolved, choice, cluster_name_for(project.name), request.managers, request.workers)
     unstarted_ports = declared_ports(read_unselected_services(resolved, file))
-    file = isolate_project(_with_idle_manual_jobs(file), project, request.allow_volumes)
+    file = isolate_project(with_idle_manual_jobs(file, request.allow_volumes), project, request.allow_volumes)
     refuse_port_conflicts(file.services)
     return IsolatedProject(file, paths, unstarted_ports)
-
-
-def _with_idle_manual_jobs(file: ClusterFile) -> ClusterFile:
-    """Give the manual jobs no replicas. They are stored, because in a test `run` uses only the cluster's specs."""
-    services = dict(without_manual_jobs(file, kept=file.jobs).services)
-    for name, job in file.jobs.items():
-        if job.is_manual and name in services:
-            services[name] = attrs.evolve(services[name], mode=ReplicatedMode(0))
-    return attrs.evolve(file, services=services)
 
 
 async def start_project(

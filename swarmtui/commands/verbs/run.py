@@ -56,27 +56,23 @@ VARIABLES = option(
 
 
 async def run_run(context: Context, arguments: Arguments) -> None:
-    from swarmtui.commands.run.earlier_jobs import (  # slow to import
-        earlier_job_error,
-        find_earlier_jobs,
-        keeping_input_and_output,
-    )
+    from swarmtui.commands.run.earlier_jobs import keeping_input_and_output, run_earlier_jobs  # slow to import
 
     name = arguments.get_text("service")
     options = attrs.evolve(UpOptions.from_arguments(arguments), with_manual_jobs=True)
     project = _load_with_service(context, options, name)
-    earlier_jobs = find_earlier_jobs(project.file, name, no_deps=options.no_deps)
+
+    async def run_earlier_job(job: str) -> int:
+        prepared = await _prepare(context, options, job, _load_with_service(context, options, job), dependencies)
+        with keeping_input_and_output():
+            # A job may handle Ctrl-C and exit with 0, although its work is not done.
+            return await _run_one_off(
+                context, _arguments_of_earlier_job(arguments, job), prepared, fails_on_signal=True
+            )
+
     async with AsyncExitStack() as dependencies:  # they keep running until the last job has ended
-        for job in earlier_jobs:
-            prepared = await _prepare(context, options, job, _load_with_service(context, options, job), dependencies)
-            with keeping_input_and_output():
-                # A job may handle Ctrl-C and exit with 0, although its work is not done.
-                job_arguments = _arguments_of_earlier_job(arguments, job)
-                code = await _run_one_off(context, job_arguments, prepared, fails_on_signal=True)
-            if code:
-                raise earlier_job_error(job, code, name)
-        if earlier_jobs:  # they may have created the cluster
-            project = _load_with_service(context, options, name)
+        if await run_earlier_jobs(project.file, name, run_earlier_job, context.out, no_deps=options.no_deps):
+            project = _load_with_service(context, options, name)  # the jobs may have created the cluster
         prepared = await _prepare(context, options, name, project, dependencies)
         if code := await _run_one_off(context, arguments, prepared):
             raise FailedWith("", code)
@@ -95,6 +91,8 @@ async def _prepare(
     from swarmtui.commands.run.prepare import prepared_for_run  # slow to import
     from swarmtui.project.selection import without_manual_jobs
 
+    if project.file is not None and name in project.file.job_errors:
+        raise CommandFailed(project.file.job_errors[name])
     if project.existing_cluster is not None and project.existing_cluster.is_temporary:
         return await _without_file_services(context, project, name)
     if project.file is not None:
@@ -274,14 +272,15 @@ def _without_short_p(parameter: Parameter) -> Parameter:
 COMMANDS: tuple[Command, ...] = (
     Command(
         name=("run",),
-        summary="Run a one-off command in a service's environment",
+        summary="Run a job, or a one-off command in a service's environment",
         detail=(
-            "The command runs in this terminal with the service's variables and working directory, "
-            "and gets the signals that swarmtui gets. Its exit "
-            "code is passed on. PORT is the service's published port if that is free (for example after `stop`), "
-            "otherwise another free port. Everything is cleaned up afterwards. No cluster is needed; if one is "
-            "running, the command can use its keys and locks, as tasks do. Dependencies are started first, and a "
-            "cluster started for them stops when the command exits."
+            "The command runs in this terminal with the service's variables and working directory, and gets the "
+            "signals that swarmtui gets. Its exit code is passed on. PORT is the service's published port if that is "
+            "free (for example after `stop`), otherwise another free port. A service of a Procfile, or one with a "
+            "fixed port, gets its usual PORT even if that is taken; set another with -e PORT=8001. Everything is "
+            "cleaned up afterwards. No cluster is needed; if one is running, the command can use its keys and locks, "
+            "as tasks do. Dependencies are started first, and a cluster started for them stops when the command "
+            "exits. SERVICE may also be one of the file's `jobs`; the jobs that it depends on then run first."
         ),
         parameters=(
             *map(_without_short_p, FILE_OPTIONS),
@@ -291,7 +290,7 @@ COMMANDS: tuple[Command, ...] = (
             *OVERRIDES,
             flag("--build", "Rebuild the image first"),
             *IMAGE_OPTIONS,
-            flag("--no-deps", "Do not start the service's dependencies"),
+            flag("--no-deps", "Do not start the services or jobs that it depends on"),
             flag("--rm", "Ignored; accepted for Docker compatibility"),
             positional("service", completes=Completes.SERVICE),
             Parameter(
@@ -307,6 +306,6 @@ COMMANDS: tuple[Command, ...] = (
         risk=Risk.CHANGE,
         needs=Needs.NOTHING,
         in_console=False,
-        examples=("run web -- python manage.py migrate", "run worker"),
+        examples=("run web -- python manage.py migrate", "run worker", "run seed"),
     ),
 )

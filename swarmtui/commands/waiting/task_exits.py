@@ -77,7 +77,7 @@ class ExitWatcher:
 
     def _describe_failure(self, ended: Sequence[Task], tables: TableSnapshot) -> str:
         """Name the first awaited task that has failed. A job's run can also fail without one, by losing a task."""
-        awaited = (task for task in ended if _is_awaited(self._options, task))
+        awaited = (task for task in ended if _is_awaited(self._options, task, tables))
         failed = [task for task in awaited if task.status.state is not TaskState.COMPLETE]
         if not failed:
             return f"{self._options.exit_code_from} has not completed its run"
@@ -114,7 +114,7 @@ class ExitWatcher:
 
 def awaited_exit_code(options: UpOptions, ended: Sequence[Task], tables: TableSnapshot) -> int | None:
     """Return the exit code if one of these exits ends the command. A job has succeeded only once its whole run has."""
-    awaited_exits = [task for task in ended if _is_awaited(options, task)]
+    awaited_exits = [task for task in ended if _is_awaited(options, task, tables)]
     if not awaited_exits:
         return None
     jobs = (service for service in tables.services if service.is_job)
@@ -131,12 +131,16 @@ def awaited_exit_code(options: UpOptions, ended: Sequence[Task], tables: TableSn
     return 0 if status.state is TaskState.COMPLETE else exit_code
 
 
-def _is_awaited(options: UpOptions, task: Task) -> bool:
+def _is_awaited(options: UpOptions, task: Task, tables: TableSnapshot) -> bool:
     """Whether the options make this task's exit end the command."""
     if options.abort_on_container_failure and task.status.state is not TaskState.COMPLETE:
         return True
     if options.exit_code_from:
         return task.service_name == options.exit_code_from
+    is_scheduled = any(service.schedule for service in tables.services if service.id == task.service_id)
+    if is_scheduled and task.status.state is TaskState.COMPLETE:
+        # The time of day must not decide when the command ends, or it would stop the tests and report a success.
+        return options.abort_on_container_exit and task.service_name in (*options.names, *options.attach)
     return options.abort_on_container_exit
 
 

@@ -47,3 +47,27 @@ def test_the_first_replica_to_exit_gives_the_exit_code_unless_the_service_is_a_j
     service = Service(id="s", spec=ServiceSpec("tests", mode=ReplicatedMode(3)))
     tables = TableSnapshot(1, False, services=(service,), tasks=tuple(ended(0, 7)))
     assert awaited_exit_code(UpOptions(exit_code_from="tests"), tables.tasks, tables) == 0
+
+
+@pytest.mark.parametrize(
+    ("options", "after_success", "after_failure"),
+    [
+        (UpOptions(abort_on_container_exit=True), None, 7),
+        (UpOptions(abort_on_container_exit=True, names=("web",), attach=("web",)), None, 7),
+        (UpOptions(abort_on_container_exit=True, names=("web", "tests")), 0, 7),
+        (UpOptions(abort_on_container_exit=True, attach=("tests",)), 0, 7),
+        (UpOptions(abort_on_container_failure=True, names=("tests",)), None, 7),
+        (UpOptions(exit_code_from="tests"), 0, 7),
+        (UpOptions(exit_code_from="web"), None, None),
+        (UpOptions(foreground=True, names=("tests",)), None, None),
+    ],
+)
+def test_a_scheduled_run_that_succeeds_ends_up_only_if_the_command_names_the_job(
+    options: UpOptions, after_success: int | None, after_failure: int | None
+) -> None:
+    spec = ServiceSpec("tests", mode=ReplicatedJobMode(schedule="* * * * *"))
+    for code, expected in ((0, after_success), (7, after_failure)):
+        status = JobStatus(iteration=1, started_at=1.0, ended_at=2.0, total=1, completed=int(code == 0))
+        job = Service(id="s", spec=spec, job_status=attrs.evolve(status, work=job_spec_digest(spec)))
+        tables = TableSnapshot(1, False, services=(job,), tasks=tuple(ended(code)))
+        assert awaited_exit_code(options, tables.tasks, tables) == expected

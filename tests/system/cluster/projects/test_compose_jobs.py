@@ -32,6 +32,12 @@ jobs:
     command: sh -c 'echo report >> ran'
     depends_on: [backup]
     triggers: {{manual: true}}
+  # These cannot run here, which matters to no other command.
+  deploy: {{command: "true", env_file: .env.production, triggers: {{manual: true}}}}
+  sign: {{command: "true", secrets: [key], triggers: {{manual: true}}}}
+  restore: {{image: shop, volumes: ["archive:/archive"], triggers: {{manual: true}}}}
+secrets: {{key: {{file: production.key}}}}
+volumes: {{archive: {{external: true}}}}
 """
 
 
@@ -89,3 +95,19 @@ def test_a_temporary_cluster_runs_a_manual_job_on_request_with_its_own_ports(clu
         output = cluster.run("--cluster", str(temporary.directory), "run", "seed").stdout
     assert output == f"localhost:{own_port}\n" != f"localhost:{port}\n"
     assert take_runs(cluster) == ["migrate", "seed"]
+
+
+def test_run_goes_on_without_an_optional_job_and_names_the_file_that_a_job_lacks(cluster: RealCluster) -> None:
+    (cluster.directory / "compose.yaml").write_text("""
+jobs:
+  warm: {command: sh -c 'echo warm >> ran; exit 3', triggers: {manual: true}}
+  deploy: {command: sh -c 'echo deploy >> ran', env_file: .env.production, triggers: {manual: true}}
+  report:
+    command: sh -c 'echo report >> ran'
+    depends_on: {warm: {required: false}, deploy: {required: false}}
+    triggers: {manual: true}
+""")
+    assert "warm exited with 3; continuing" in cluster.run("run", "report").stderr
+    assert take_runs(cluster) == ["warm", "report"]
+    assert "jobs.deploy.env_file: '.env.production' cannot be read" in cluster.run("run", "deploy", expect=1).stderr
+    assert take_runs(cluster) == []
