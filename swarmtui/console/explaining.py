@@ -6,7 +6,7 @@ import attrs
 
 from swarmtui.console.cluster_screen import ClusterScreen
 from swarmtui.console.keys.commands import KeyTarget
-from swarmtui.console.model.log_cache import NO_COMMIT
+from swarmtui.console.model.log_cache import NO_COMMIT, NodeLog
 from swarmtui.console.view import View
 from swarmtui.explain.cluster import explain_cluster
 from swarmtui.explain.entries import Copy, explain_entry
@@ -43,6 +43,11 @@ def list_subjects(screen: ClusterScreen, view: View) -> list[Subject]:
     return [*stepped, *chosen, None]
 
 
+def _copy_in(log: NodeLog, index: int) -> Copy:
+    line = log.reported_line(index)
+    return Copy(*log.lines[index], *log.commits.get(index, NO_COMMIT), line.without_effect, line.no_effects)
+
+
 def explain_subject(subject: Subject, view: View) -> Explanation:
     # Earlier events arrive grouped by node, so sort them by time.
     events = sorted(view.events, key=lambda event: event.time)
@@ -52,11 +57,7 @@ def explain_subject(subject: Subject, view: View) -> Explanation:
     if isinstance(subject, Event):
         return explain_event(subject, facts)
     if isinstance(subject, int):
-        copies = {
-            name: Copy(*log.lines[subject], *log.commits.get(subject, NO_COMMIT), subject in log.without_effect)
-            for name, log in view.log.nodes.items()
-            if subject in log.lines
-        }
+        copies = {name: _copy_in(log, subject) for name, log in view.log.nodes.items() if subject in log.lines}
         return explain_entry(subject, copies, facts)
     if subject.kind == "node":
         return explain_node(subject.name, facts)

@@ -7,11 +7,13 @@ from collections.abc import Iterable, Mapping
 import attrs
 
 from swarmtui.explain import rules
+from swarmtui.explain.effects import why_nothing_changed
 from swarmtui.explain.elections import find_win
 from swarmtui.explain.explanation import Explanation, join_names, natural_order
 from swarmtui.explain.facts import Facts, ReportedRaftState
 from swarmtui.objects.events import Event
 from swarmtui.objects.events.data import RecordChange, Truncation
+from swarmtui.objects.no_effect import NoEffect
 from swarmtui.objects.older_wording import changed_nothing
 
 CHANGES_SHOWN = 5
@@ -23,7 +25,8 @@ class Copy:
 
     If this manager committed the entry as leader, `holders` names the majority that it counted. `counted_index` and
     `counted_term` identify the entry whose copies it counted. That is this entry or a later one, because committing an
-    entry also commits all earlier ones. `without_effect` means that applying the entry changed nothing.
+    entry also commits all earlier ones. `without_effect` means that applying the entry changed nothing,
+    and `no_effects` says why.
     """
 
     term: int
@@ -33,6 +36,7 @@ class Copy:
     counted_index: int = 0
     counted_term: int = 0
     without_effect: bool = False
+    no_effects: tuple[NoEffect, ...] = ()
 
 
 def is_truncation(event: Event) -> bool:
@@ -154,7 +158,8 @@ def _describe_changes(index: int, entry: Copy, facts: Facts) -> str:
     if entry.kind == "noop":
         return "It is empty and changed nothing."
     if entry.without_effect or changed_nothing(entry.text):
-        return "It changed nothing: when it was applied, it was a duplicate or its condition no longer held."
+        reasons = [why_nothing_changed(reason, entry.text) for reason in entry.no_effects or [None]]
+        return f"It changed nothing: {'; '.join(dict.fromkeys(reasons))}."
     at_index = (event for event in facts.events if event.index == index)
     texts = [event.text for event in at_index if _reports_change(event)]
     more = f"; and {len(texts) - CHANGES_SHOWN} more" if len(texts) > CHANGES_SHOWN else ""

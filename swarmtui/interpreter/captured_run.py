@@ -15,7 +15,7 @@ import trio
 from swarmtui.client import Cluster, NoCluster
 from swarmtui.commands.framework.command import Arguments, Command, Context, DockerTarget, Place
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.framework.output import CollectedOutput, Item, Note, Output, WaitProgress
+from swarmtui.commands.framework.output import CollectedOutput, Document, Item, Note, Output, WaitProgress
 from swarmtui.commands.framework.request_log import RequestLog
 from swarmtui.commands.machine.machine import ThisMachine
 from swarmtui.commands.registry import REGISTRY
@@ -30,6 +30,7 @@ from swarmtui.interpreter.execution import (
     with_global_options,
     working_directory,
 )
+from swarmtui.interpreter.formats import Style
 from swarmtui.interpreter.grammar import Parsed, UsageProblem, parse
 from swarmtui.interpreter.output_fields import output_fields
 from swarmtui.interpreter.terminal import Terminal
@@ -49,7 +50,11 @@ PAGE_FRAME_WIDTH = 6  # columns taken by the frame of the console's output page
 class WithoutProgress(Terminal):
     """A terminal that drops progress items, since the console already shows the tasks starting."""
 
+    last_document: Document | None = None
+
     def show(self, item: Item) -> None:
+        if isinstance(item, Document):
+            self.last_document = item
         is_progress = isinstance(item, WaitProgress) or (isinstance(item, Note) and item.is_progress)
         if not is_progress:
             super().show(item)
@@ -180,7 +185,16 @@ async def _capture(
         timeout_text = f"timed out after {COMMAND_TIMEOUT_S:g} s; the operation may still complete"
         return Answer(3, tuple(out.getvalue().splitlines()), timeout_text)
     stderr = error_stream.getvalue().strip()
-    return Answer(code, tuple(out.getvalue().splitlines()), stderr.replace("swarmtui: ", ""))
+    lines = tuple(out.getvalue().splitlines())
+    return Answer(code, lines, stderr.replace("swarmtui: ", ""), key_version=_key_version(parsed, terminal))
+
+
+def _key_version(parsed: Parsed, terminal: WithoutProgress) -> int:
+    """Return the version of the key that `kv get` has printed, unless the user chose the format, or else 0."""
+    document = terminal.last_document
+    if parsed.name != ("kv", "get") or parsed.format.style is not Style.TABLE or document is None:
+        return 0
+    return int(document.value["version"])
 
 
 def _follows_until_interrupted(arguments: Arguments) -> bool:

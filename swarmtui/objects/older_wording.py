@@ -27,6 +27,9 @@ _CONSTRAINTS = re.compile("the placement constraints|scheduling constraints")  #
 _UPDATE_OUTCOME = re.compile("^(update paused|update rolled back|rollback paused):? *")
 _SERVICE_EVENT = re.compile(r"service \S+ (\w+)")
 _FIRST_ENTRY = re.compile(r"no-op: |leader of term \d+ begins")
+_NO_CHANGE = "no change: "
+_CONDITION = re.compile(r" if version (\d+)(?=[,;]|$)")
+_CONDITIONS_ON_OTHER_KEYS = re.compile(r"^(atomic )?write \(if ")
 _END_OF_CHANGE = r"($|[,;]| if version )"
 _VALUE_LETTERS_COMPARED = 20  # a log line has only the beginning of a value
 _EVENT_SUBTYPES = {
@@ -167,7 +170,7 @@ def event_reason(event_text: str) -> str:
 
 
 def changed_nothing(entry_text: str) -> bool:
-    return entry_text.startswith("no change: ")
+    return entry_text.startswith(_NO_CHANGE)
 
 
 def without_condition(entry_text: str) -> str:
@@ -175,7 +178,7 @@ def without_condition(entry_text: str) -> str:
 
     This only saves room on the screen, so no release has a field for it.
     """
-    return re.sub(r" if version \d+(?=[,;]|$)", "", entry_text)
+    return _CONDITION.sub("", entry_text)
 
 
 # ---- what a replay reads ----
@@ -212,6 +215,28 @@ def key_change_pattern(key: str, value: str | None) -> re.Pattern[str]:
     if len(shown) <= _VALUE_LETTERS_COMPARED:
         pattern += _END_OF_CHANGE
     return re.compile(pattern)
+
+
+def has_condition(entry_text: str) -> bool:
+    """Whether the entry's write depends on the version of a key."""
+    text = entry_text.removeprefix(_NO_CHANGE)
+    return bool(_CONDITION.search(text) or _CONDITIONS_ON_OTHER_KEYS.match(text))
+
+
+def as_proposed(entry_text: str) -> str:
+    """Return an entry's text without its outcome, and with each condition in words: `if its version is 7`."""
+    text = entry_text.removeprefix(_NO_CHANGE).replace("(no change) ", "")
+    return _CONDITION.sub(_condition_in_words, text)
+
+
+def _condition_in_words(condition: re.Match[str]) -> str:
+    version = condition[1]
+    return " if it does not exist" if version == "0" else f" if its version is {version}"
+
+
+def with_brief_condition(proposed_text: str) -> str:
+    """Shorten the conditions in the result of `as_proposed`, for a narrow box."""
+    return proposed_text.replace(" if its version is ", " if v").replace(" if it does not exist", " if new")
 
 
 def without_put(entry_text: str) -> str:

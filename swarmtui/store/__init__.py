@@ -22,7 +22,8 @@ Other modules:
     transaction_rules      the rules of each operation
     watch, history         the change stream; the recent changes that it can start from
     snapshot               serialization
-    describe, differences  text for display
+    describe, differences  text for display; `line_text` fits it into a line
+    no_effects             why a transaction changed nothing, for display
 
 The store never blocks, sends, logs or locks. It belongs to one event loop; other threads may only read a `Frozen` copy.
 """

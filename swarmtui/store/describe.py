@@ -16,12 +16,10 @@ from swarmtui.objects.specs import ReplicatedMode
 from swarmtui.objects.states import Availability, NodeRole, TaskState, UpdateState
 from swarmtui.objects.transactions import decode_transactions
 from swarmtui.objects.updates import current_update, lacks_status_for_spec
+from swarmtui.store.line_text import TRANSACTIONS_SHOWN, describe_value, printable_line
 from swarmtui.store.store import Store
 
-LINE_LENGTH_MAX = 200  # characters
 OPERATIONS_SHOWN = 3
-TRANSACTIONS_SHOWN = 3
-VALUE_LENGTH_MAX = 40  # characters
 ID_SHOWN = 12  # characters, as in Docker's short IDs
 
 
@@ -31,7 +29,7 @@ def describe_entry(data: bytes, store: Store | None = None, without_effect: Sequ
         _, encoded = decode_transactions(data)
         lines = [describe_encoded(transaction, store) for transaction in encoded[:TRANSACTIONS_SHOWN]]
     except Exception as error:
-        return _printable_line(f"unreadable: {error}")
+        return printable_line(f"unreadable: {error}")
     marked = [position for position in without_effect if position < len(lines)]
     for position in marked:
         lines[position] = f"(no change) {lines[position]}"
@@ -39,7 +37,7 @@ def describe_entry(data: bytes, store: Store | None = None, without_effect: Sequ
         unmarked = len(without_effect) - len(marked)
         note = f" ({unmarked} with no change)" if unmarked else ""
         lines.append(f"and {len(encoded) - TRANSACTIONS_SHOWN} more{note}")
-    return _printable_line("; ".join(lines)) if lines else "no transactions"
+    return printable_line("; ".join(lines)) if lines else "no transactions"
 
 
 def describe_encoded(encoded: bytes, store: Store | None = None) -> str:
@@ -47,7 +45,7 @@ def describe_encoded(encoded: bytes, store: Store | None = None) -> str:
         transaction, omitted_count = codec.decode_first_writes(encoded, OPERATIONS_SHOWN)
         return describe(transaction, store, omitted_count)
     except Exception as error:
-        return _printable_line(f"unreadable: {error}")
+        return printable_line(f"unreadable: {error}")
 
 
 def describe(transaction: Transaction, store: Store | None = None, omitted_operations: int = 0) -> str:
@@ -60,7 +58,7 @@ def describe(transaction: Transaction, store: Store | None = None, omitted_opera
     try:
         phrases = [_describe_operation(operation, store) for operation in shown[:OPERATIONS_SHOWN]]
     except Exception as error:
-        return _printable_line(f"cannot be described: {error}")
+        return printable_line(f"cannot be described: {error}")
     if len(shown) + omitted_operations > OPERATIONS_SHOWN:
         phrases.append(f"and {len(shown) + omitted_operations - OPERATIONS_SHOWN} more")
     if not phrases:
@@ -68,8 +66,8 @@ def describe(transaction: Transaction, store: Store | None = None, omitted_opera
     line = ", ".join(phrases)
     conditions = _describe_key_conditions(transaction) if writes else ""
     if len(writes) > 1 and all(map(_changes_plain_key, writes)):
-        return _printable_line(f"atomic write{conditions}: {line}")
-    return _printable_line(f"write{conditions}: {line}" if conditions else line)
+        return printable_line(f"atomic write{conditions}: {line}")
+    return printable_line(f"write{conditions}: {line}" if conditions else line)
 
 
 def _changes_plain_key(operation: Operation) -> bool:
@@ -107,8 +105,8 @@ def _describe_operation(operation: Operation, store: Store | None) -> str:
 
 def _describe_put(put: Put) -> str:
     if put.expected is None:
-        return f"put {put.key} = {_describe_value(put.value)}"
-    return f"put {put.key} = {_describe_value(put.value)} if version {put.expected}"
+        return f"put {put.key} = {describe_value(put.value)}"
+    return f"put {put.key} = {describe_value(put.value)} if version {put.expected}"
 
 
 def _describe_remove(remove: Remove, store: Store | None) -> str:
@@ -118,18 +116,6 @@ def _describe_remove(remove: Remove, store: Store | None) -> str:
     return text
 
 
-def _describe_value(value: bytes) -> str:
-    try:
-        text = value[: VALUE_LENGTH_MAX * 4].decode()  # a character takes up to 4 bytes in UTF-8
-    except UnicodeDecodeError:
-        return f"{len(value)} bytes"
-    if not text.isprintable():
-        return f"{len(value)} bytes"
-    if len(text) > VALUE_LENGTH_MAX:
-        return f"{text[: VALUE_LENGTH_MAX - 1]}… ({len(value)} bytes)"
-    return text or '""'
-
-
 def _describe_create(record: Record, store: Store | None) -> str:
     if isinstance(record, Service):
         return f"create service {record.name} {_describe_mode(record)}"
@@ -137,7 +123,7 @@ def _describe_create(record: Record, store: Store | None) -> str:
         where = f" on {_node_name(record.node_id, store)}" if record.node_id else ""
         return f"create task {_task_name(record, store)}{where}"
     if isinstance(record, KeyValue):
-        return f"put {record.id} = {_describe_value(record.value)}"
+        return f"put {record.id} = {describe_value(record.value)}"
     if isinstance(record, Secret | Config) and record.generation > 1:
         return f"new value of {_title(record)}"
     return f"create {_title(record)}"
@@ -253,11 +239,3 @@ def _task_name(task: Task, store: Store | None) -> str:
 def _node_name(node_id: str, store: Store | None) -> str:
     node = store.get(Node, node_id) if store is not None else None
     return node.name if node is not None else node_id[:ID_SHOWN]
-
-
-def _printable_line(line: str) -> str:
-    """Replace unprintable characters with spaces, and cut the line at LINE_LENGTH_MAX."""
-    printable = line[: LINE_LENGTH_MAX + 1]
-    if not printable.isprintable():
-        printable = "".join(letter if letter.isprintable() else " " for letter in printable)
-    return printable if len(printable) <= LINE_LENGTH_MAX else printable[: LINE_LENGTH_MAX - 1] + "…"

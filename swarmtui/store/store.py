@@ -9,11 +9,13 @@ from typing import Any, TypeVar, cast
 from msgspec.structs import astuple
 
 from swarmtui.objects import codec
+from swarmtui.objects.no_effect import NoEffect
 from swarmtui.objects.operations import Result, Transaction, Verdict
 from swarmtui.objects.records import Config, KeyValue, Node, Record, Secret, Service, Task
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.transactions import decode_transactions
 from swarmtui.store.history import FrozenHistory, History, changes_of_keys
+from swarmtui.store.no_effects import NoEffects, why_no_change, why_not_run
 from swarmtui.store.sessions import Sessions
 from swarmtui.store.snapshot import Frozen, read_snapshot
 from swarmtui.store.tables import KV, NamedTable, Tables
@@ -40,6 +42,7 @@ class Store:
         self._sessions = Sessions()
         self._history = History()
         self._key_history = History()
+        self._no_effects = NoEffects()
         self._watches: list[Watch] = []
 
     # ---- the log
@@ -91,13 +94,20 @@ class Store:
         except codec.MalformedObject as error:
             return Result(Verdict.INVALID, index, str(error)), []
         if not transaction.session:
-            return apply_transaction(self._tables, transaction, index, time)
+            return self._run(transaction, index, time)
         serial = transaction.serial
         session = self._sessions.enter(transaction.session, serial, transaction.lowest, transaction.since, index)
         if isinstance(session, Result):
+            self._no_effects.add(index, why_not_run(session))
             return session, []
-        result, changes = apply_transaction(self._tables, transaction, index, time)
+        result, changes = self._run(transaction, index, time)
         self._sessions.keep(session, serial, result)
+        return result, changes
+
+    def _run(self, transaction: Transaction, index: int, time: float) -> tuple[Result, list[Change]]:
+        result, changes = apply_transaction(self._tables, transaction, index, time)
+        if not changes:
+            self._no_effects.add(index, why_no_change(transaction, result, self._tables))
         return result, changes
 
     # ---- reading
@@ -160,19 +170,23 @@ class Store:
                     watch.offer(index, changes)
         return watch
 
-    def indexes_without_effect(self, first: int, last: int) -> frozenset[int]:
-        """Return the indexes in [first, last] whose entries changed nothing, such as refusals and duplicates.
+    def indexes_with_known_effect(self, first: int, last: int) -> range:
+        """Return the indexes in [first, last] whose entries are applied, and still in the history."""
+        return range(max(first, self._history.begins_after + 1), min(last, self.index) + 1)
 
-        Entries that are not applied yet or no longer in the history are left out.
-        """
-        known_from = max(first, self._history.begins_after + 1)
-        last = min(last, self.index)
-        changed = {index for index, _ in self._history.since(known_from - 1) or ()}
-        return frozenset(range(known_from, last + 1)) - changed
+    def indexes_without_effect(self, first: int, last: int) -> frozenset[int]:
+        """Return those of `indexes_with_known_effect` whose entries changed nothing, like refusals and duplicates."""
+        known = self.indexes_with_known_effect(first, last)
+        changed = {index for index, _ in self._history.since(known.start - 1) or ()}
+        return frozenset(known) - changed
 
     def transactions_without_effect(self, index: int) -> Sequence[int]:
         """Return the positions of an entry's transactions that changed nothing, if others in it changed something."""
         return self._history.without_effect.get(index, ())
+
+    def no_effects(self, index: int) -> tuple[NoEffect, ...]:
+        """Return why an entry's transactions changed nothing, for the first few that did not, if it is recent."""
+        return self._no_effects.of_entry(index)
 
     def _remove_watch(self, watch: Watch) -> None:
         if watch in self._watches:
@@ -203,6 +217,7 @@ class Store:
         self.term = frozen.term
         self.feature_level = frozen.feature_level
         self._history.restart(self.index)
+        self._no_effects = NoEffects()
         self._key_history.load(frozen.key_history or FrozenHistory(self.index, ()))
         for watch in tuple(self._watches):
             watch.force_resync(self.index, f"a snapshot of index {self.index} replaced the store")

@@ -11,6 +11,7 @@ import attrs
 from msgspec import Struct
 
 from swarmtui.objects.codec import encode
+from swarmtui.objects.no_effect import NoEffect
 from swarmtui.objects.operations import Result, Transaction
 from swarmtui.objects.records import AnyRecord
 from swarmtui.objects.slow_motion import Stretch
@@ -200,8 +201,10 @@ class LogLine:
     holders: tuple[str, ...] = ()  # names of the members that had the entry when this node committed it as leader
     counted_index: int = 0  # the index whose replication committed this entry; 0 if unknown
     counted_term: int = 0
-    without_effect: bool = False  # it was a duplicate, or its condition did not hold
+    without_effect: bool = False  # whether it is known to have changed nothing
     writes: int = 1  # how many transactions share the entry
+    with_effect: bool = False  # whether it is known to have changed something
+    no_effects: tuple[NoEffect, ...] = ()  # why its transactions changed nothing, for the first few that did not
 
 
 @attrs.frozen

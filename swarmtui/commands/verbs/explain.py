@@ -171,6 +171,7 @@ async def _entry_explainer(context: Context, index: int, facts: Facts) -> Explai
                     line.counted_index,
                     line.counted_term,
                     line.without_effect,
+                    line.no_effects,
                 )
 
     async with trio.open_nursery() as nursery:

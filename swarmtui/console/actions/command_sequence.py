@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from swarmtui.console.actions.console_commands import QUIT_COMMANDS
 from swarmtui.console.actions.context import KeyContext
-from swarmtui.console.actions.dispatch import CommandDispatcher, CommandResult, merge_one_word_lines
+from swarmtui.console.actions.dispatch import CommandDispatcher, CommandResult
 from swarmtui.console.keys.commands import Invocation
 from swarmtui.console.modals.text import TextPage
 from swarmtui.interpreter.answer import Answer
@@ -52,7 +52,7 @@ class CommandSequence:
 
     def _show_results(self, results: Sequence[CommandResult]) -> None:
         """Show short results in one notification, and any others on one page, so that none hides another."""
-        outputs = [merge_one_word_lines(result.invocation.words, result.answer.lines) for result in results]
+        outputs = [result.lines for result in results]
         if len(results) == 1:
             self._dispatcher.show_result(results[0], typed=True)
         elif any(result.problem for result in results) or any(len(output) > 1 for output in outputs):

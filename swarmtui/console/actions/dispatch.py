@@ -65,6 +65,15 @@ class CommandResult(NamedTuple):
             return self.answer.error
         return "\n".join(self.answer.lines[-LAST_LINES:]) or f"exit code {self.answer.exit_code}"
 
+    @property
+    def lines(self) -> list[str]:
+        """The command's output as the console shows it. A key's value gets its version, which `kv cas` needs."""
+        lines = merge_one_word_lines(self.invocation.words, self.answer.lines)
+        if not self.answer.key_version:
+            return lines
+        version = f"(version {self.answer.key_version})"
+        return [f"{lines[0]} {version}"] if len(lines) == 1 else [*lines, version]
+
 
 class CommandDispatcher:
     """Runs the commands of keys and of the `:` line."""
@@ -280,7 +289,7 @@ class CommandDispatcher:
         if answer.exit_code:
             self._notify(invocation, result.problem, "error")
             return
-        lines = merge_one_word_lines(invocation.words, answer.lines)
+        lines = result.lines
         is_deployment = invocation.words[0] == "up" or invocation.words[:2] in DEPLOYMENTS
         is_help = "--help" in invocation.words
         if typed and len(lines) > 1 and (is_help or not is_deployment):

@@ -90,7 +90,8 @@ def own_command(invocation: Invocation, model: Model, now: float) -> OwnCommand 
     if parsed.name in (("kv", "put"), ("kv", "cas"), ("offer",)):
         key = parsed.arguments.get_text("key")
         value = parsed.arguments.get_text("value")
-        return OwnCommand("write", f"put {key} = {value}", now, log_ends, key, value)
+        condition = f" if version {parsed.arguments.by_name('version')}" if parsed.name == ("kv", "cas") else ""
+        return OwnCommand("write", f"put {key} = {value}{condition}", now, log_ends, key, value)
     text = " ".join(invocation.words)
     if parsed.name == ("kv", "write"):  # one of its changes is enough to find the entry
         pairs = parsed.arguments.get_texts("pairs")

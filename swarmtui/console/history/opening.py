@@ -11,10 +11,9 @@ from swarmtui.console.history.reorder_buffer import TimedObservation
 from swarmtui.console.model import observations
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.incident import SHOWN_FOR_S
-from swarmtui.console.model.log_cache import NO_COMMIT
 from swarmtui.console.model.node_knowledge import SILENT_AFTER_S, LinkState
 from swarmtui.objects.records import AnyRecord, Cluster, Node, Service, Task
-from swarmtui.wire.node_calls import LogLine, LogLines, Mark, NodeReport, RecordsChanged
+from swarmtui.wire.node_calls import LogLines, Mark, NodeReport, RecordsChanged
 
 OPENING_ROWS = 200  # how many earlier events, and earlier entries of each log, are included
 UNSETTLED_BANNER_S = 1.0  # how long a replay shows a banner whose numbers were not final yet
@@ -34,10 +33,7 @@ def opening_observations(model: Model, latest: Latest, now: float) -> Iterator[T
         yield now, observations.EventSeen(event)
     for node, log in model.log.nodes.items():
         indexes = sorted(log.lines)[-OPENING_ROWS:]
-        lines = tuple(
-            LogLine(index, *log.lines[index], 0, index not in log.uncommitted, *log.commits.get(index, NO_COMMIT))
-            for index in indexes
-        )
+        lines = tuple(map(log.reported_line, indexes))
         yield now, observations.LogSeen(node, LogLines(lines, log.first, log.last, log.commit))
     records_of = model.records.records_of
     records: tuple[AnyRecord, ...] = (*records_of(Cluster), *records_of(Node), *records_of(Service), *records_of(Task))

@@ -14,7 +14,9 @@ from collections.abc import Iterable, Iterator, Sequence
 
 import attrs
 
-from swarmtui.wire.node_calls import LOG_RANGE_MAX, LogLines
+from swarmtui.objects.no_effect import NoEffect
+from swarmtui.objects.older_wording import changed_nothing
+from swarmtui.wire.node_calls import LOG_RANGE_MAX, LogLine, LogLines
 
 KEPT_LINES_MAX = 4000  # per node
 READABLE_LAG_MAX = 2000  # how many entries the displayed end of the log may lag behind the real end
@@ -40,7 +42,8 @@ class NodeLog:
     commit: int = 0
     term: int = 0
     lines: dict[int, tuple[int, str, str]] = attrs.field(factory=dict)
-    without_effect: set[int] = attrs.field(factory=set)  # the indexes of the lines that changed nothing
+    has_effect: dict[int, bool] = attrs.field(factory=dict)  # whether each entry changed anything, if that is known
+    no_effects: dict[int, tuple[NoEffect, ...]] = attrs.field(factory=dict)  # as in a LogLine
     uncommitted: set[int] = attrs.field(factory=set)
     last_fetched: int = 0  # the highest index fetched
     commits: dict[int, Commit] = attrs.field(factory=dict)  # for the entries that this node committed as leader
@@ -54,18 +57,34 @@ class NodeLog:
             uncommitted=set(self.uncommitted),
             commits=dict(self.commits),
             write_counts=dict(self.write_counts),
-            without_effect=set(self.without_effect),
+            has_effect=dict(self.has_effect),
+            no_effects=dict(self.no_effects),
         )
 
     def forget(self, indexes: Iterable[int]) -> None:
         """Discard entries that may have been overwritten."""
         for index in indexes:
-            self.lines.pop(index, None)
-            self.without_effect.discard(index)
-            self.commits.pop(index, None)
-            self.write_counts.pop(index, None)
-            self.uncommitted.discard(index)
+            self.drop(index)
             self.last_fetched = min(self.last_fetched, index - 1)
+
+    def drop(self, index: int) -> None:
+        for by_index in (self.lines, self.has_effect, self.no_effects, self.commits, self.write_counts):
+            by_index.pop(index, None)
+        self.uncommitted.discard(index)
+
+    def reported_line(self, index: int) -> LogLine:
+        """Return a cached entry as its node reported it, except for its size."""
+        return LogLine(
+            index,
+            *self.lines[index],
+            0,
+            index not in self.uncommitted,
+            *self.commits.get(index, NO_COMMIT),
+            without_effect=self.has_effect.get(index) is False,
+            writes=self.write_counts.get(index, 1),
+            with_effect=self.has_effect.get(index, False),
+            no_effects=self.no_effects.get(index, ()),
+        )
 
     def is_fetched(self, index: int) -> bool:
         """Whether the entry is cached and current. Committing changes its text, which then includes the result."""
@@ -183,10 +202,10 @@ class LogCache:
             if not line.committed and may_be_overwritten and line.term != log.term:
                 continue  # a newer status update shows that this entry may have been overwritten
             log.lines[line.index] = (line.term, line.kind, line.text)
-            if line.without_effect:
-                log.without_effect.add(line.index)
-            else:
-                log.without_effect.discard(line.index)
+            if line.with_effect or line.without_effect or changed_nothing(line.text):
+                log.has_effect[line.index] = line.with_effect
+            if line.no_effects:
+                log.no_effects[line.index] = line.no_effects
             if line.writes > 1:
                 log.write_counts[line.index] = line.writes
             if line.holders:
@@ -207,11 +226,16 @@ class LogCache:
             log.commit = max(log.commit, answer.commit)
         if len(log.lines) > KEPT_LINES_MAX + KEPT_MARGIN:
             for index in sorted(log.lines)[: len(log.lines) - KEPT_LINES_MAX]:
-                del log.lines[index]
-                log.without_effect.discard(index)
-                log.commits.pop(index, None)
-                log.write_counts.pop(index, None)
-                log.uncommitted.discard(index)
+                log.drop(index)
+
+    def best_line(self, index: int, term: int = 0) -> LogLine | None:
+        """Return the report that says most about the outcome of this entry. A `term` of 0 is the committed one's."""
+        lines = []
+        for log in self.nodes.values():
+            entry = log.lines.get(index) if term else log.committed_entry(index)
+            if entry is not None and term in (0, entry[0]):
+                lines.append(log.reported_line(index))
+        return max(lines, key=_knowledge_of_outcome, default=None)
 
     @property
     def last_index(self) -> int:
@@ -383,6 +407,10 @@ class LogCache:
         if entry is None:
             return Cell("held", committed=committed)
         return Cell("held", entry[0], committed, row_term is not None and entry[0] != row_term)
+
+
+def _knowledge_of_outcome(line: LogLine) -> tuple[bool, bool]:
+    return bool(line.no_effects), line.with_effect or line.without_effect
 
 
 def _leader_first(nodes: Sequence[str], leader: str) -> list[str]:

@@ -30,7 +30,7 @@ from swarmtui.console.model.log_cache import Cell, LogCache, LogRow
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
 from swarmtui.console.stories.own_changes import OwnChange
 from swarmtui.console.view import View
-from swarmtui.objects.older_wording import without_condition
+from swarmtui.objects.older_wording import changed_nothing, without_condition
 
 NAME_WIDTH_MAX = 10
 GLYPH_WIDTH = len("◆ ")  # before a node's name
@@ -91,7 +91,7 @@ def log_figure(view: View, width: int, height: int, previous_end: int = 0) -> Lo
     if own is not None and own.index in indexes:
         position = indexes.index(own.index)
         columns[position] = [_marked_if_own(box, own) for box in columns[position]]
-    own_line = _describe_own(own, columns)
+    own_line = _describe_own(own, columns, log_cache)
     rows: list[BoxRow] = []
     for side in snapshot.sides:  # in the same order as the cards
         is_behind_wall = bool(rows)  # a wall is drawn above the first row of each further side
@@ -129,11 +129,12 @@ def _marked_if_own(box: Box, own: OwnChange) -> Box:
     return Box(box.entry, box.term, is_changed=True, is_own=True)
 
 
-def _describe_own(own: OwnChange | None, columns: Sequence[list[Box]]) -> Line:
+def _describe_own(own: OwnChange | None, columns: Sequence[list[Box]], log_cache: LogCache) -> Line:
     """Describe the user's last change, if one of its boxes is drawn."""
     if own is None or not any(box.is_own for column in columns for box in column):
         return ()
-    return (f"{CHANGE_MARK}{own.index} ", CHANGED), (one_line(own.text), "strong")
+    text = own.describe(log_cache.best_line(own.index, own.term))
+    return (f"{CHANGE_MARK}{own.index} ", CHANGED), (one_line(text), "warn" if changed_nothing(text) else "strong")
 
 
 def _text_width(width: int) -> int:
@@ -320,7 +321,7 @@ def _describe_newest_entries(
         else:
             more = f" (+{len(run) - 1} similar)"
         pen = Pen(width).write(f"{last_digits(index, digits):>{digits}} ", term_ink(term))
-        description = one_line(without_condition(text))
+        description = one_line(text)
         room = max(1, pen.room - len(more))
         indent = pen.column
         if len(description) > room and len(lines) + 1 < count:  # a second row, because the reason comes last

@@ -18,7 +18,7 @@ from swarmtui.console.panes.node_cards import availability_spans, build_card
 from swarmtui.console.panes.node_tasks import ENDED, FAILED, LOST, OLD_GLYPH, RUNNING, STARTING, STOPPING, NodeTasks
 from swarmtui.console.stories.story import Copy, EntryCopies, FollowedTask, Scene, ShownTask, StoryFrame, TaskStage
 from swarmtui.health.update_progress import Generation
-from swarmtui.objects.older_wording import without_put
+from swarmtui.objects.older_wording import with_brief_condition, without_put
 
 FRAMED_ENTRY_ROWS = 3
 UPDATE_TASK_ROWS = 2  # the old and the new task may be on one node
@@ -169,7 +169,9 @@ def _first_that_fits(texts: Sequence[str], room: int) -> str:
 
 def _entry_text(copy: Copy, room: int) -> str:
     text = one_line(copy.text)
-    forms = (f"start of term {copy.term}", "term start") if copy.begins_term else (text, without_put(text))
+    forms = [text, without_put(text), with_brief_condition(without_put(text))]
+    if copy.begins_term:
+        forms = [f"start of term {copy.term}", "term start"]
     return fit_to_width(_first_that_fits(forms, room).center(room), room)
 
 

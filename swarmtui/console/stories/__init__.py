@@ -9,6 +9,7 @@ catalogue          the story of an entry, a fault or an election
 turning_points     which steps each kind of story tells
 entry_facts        who wrote, stored and committed a log entry
 write_steps        those facts as steps, up to the entry's commit or its replacement
+outcomes           what applying it did, such as a refused compare-and-swap
 members            the managers at an index of the log
 member_steps       a promotion or a demotion
 fault_steps        the faults of one command, and a manager that catches up

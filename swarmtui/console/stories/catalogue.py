@@ -111,7 +111,7 @@ def own_story(own: OwnChange, reports: Reports) -> Story:
     if own.index and own.verb in ROLE_VERBS:
         return _role_story(own, reports)
     if own.index:
-        return entry_story(own.index, reports, own.term, own.text)
+        return entry_story(own.index, reports, own.term, own)
     if own.is_running:
         raise NoStory(f"“{own.text}” is still running, and no node has reported a change for it yet")
     raise NoStory(f"“{own.text}” made no change that a replay can follow; select a log entry to replay that")
@@ -133,10 +133,10 @@ def banner_story(banner: Banner, reports: Reports) -> Story:
 # ---- a write, a scale or a drain ----
 
 
-def entry_story(index: int, reports: Reports, term: int = 0, own_write: str = "") -> Story:
+def entry_story(index: int, reports: Reports, term: int = 0, own: OwnChange | None = None) -> Story:
     """Return the story of an entry and of the tasks that it led to. Raises NoStory.
 
-    `own_write` names the user's write, in case the entry holds several.
+    If the entry holds several writes, the story is about the user's `own`.
     """
     entry = entry_facts(index, reports, term)
     is_overwritten = entry is not None and (entry.is_superseded or bool(entry.discards))
@@ -144,8 +144,8 @@ def entry_story(index: int, reports: Reports, term: int = 0, own_write: str = ""
         return _members_story(index, index, reports)
     change = next((event for event in reports.events if event.index == index and is_spec_change(event)), None)
     if entry is not None and (change is None or not entry.is_committed):
-        if own_write and entry.write_count > 1:
-            entry = attrs.evolve(entry, text=f"{own_write} (and {entry.write_count - 1} more)")
+        if own is not None and entry.write_count > 1:
+            entry = _own_part(entry, own, reports)
         return _story_of_write(Kind.WRITE, entry.text, write_steps(entry, reports), entry, reports)
     if change is None:
         where = "is part of a snapshot now" if index < reports.log.first_index else "has not been reported"
@@ -153,11 +153,21 @@ def entry_story(index: int, reports: Reports, term: int = 0, own_write: str = ""
     return _change_story(change, entry, reports)
 
 
+def _own_part(entry: EntryFacts, own: OwnChange, reports: Reports) -> EntryFacts:
+    """Return the facts of a shared entry with the text and the outcome of the user's write."""
+    part = attrs.evolve(entry, text=f"{older_wording.as_proposed(own.text)} (and {entry.write_count - 1} more)")
+    line = reports.log.best_line(entry.index, entry.term)
+    refusal = own.refusal_in(line) if line else None
+    if refusal is not None:
+        return attrs.evolve(part, has_effect=False, no_effect=refusal)
+    return entry if own.has_failed else part
+
+
 def _role_story(own: OwnChange, reports: Reports) -> Story:
     """Return the story of a promotion or a demotion whose command has seen only the node's record change."""
     if later := [change.index for change in member_changes(reports) if change.index > own.index]:
         return _members_story(later[0], later[0], reports)
-    story = entry_story(own.index, reports, own.term, own.text)
+    story = entry_story(own.index, reports, own.term, own)
     return attrs.evolve(story, steps=(*story.steps, *waiting_for_members(reports)))
 
 

@@ -19,6 +19,7 @@ from swarmtui.explain.entries import truncations_in
 from swarmtui.explain.explanation import natural_order
 from swarmtui.objects import older_wording
 from swarmtui.objects.events import Event
+from swarmtui.objects.no_effect import NoEffect
 
 NOT_REMEMBERED = 0.0  # the time of something that is older than the history
 NO_OP = "noop"  # the kind of the entry with which a leader begins its term
@@ -30,7 +31,8 @@ class EntryFacts:
 
     index: int
     term: int
-    text: str
+    text: str  # what was proposed, without its outcome
+    logged_text: str  # its line in the log
     begins_term: bool
     write_count: int
     leader: str  # "" if it is not known
@@ -39,7 +41,8 @@ class EntryFacts:
     committed_at: float
     is_committed: bool
     is_superseded: bool  # whether another entry is committed at its index
-    is_without_effect: bool
+    has_effect: bool | None  # whether applying it changed anything, or None if that is not known
+    no_effect: NoEffect | None  # why it did not, if that is known
     copies: Sequence[str]  # the managers that have or had it
     stored_by: Mapping[str, float]  # for each of them, a time at which it had the entry
     receivers: Sequence[str]  # the followers that can have got it only from `leader`
@@ -125,10 +128,12 @@ def entry_facts(index: int, reports: Reports, term: int = 0) -> EntryFacts | Non
     applied_by = [node.name for node in reports.snapshot.managers if node.applied >= index]
     applied_by += [seen.node for seen in marks if seen.mark.applied >= index]  # it may be a worker by now
     stored_by = {name: _stored_by(name, index, term, marks, reports) for name in copies}
+    line = reports.log.best_line(index, term)
     return EntryFacts(
         index=index,
         term=term,
-        text=older_wording.without_condition(texts[term]),
+        text=older_wording.as_proposed(texts[term]),
+        logged_text=texts[term],
         begins_term=begins_term(index, term, reports),
         write_count=max((log.write_counts.get(index, 1) for log in holders.values()), default=1),
         leader=leader,
@@ -137,7 +142,8 @@ def entry_facts(index: int, reports: Reports, term: int = 0) -> EntryFacts | Non
         committed_at=committed_at,
         is_committed=term == committed_term or bool(counted or commit_times),
         is_superseded=committed_term not in (0, term),
-        is_without_effect=any(index in log.without_effect for log in holders.values()),
+        has_effect=line.with_effect if line and (line.with_effect or line.without_effect) else None,
+        no_effect=line.no_effects[0] if line and line.no_effects and line.writes == 1 else None,
         copies=natural_order(copies),
         stored_by=stored_by,
         receivers=natural_order({*receivers, *informed_at} - {leader}),

@@ -18,7 +18,9 @@ from swarmtui.explain.faults import is_fault_or_repair
 from swarmtui.objects import older_wording
 from swarmtui.objects.events import Event, EventKind
 from swarmtui.objects.events.data import EventName, RaftNote, RaftRole, RecordChange, event_name, new_role
+from swarmtui.objects.no_effect import NoEffect
 from swarmtui.objects.records import Node
+from swarmtui.wire.node_calls import LogLine
 
 REPORT_WAIT_S = 2.0  # how long after a command's end the reports of its effect may arrive
 COMMANDS_MAX = 20
@@ -54,10 +56,27 @@ class OwnChange:
     last_member_change: int = 0  # the index of the last entry with which it changed the members
     earlier_write: EntryKey | None = None  # the user's last write before it, which the end of a fault may overwrite
     is_running: bool = False
+    has_failed: bool = False
+    key: str = ""  # the key that it writes, if any
 
     @property
     def is_found(self) -> bool:
         return bool(self.fault or self.win or self.index)
+
+    def refusal_in(self, line: LogLine) -> NoEffect | None:
+        """Return why this write was refused, among the several that share its entry, if that is known."""
+        of_key = (reason for reason in line.no_effects if reason.key == self.key)
+        return next(of_key, None) if self.key and self.has_failed else None
+
+    def describe(self, line: LogLine | None) -> str:
+        """Return the line of its entry, which has the outcome. Of a shared entry, return only its part if possible."""
+        if line is None:
+            return self.text
+        if line.writes == 1:
+            return line.text
+        if self.refusal_in(line):
+            return f"no change: {self.text}"
+        return line.text if self.has_failed else self.text
 
 
 @attrs.define
@@ -74,7 +93,7 @@ class OwnCommand:
     has_failed: bool = False
 
     def change(self) -> OwnChange:
-        return OwnChange(self.verb, self.text, self.began_at)
+        return OwnChange(self.verb, self.text, self.began_at, has_failed=self.has_failed, key=self.key)
 
 
 class OwnChanges:
@@ -106,6 +125,8 @@ class OwnChanges:
         """Note the end of a command. A write prints the key's new version, which is the index of its entry."""
         command.ended_at = now
         command.has_failed = has_failed
+        if self._found is not None and self._found.made_at == command.began_at:
+            self._found = attrs.evolve(self._found, has_failed=has_failed)
         if command.value is not None and len(output) == 1 and output[0].isdecimal():
             self._record(command, attrs.evolve(command.change(), index=int(output[0])))
             if self._watched is command:

@@ -20,6 +20,7 @@ from swarmtui.console.model.exchange import Arrow, Delivery, Exchange, event_at,
 from swarmtui.console.stories.entry_facts import NOT_REMEMBERED, EntryFacts, begins_term, entries_at, entry_facts
 from swarmtui.console.stories.fault_steps import ends_fault, fault_step, same_command
 from swarmtui.console.stories.leader_steps import election_in_one_step, new_term_steps
+from swarmtui.console.stories.outcomes import outcome_of
 from swarmtui.console.stories.reports import Reports
 from swarmtui.console.stories.story import Copy, EntryCopies, Phase, Scene, Step
 from swarmtui.explain.elections import find_win
@@ -64,6 +65,7 @@ class _Narrator:
         entry = self._entry
         if not entry.leader:
             self._tell_unknown_origin()
+            self._apply_uncounted()
             return self._steps
         self._append()
         if entry.counted and entry.counted_term == entry.term:
@@ -77,8 +79,10 @@ class _Narrator:
         elif entry.counted_term:
             self._send(entry.receivers, EntryState.UNKNOWN)
             self._commit_in_later_term()
+            self._apply_uncounted()
         elif entry.is_committed:
             self._commit_without_count()
+            self._apply_uncounted()
         else:
             self._send(entry.receivers, EntryState.UNKNOWN)
             self._answer([name for name in entry.receivers if name in replied])
@@ -237,12 +241,10 @@ class _Narrator:
     def _apply(self) -> None:
         entry = self._entry
         if self._leader in entry.applied_by:
-            self._mark([self._leader], EntryState.COMMITTED, "applied", "good")
-            why = "To apply an entry is to carry it out. Only then does a client get its answer."
-            if entry.is_without_effect:
-                why = "It changed nothing: it was a duplicate, or its condition did not hold."
-            applied = event_at(self._leader, "applied", "good", glyph="✓")
-            self._add(Phase.APPLY, f"{self._leader} applied the entry: {entry.text}", why, applied)
+            outcome = outcome_of(entry, [self._leader])
+            self._mark([self._leader], EntryState.COMMITTED, outcome.note, outcome.ink)
+            applied = event_at(self._leader, outcome.note, outcome.ink, glyph=outcome.glyph)
+            self._add(Phase.APPLY, outcome.text, outcome.why, applied)
         absent = self._absent_followers()
         if prompt := natural_order(name for name in entry.informed_at if name not in absent):
             self._inform(prompt, f"{self._leader} told {join_names(prompt)} that the entry is committed")
@@ -250,15 +252,26 @@ class _Narrator:
             self._moment = max(self._moment, *(entry.informed_at[name] for name in late))
             self._inform(late, f"later, {join_names(late)} caught up")
 
+    def _apply_uncounted(self) -> None:
+        """Tell that an entry changed nothing, although it is not known in which order the managers applied it."""
+        entry = self._entry
+        appliers = tuple(name for name in entry.applied_by if name in entry.copies)
+        if entry.has_effect is not False or not appliers:
+            return
+        outcome = outcome_of(entry, appliers)
+        self._mark(appliers, EntryState.COMMITTED, outcome.note, outcome.ink)
+        applied = Exchange(outcome.note, ink=outcome.ink, nodes=appliers, glyph=outcome.glyph)
+        self._add(Phase.APPLY, outcome.text, outcome.why, applied)
+
     def _inform(self, followers: Sequence[str], text: str) -> None:
         appliers = tuple(name for name in followers if name in self._entry.applied_by)
         self._mark(followers, EntryState.COMMITTED, "committed", "good")
-        self._mark(appliers, EntryState.COMMITTED, "applied", "good")
-        why = (
-            "A later AppendEntries carries that news. All managers apply the same entries, and so have the same state."
-        )
+        outcome = outcome_of(self._entry, appliers)
+        self._mark(appliers, EntryState.COMMITTED, outcome.note, outcome.ink)
+        why = f"A later AppendEntries carries that news. {outcome.agreement}"
         news = messages("committed", (Arrow(self._leader, name) for name in followers), "key")
-        self._add(Phase.APPLY, text, why, news, Exchange("applied", ink="good", nodes=appliers, glyph="✓"))
+        applied = Exchange(outcome.note, ink=outcome.ink, nodes=appliers, glyph=outcome.glyph)
+        self._add(Phase.APPLY, text, why, news, applied)
 
     def _commit_without_count(self) -> None:
         """Tell the copies and the commit in one step, because their order is not known."""

@@ -19,6 +19,7 @@ def log_lines(core: RaftCore, store: Store, first: int, last: int, commit: int) 
     start = max(first, first_in_memory, last - LOG_RANGE_MAX + 1)
     stop = min(last, last_in_memory)
     entries = core.entries(start, stop) if start <= stop else []
+    known = store.indexes_with_known_effect(start, stop)
     skipped = store.indexes_without_effect(start, stop)
     without_effect = {
         entry.index for entry in entries if entry.index in skipped and entry.kind is EntryKind.TRANSACTIONS
@@ -34,6 +35,8 @@ def log_lines(core: RaftCore, store: Store, first: int, last: int, commit: int) 
             *_commit_holders_index_and_term(core, entry.index),
             without_effect=entry.index in without_effect,
             writes=_write_count(entry),
+            with_effect=entry.index in known and entry.index not in skipped,
+            no_effects=store.no_effects(entry.index),
         )
         for entry in entries
     )

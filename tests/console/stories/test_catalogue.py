@@ -255,7 +255,7 @@ async def test_the_own_entry_stays_marked_after_other_writes_and_a_failed_comman
         model = console.console.model
         own = console.own_changes.made_by(time.time())
         figure = log_figure(View(console.reports.snapshot, model.log, (), model.output, 0, own_change=own), 76, 4)
-        assert texts([figure.newest]) == [f"*{own.index} delete colour"]
+        assert texts([figure.newest]) == [f"*{own.index} remove key colour"]
         assert [row.count("*[") for row in texts(figure.lines[1:])] == [1, 1, 1]
 
 
