@@ -11,12 +11,12 @@ from swarmtui.client.proxy import BlockingProxy
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Awaitable, Callable, Generator
-    from contextlib import AbstractAsyncContextManager, AbstractContextManager
     from pathlib import Path
     from typing import Any, Concatenate, ParamSpec, TypeVar
 
     from swarmtui.client.cluster import Cluster
     from swarmtui.client.kv import Keys
+    from swarmtui.client.locks.reusable import AsyncLock, BlockingLock
     from swarmtui.client.lookups import Lookups
     from swarmtui.client.nodes import Nodes
     from swarmtui.client.routing.host import HostClient
@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 
     def _call(method: Method[P, Awaitable[T]]) -> Method[P, T]: ...
     def _stream(method: Method[P, AsyncIterator[T]]) -> Method[P, Generator[T]]: ...
-    def _context(method: Method[P, AbstractAsyncContextManager[T]]) -> Method[P, AbstractContextManager[T]]: ...
+    def _lock(method: Method[P, AsyncLock]) -> Method[P, BlockingLock]: ...
 
     class BlockingKeys:
         get = _call(Lookups.get)
@@ -42,7 +42,7 @@ if TYPE_CHECKING:
         write = _call(Keys.write)
         list = _call(Keys.list)
         names = _call(Keys.names)
-        lock = _context(Keys.lock)
+        lock = _lock(Keys.lock)
         watch = _stream(Keys.watch)
 
     class BlockingServices:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import AsyncGenerator, Awaitable, Iterable, Mapping, Sequence
-from contextlib import AbstractAsyncContextManager, suppress
+from contextlib import suppress
 from functools import partial
 
 from swarmtui.client.arguments import as_bytes, as_text, as_version
@@ -165,13 +165,13 @@ class Keys:
         ttl_s: float | None = None,
         grace_s: float = GRACE_S,
         holder: str = "",
-    ) -> AbstractAsyncContextManager[Fence]:
+    ) -> AsyncLock:
         """Hold a cluster-wide lock: `async with cluster.kv.lock("deploy") as fence`. `fence.version` increases with
         each holder. Waits up to `timeout_s` (None: forever, 0: not at all), then raises LockHeld. A killed holder keeps
         the lock for up to `ttl_s` (default 6 s, longer if elections are slow), counted anew after each election. If
         the lock is lost, the block is cancelled `grace_s` before anyone else can acquire it, and LockLost is raised.
         A write of keys in the block is applied only while the lock is held, and otherwise raises LockLost. `holder`
-        becomes the value of the key `locks/NAME`.
+        becomes the value of the key `locks/NAME`. As a decorator, the lock is held during each call.
         """
         return AsyncLock(partial(self._locks.hold, name, timeout_s, ttl_s, grace_s, holder))
 

@@ -2,12 +2,15 @@
 
 Each entry makes a new block, and so gets a new `Fence`. The object holds only one block at a time, because it could not
 tell which of several is ending. As a decorator it holds none: each call of the function makes its own.
+Leaving it while it is not held does nothing, so that a `release()` may follow a failed `acquire()` or another release.
 """
 
 from __future__ import annotations
 
+import inspect
 import threading
-from collections.abc import Awaitable, Callable
+import warnings
+from collections.abc import Awaitable, Callable, Coroutine
 from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from functools import wraps
 from typing import Any, ParamSpec, TypeVar
@@ -28,6 +31,7 @@ class AsyncLock:
     def __init__(self, make_block: Callable[[], AbstractAsyncContextManager[Fence]]) -> None:
         self._make_block = make_block
         self._block: AbstractAsyncContextManager[Fence] | None = None
+        self._is_held = False  # false while the block is still being entered, or already being left
 
     @trio.lowlevel.enable_ki_protection
     async def __aenter__(self) -> Fence:
@@ -35,20 +39,24 @@ class AsyncLock:
             raise RuntimeError(IN_USE)
         self._block = self._make_block()
         try:
-            return await self._block.__aenter__()
+            fence = await self._block.__aenter__()
         except BaseException:
             self._block = None
             raise
+        self._is_held = True
+        return fence
 
     @trio.lowlevel.enable_ki_protection
     async def __aexit__(self, *error: Any) -> bool | None:
-        assert self._block is not None
+        if self._block is None or not self._is_held:
+            return None
+        self._is_held = False
         try:
             return await self._block.__aexit__(*error)
         finally:
             self._block = None
 
-    def __call__(self, function: Callable[P, Awaitable[T]]) -> Callable[P, Awaitable[T]]:
+    def __call__(self, function: Callable[P, Awaitable[T]]) -> Callable[P, Coroutine[Any, Any, T]]:
         @wraps(function)
         async def with_lock(*args: P.args, **kwargs: P.kwargs) -> T:
             async with self._make_block():
@@ -63,6 +71,7 @@ class BlockingLock:
     def __init__(self, make_block: Callable[[], AbstractContextManager[Fence]]) -> None:
         self._make_block = make_block
         self._block: AbstractContextManager[Fence] | None = None
+        self._is_held = False  # false while the block is still being entered, or already being left
         self._guard = threading.Lock()  # of two threads that enter at once, only one finds no block
 
     def __enter__(self) -> Fence:
@@ -72,23 +81,42 @@ class BlockingLock:
                 if self._block is not None:
                     raise RuntimeError(IN_USE)
                 self._block = block
-            return block.__enter__()
+            fence = block.__enter__()
+            self._is_held = True
+            return fence
         except BaseException:
             if self._block is block:
+                self._is_held = False
                 self._block = None
             raise
 
     def __exit__(self, *error: Any) -> bool | None:
-        assert self._block is not None
+        with self._guard:
+            if self._block is None or not self._is_held:
+                return None
+            self._is_held = False
         try:
             return self._block.__exit__(*error)
         finally:
             self._block = None
 
     def __call__(self, function: Callable[P, T]) -> Callable[P, T]:
+        if kind := _kind_with_later_body(function):
+            problem = f"the lock is released before the body of this {kind} runs"
+            warnings.warn(f"{problem}; take the lock in the body instead", RuntimeWarning, stacklevel=2)
+
         @wraps(function)
         def with_lock(*args: P.args, **kwargs: P.kwargs) -> T:
             with self._make_block():
                 return function(*args, **kwargs)
 
         return with_lock
+
+
+def _kind_with_later_body(function: object) -> str:
+    """Name the kind of a function whose body runs only after the call has returned, or return "" for any other."""
+    if inspect.iscoroutinefunction(function):
+        return "async function"
+    if inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function):
+        return "generator"
+    return ""

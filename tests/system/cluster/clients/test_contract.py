@@ -13,6 +13,7 @@ import signal
 import sys
 import threading
 import time
+import warnings
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 
@@ -22,6 +23,7 @@ import trio
 import swarmtui
 from swarmtui.client import ClientError, Conflict, LockHeld, LockLost, NoHost, NoQuorum, Refused
 from swarmtui.objects.operations import Remove, Transaction
+from tests.support.waiting import wait_for
 from tests.system.cluster.clients.styles import Asyncio, Plain, Trio
 from tests.system.cluster.real_cluster import PATIENCE_S, RealCluster, ended
 
@@ -580,6 +582,64 @@ async def test_a_lock_is_entered_again_after_its_block_but_not_during_it(style, 
     async with lock as second:
         assert second.version > first.version
         assert first.left_s() <= 0 < second.left_s()
+
+
+@pytest.mark.any_user
+@in_every_style
+async def test_leaving_a_lock_that_is_not_held_does_nothing(style, kv, other):
+    lock = kv.lock("job", timeout_s=0)
+    assert not await lock.__aexit__(None, None, None)
+    with other.kv.lock("job") as fence:
+        with pytest.raises(LockHeld) as held:
+            await lock.__aenter__()
+        assert not await lock.__aexit__(LockHeld, held.value, None)
+        assert other.kv.get("locks/job").version == fence.version
+    async with lock:
+        await lock.__aexit__(None, None, None)
+        assert other.kv.get("locks/job") is None
+
+
+@pytest.mark.any_user
+@in_every_style
+async def test_leaving_a_lock_does_not_disturb_the_wait_for_it(style, kv, other):
+    lock = kv.lock("job")
+    fences = []
+
+    async def hold():
+        async with lock as fence:
+            fences.append(fence)
+
+    async with style.background() as start:
+        with other.kv.lock("job"):
+            start(hold)
+            await style.run_blocking(wait_for, lambda: other.kv.list("locks/job/"), "the waiter")
+            await lock.__aexit__(None, None, None)
+    assert len(fences) == 1
+    assert other.kv.get("locks/job") is None
+
+
+@pytest.mark.any_user
+def test_a_plain_lock_warns_if_it_decorates_a_function_whose_body_runs_later(other):
+    async def route():
+        pass
+
+    def rows():
+        yield
+
+    async def later_rows():
+        yield
+
+    for function in (route, rows, later_rows):
+        with pytest.warns(RuntimeWarning, match="take the lock in the body") as warned:
+            other.kv.lock("job")(function)
+        assert warned[0].filename == __file__
+
+    @functools.wraps(route)
+    def run_to_its_end():
+        asyncio.run(route())
+
+    with warnings.catch_warnings(action="error"):
+        other.kv.lock("job")(run_to_its_end)
 
 
 @pytest.mark.any_user

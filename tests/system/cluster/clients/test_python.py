@@ -5,6 +5,7 @@ from __future__ import annotations
 import ast
 import asyncio
 import inspect
+import json
 import re
 import signal
 import subprocess
@@ -12,20 +13,24 @@ import sys
 import threading
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from pathlib import Path
+from urllib.request import urlopen
 
 import pytest
 
 import swarmtui
-from swarmtui.client import ClientError, Conflict, LockHeld, LockLost, NoCluster, blocking
+from swarmtui.client import ClientError, Conflict, LockHeld, LockLost, NoCluster, TryAgain, blocking
 from swarmtui.client.proxy import PARTS
 from swarmtui.objects.operations import Remove, Transaction
+from tests.support.ports import free_port
 from tests.support.waiting import wait_for
 from tests.system.cluster.real_cluster import RealCluster, ended
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 ROOT = Path(__file__).parents[4]
 SHORT = {"ttl_s": 3, "grace_s": 0}
+OUTAGE_S = 7  # longer than the default TTL
 
 
 @pytest.fixture(scope="module")
@@ -42,17 +47,20 @@ def client(place: Path) -> Iterator[swarmtui.BlockingCluster]:
         yield cluster
 
 
+def examples_under(heading: str) -> str:
+    section = (ROOT / "docs/guides/python.md").read_text().split(f"## {heading}\n")[1].split("\n##")[0]
+    return "\n".join(re.findall(r"```python\n(.*?)```", section, flags=re.DOTALL))
+
+
 def end_lease(client: swarmtui.BlockingCluster, lock: str) -> None:
     client.transact(Transaction((Remove("lease", client.kv.get(f"locks/{lock}").lease),)))
 
 
 @pytest.mark.any_user
-@pytest.mark.parametrize("heading", ["Plain scripts", "asyncio", "Registering members"])
+@pytest.mark.parametrize("heading", ["Plain scripts", "asyncio", "Registering members", "A lock as a decorator"])
 def test_the_manuals_examples_print_the_documented_output(heading, place, monkeypatch, capsys) -> None:
     monkeypatch.chdir(place)
-    section = (ROOT / "docs/guides/python.md").read_text().split(f"## {heading}\n")[1].split("\n## ")[0]
-    examples = re.findall(r"```python\n(.*?)```", section, flags=re.DOTALL)
-    text = "\n".join(examples)
+    text = examples_under(heading)
     exec(text, {})
     assert capsys.readouterr().out.splitlines() == re.findall(r"print\(.*  # (.*)", text) != []
 
@@ -157,6 +165,67 @@ def test_ctrl_c_ends_a_script_and_frees_its_lock(client, place) -> None:
     assert (process.returncode, client.kv.get("locks/script")) == (-signal.SIGINT, None)
 
 
+SIGTERM_HANDLER = "signal.signal(signal.SIGTERM"
+HOLDER_IN_ASYNCIO = """
+import asyncio
+
+async def main():
+    async with swarmtui.connect() as cluster, cluster.kv.lock("report"):
+        await asyncio.sleep(600)
+
+asyncio.run(main())
+"""
+
+
+@pytest.mark.parametrize("variant", ["as printed", "in asyncio", "without the handler"])
+def test_the_manuals_handler_frees_a_lock_on_sigterm(client, place, variant) -> None:
+    script = examples_under("Releasing on SIGTERM")
+    if variant == "in asyncio":
+        script = script.partition("with swarmtui")[0] + HOLDER_IN_ASYNCIO
+    elif variant == "without the handler":
+        script = script.replace(SIGTERM_HANDLER, f"# {SIGTERM_HANDLER}")
+    with subprocess.Popen([sys.executable, "-c", script], cwd=place, stderr=subprocess.PIPE) as process:
+        try:
+            wait_for(lambda: client.kv.get("locks/report"), "the holder")
+        finally:
+            process.terminate()
+        assert process.stderr.read() == b""
+    if variant == "without the handler":
+        assert client.kv.get("locks/report") is not None
+        end_lease(client, "report")
+    else:
+        assert (process.returncode, client.kv.get("locks/report")) == (128 + signal.SIGTERM, None)
+
+
+def test_the_manuals_fastapi_app_registers_again_after_a_lost_quorum(client, place) -> None:
+    pytest.importorskip("fastapi")
+    (place / "member.py").write_text(examples_under("Registering a FastAPI app"))
+    port = free_port()
+
+    def members() -> list[str] | None:
+        with suppress(OSError), urlopen(f"http://127.0.0.1:{port}/members", timeout=30) as response:
+            return json.load(response)
+        return None
+
+    def registered_version() -> int:
+        with suppress(TryAgain):
+            if found := client.kv.get("locks/member.a"):
+                return found.version
+        return 0
+
+    words = [sys.executable, "-m", "uvicorn", "member:app", "--port", str(port)]
+    with subprocess.Popen(words, cwd=place) as server:
+        try:
+            assert wait_for(members, "the registration") == ["127.0.0.1:8080"]
+            first_version = registered_version()
+            client.host.power("n1", "pause", for_s=OUTAGE_S)
+            wait_for(lambda: registered_version() > first_version, "the second registration", timeout_s=60)
+            assert members() == ["127.0.0.1:8080"]
+        finally:
+            server.terminate()
+    assert client.kv.get("locks/member.a") is None
+
+
 def test_an_unclosed_connection_keeps_working_and_does_not_block_exit(place) -> None:
     script = (
         "import swarmtui; c = swarmtui.connect().__enter__(); lock = c.kv.lock('left'); lock.__enter__()\n"
@@ -169,8 +238,11 @@ def test_an_unclosed_connection_keeps_working_and_does_not_block_exit(place) -> 
 def test_a_type_checker_knows_parameters_and_results(tmp_path: Path) -> None:
     pytest.importorskip("mypy")
     (tmp_path / "user.py").write_text("""
+import asyncio
+from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from typing import assert_type
 import swarmtui
+from swarmtui.client.locks import Fence
 
 with swarmtui.connect() as cluster, cluster.kv.lock("a", timeout_s=1) as fence:
     assert_type(cluster.kv.put("a", "b") + fence.version + next(cluster.kv.watch()).version, int)
@@ -178,6 +250,14 @@ with swarmtui.connect() as cluster, cluster.kv.lock("a", timeout_s=1) as fence:
     cluster.kv.watch().close()
     cluster.kv.put(1, "b")  # type: ignore[arg-type]
     cluster.kw  # type: ignore[attr-defined]
+    plain_lock: AbstractContextManager[Fence] = cluster.kv.lock("a")
+
+    @cluster.kv.lock("a")
+    def deploy(release: int) -> str:
+        return str(release)
+
+    assert_type(deploy(1), str)
+    deploy("1")  # type: ignore[arg-type]
 
 with swarmtui.start("compose.yaml") as cluster:
     assert_type(cluster.services.address("web"), str)
@@ -189,6 +269,13 @@ async def main() -> None:
     async with swarmtui.connect() as cluster:
         assert_type(await cluster.kv.put("a", "b"), int)
         await cluster.kv.watch().aclose()
+        lock: AbstractAsyncContextManager[Fence] = cluster.kv.lock("a")
+
+        @cluster.kv.lock("a")
+        async def deploy(release: int) -> str:
+            return str(release)
+
+        assert_type(await asyncio.create_task(deploy(1)), str)
 """)
     words = [sys.executable, "-m", "mypy", "--follow-imports=silent", str(tmp_path / "user.py")]
     done = subprocess.run(words, cwd=ROOT, capture_output=True, text=True, check=False)
