@@ -29,6 +29,7 @@ pytest_plugins = [
     "tests.support.skipped",
     "tests.support.cpu_time",
     "tests.support.slow_files",
+    "tests.support.soak",
     "tests.docker_swarm.fake_engine",
     "tests.docker_swarm.real_swarm",
 ]
@@ -48,6 +49,16 @@ WAITING = (
     "client",
 )
 COMPUTING = ("system/virtual", "sim", "manager", "system/fuzz", "store", "objects")
+LONGEST_IN_RELEASE = (
+    "docker_swarm/test_real_quorum.py",
+    "docker_swarm/advice",
+    "lessons",
+    "system/virtual",
+    "system/cluster/teaching",
+    "system/cluster/clients",
+    "docker_swarm",
+    "commands/docker_swarm",
+)
 
 settings.register_profile("fresh", derandomize=False, deadline=None, suppress_health_check=[HealthCheck.too_slow])
 settings.register_profile("repeated", settings.get_profile("fresh"), derandomize=True, database=None)
@@ -89,16 +100,22 @@ def pytest_make_collect_report(collector: pytest.Collector) -> Generator[None, A
         return (yield)
 
 
-def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
     """Interleave the files that mostly wait with those that mostly compute, so that no core is idle.
 
     The remaining, short files come last, so that all workers end together. The tests of a file keep their order.
+    In the release tier, some files take many minutes, so they start first.
     """
     files = dict.fromkeys(item.path for item in items)
     places: dict[Path, float] = {}
     for directories in (WAITING, COMPUTING):
         group = [file for name in directories for file in files if file.is_relative_to(TESTS / name)]
         places |= {file: number / len(group) for number, file in enumerate(group)}
+    if config.getoption("markexpr") == "release":
+        longest = dict.fromkeys(
+            file for name in LONGEST_IN_RELEASE for file in files if file.is_relative_to(TESTS / name)
+        )
+        places |= {file: number - len(longest) for number, file in enumerate(longest)}
     items.sort(key=lambda item: places.get(item.path, 1.0))
 
 

@@ -5,7 +5,7 @@ on:
     branches: [main]
   pull_request:
   schedule:
-    - cron: "17 3 * * 1" # adds the soak tier and the planted bugs, on Mondays
+    - cron: "17 3 * * 1" # adds the release and soak tiers and the planted bugs, on Mondays
 
 permissions:
   contents: read
@@ -15,7 +15,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        tier: ${{ fromJSON(github.event_name == 'schedule' && '["checks", "soak", "mutations"]' || '["checks"]') }}
+        tier: ${{ fromJSON(github.event_name == 'schedule' && '["checks", "release", "soak", "mutations"]' || '["checks"]') }}
     # .ci/run installs only what is missing. This image has Docker and Chromium, and the rest has Debian's package names.
     runs-on: ubuntu-24.04
     timeout-minutes: ${{ matrix.tier == 'checks' && 60 || 240 }}
@@ -72,7 +72,7 @@ jobs:
         run: |
           python3 -m venv .venv && .venv/bin/pip install -q -e '.[test]' && .venv/bin/python -m pytest -q -n 4
       - name: Run the slow tests of real processes
-        run: .venv/bin/python -m pytest -q -n 4 -m "any_user and not soak"
+        run: .venv/bin/python -m pytest -q -n 4 -m "any_user and not soak and not release"
       - name: Check that the demo is healthy and has its data
         run: |
           .venv/bin/swarmtui status

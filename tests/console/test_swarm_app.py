@@ -320,7 +320,7 @@ def test_a_real_swarm_is_scaled_from_a_terminal(one_node_swarm, tmp_path):
     assert len(one_node_swarm.running_tasks("web")) == 2
 
 
-@pytest.mark.soak
+@pytest.mark.release
 @pytest.mark.timeout(600)
 @pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable())
 def test_three_real_managers_lose_their_leader_and_then_the_quorum(tmp_path):
@@ -417,7 +417,7 @@ def kill_and_restart(terminal, node):
     terminal.type("", "3 of 3", "4/4", patience_s=180)
 
 
-@pytest.mark.soak
+@pytest.mark.release
 @pytest.mark.timeout(900)
 @pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable())
 def test_a_console_a_recording_and_logs_outlast_each_real_manager(tmp_path):

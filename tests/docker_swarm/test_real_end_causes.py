@@ -68,7 +68,7 @@ def test_each_death_has_its_cause_and_only_the_advised_command_shows_a_checks_ou
     assert "executable file not found" in listing
 
 
-@pytest.mark.soak
+@pytest.mark.release
 @pytest.mark.timeout(300)
 def test_a_server_that_stops_gracefully_and_a_rollback_have_their_cause(one_node_swarm, tmp_path):
     project = Project(tmp_path, one_node_swarm)
@@ -92,7 +92,7 @@ def test_a_server_that_stops_gracefully_and_a_rollback_have_their_cause(one_node
     assert said.count("inspect --format") >= 2 * len(services), "it is advised to people too"
 
 
-@pytest.mark.soak
+@pytest.mark.release
 @pytest.mark.timeout(300)
 def test_the_advised_context_tells_why(tmp_path):
     with real_swarm(managers=1, workers=1) as swarm:

@@ -13,7 +13,7 @@ from tests.docker_swarm.real_swarm import real_swarm, wait_until
 from tests.support.real_engine.container_engine import why_unavailable
 
 pytestmark = [
-    pytest.mark.soak,
+    pytest.mark.release,
     pytest.mark.timeout(600),
     pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable()),
 ]

@@ -30,7 +30,7 @@ def test_a_deploy_ends_as_its_slow_migration_does(one_node_swarm, tmp_path, code
         assert deploy.wait() == code
 
 
-@pytest.mark.soak
+@pytest.mark.release
 def test_an_unfinished_migration_is_named_at_the_timeout_and_not_awaited_again(one_node_swarm, tmp_path):
     project = Project(tmp_path, one_node_swarm)
     project.write({"web": WEB, "migrate": MIGRATION})
@@ -41,7 +41,7 @@ def test_an_unfinished_migration_is_named_at_the_timeout_and_not_awaited_again(o
     assert "is not healthy after 10 s" in project.deploy("--timeout", "10s", expect=1)
 
 
-@pytest.mark.soak
+@pytest.mark.release
 @pytest.mark.timeout(400)
 @pytest.mark.parametrize("remedy", ["start", "force", "force after the same deploy"])
 def test_a_deploy_reports_a_stall_and_waits_until_a_remedy_ends_it(tmp_path, remedy):

@@ -208,7 +208,7 @@ def test_a_crash_loop_fails_the_deploy(project):
     assert "keeps failing: task: non-zero exit (3)" in project.deploy(expect=1)
 
 
-@pytest.mark.soak
+@pytest.mark.release
 def test_each_failure_is_reported_in_dockers_words(project):
     nowhere, slow = (
         {"placement": {"constraints": ["node.labels.gpu==yes"]}},
@@ -233,7 +233,7 @@ def test_each_failure_is_reported_in_dockers_words(project):
     assert not any("app_fine: " in line for line in lines)
 
 
-@pytest.mark.soak
+@pytest.mark.release
 def test_a_failed_update_is_reported_and_the_next_deploy_repairs_it(project):
     def deploy(command, expect):
         actions = ("pause", "rollback")
@@ -250,7 +250,7 @@ def test_a_failed_update_is_reported_and_the_next_deploy_repairs_it(project):
     deploy("sleep 2000", 0)
 
 
-@pytest.mark.soak
+@pytest.mark.release
 def test_jobs_and_one_off_services_complete_at_every_deploy(project):
     for version in "12":
         services = {
@@ -267,7 +267,7 @@ def test_jobs_and_one_off_services_complete_at_every_deploy(project):
     assert "job: Docker runs a job again" in output
 
 
-@pytest.mark.soak
+@pytest.mark.release
 @pytest.mark.timeout(400)
 def test_three_nodes_pull_a_private_image_and_the_deploy_survives_its_leader(tmp_path):
     with real_swarm(managers=3) as swarm:

@@ -1,6 +1,6 @@
 """Applies random changes to services on a real swarm, and checks after each that their state agrees with Docker's.
 
-`SEQUENCE_SEEDS="1 2 3" python -m pytest -m soak tests/docker_swarm/test_state_sequences.py` runs other seeds.
+`SEQUENCE_SEEDS="4 5 6" python -m pytest -m soak tests/docker_swarm/test_state_sequences.py` runs other seeds.
 """
 
 from __future__ import annotations
@@ -146,9 +146,11 @@ def test_our_state_agrees_with_docker_after_a_short_random_sequence(one_node_swa
     Sequence(one_node_swarm, "limited", monkeypatch).run(seed=40, length=6)
 
 
-@pytest.mark.soak
 @pytest.mark.parametrize("policy", POLICIES)
-@pytest.mark.parametrize("seed", SEEDS)
+@pytest.mark.parametrize(
+    "seed",  # `.ci/run` tries only one policy
+    [pytest.param(seed, marks=pytest.mark.release if seed == 1 else pytest.mark.soak) for seed in SEEDS],
+)
 def test_our_state_agrees_with_docker_after_a_long_random_sequence(one_node_swarm, monkeypatch, policy, seed):
     Sequence(one_node_swarm, policy, monkeypatch).run(seed, length=20)
 

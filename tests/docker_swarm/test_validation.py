@@ -31,7 +31,7 @@ def differences(swarm, kind, specs, refusals):
 
 @pytest.mark.cluster
 @pytest.mark.parametrize(
-    "combinations", [pytest.param(100, marks=pytest.mark.slow), pytest.param(5000, marks=pytest.mark.soak)]
+    "combinations", [pytest.param(100, marks=pytest.mark.slow), pytest.param(5000, marks=pytest.mark.release)]
 )
 def test_services_are_refused_as_by_a_real_swarm(one_node_swarm, combinations):
     swarm = one_node_swarm

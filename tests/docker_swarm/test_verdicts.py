@@ -43,7 +43,7 @@ def test_a_server_that_docker_stopped_for_its_health_check_fails_each_deploy(tmp
     assert checked_headline(project) == "app_web EXITED"
 
 
-@pytest.mark.soak
+@pytest.mark.release
 def test_other_exits_with_0_fail_no_deploy(tmp_path, one_node_swarm):
     project = Project(tmp_path, one_node_swarm)
     project.write({"web": server("true"), "migrate": box("true", ON_FAILURE)})
@@ -54,7 +54,7 @@ def test_other_exits_with_0_fail_no_deploy(tmp_path, one_node_swarm):
     assert checked_headline(project) == "HEALTHY"
 
 
-@pytest.mark.soak
+@pytest.mark.release
 def test_a_server_that_cannot_bind_is_reported(tmp_path, one_node_swarm):
     project = Project(tmp_path, one_node_swarm)
     holder = box("exec httpd -f -p 8000")
@@ -65,7 +65,7 @@ def test_a_server_that_cannot_bind_is_reported(tmp_path, one_node_swarm):
     assert checked_headline(project) == "app_web FAILED"
 
 
-@pytest.mark.soak
+@pytest.mark.release
 @pytest.mark.timeout(300)
 def test_a_dead_worker_is_reported_until_it_is_drained(tmp_path):
     with real_swarm(managers=1, workers=1) as swarm:
@@ -110,7 +110,7 @@ def test_an_update_to_an_image_whose_own_check_fails_is_a_failure(tmp_path, one_
     assert "resumes the paused update of app_web" in project.deploy("--resolve-image=never", "--dry-run")
 
 
-@pytest.mark.soak
+@pytest.mark.release
 @pytest.mark.timeout(300)
 def test_a_container_on_a_worker_is_read_only_through_a_named_context(tmp_path):
     with real_swarm(managers=1, workers=1) as swarm:

@@ -81,7 +81,7 @@ def compare_with_raft(size: int, cuts: str, killed: tuple[str, ...], seed: int) 
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("size", "failures"),
-    [(3, 1), pytest.param(5, 1, marks=pytest.mark.soak), pytest.param(5, 2, marks=pytest.mark.soak)],
+    [(3, 1), pytest.param(5, 1, marks=pytest.mark.release), pytest.param(5, 2, marks=pytest.mark.release)],
 )
 def test_raft_does_what_is_predicted_for_every_set_of_cuts(size, failures):
     outcomes = set()

@@ -264,7 +264,7 @@ def test_every_last_page_that_speaks_of_docker_has_a_check():
     assert [lesson.name for lesson in lessons if lesson.docker or "Docker" in lesson.closing] == list(CHECKS)
 
 
-@pytest.mark.soak
+@pytest.mark.release
 @pytest.mark.timeout(900)
 @pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable())
 @pytest.mark.parametrize("name", CHECKS)

@@ -94,7 +94,7 @@ def test_every_changing_command_of_the_console_is_tried():
             assert any(line.startswith(command.words) for line in CLUSTER_COMMANDS + SERVICE_COMMANDS), command.words
 
 
-@pytest.mark.soak
+@pytest.mark.release
 @pytest.mark.parametrize(("name", "case", "command"), attempts())
 @simulated
 async def test_one_command_solves_an_exercise_only_if_it_removes_the_cause(world: World, name, case, command):

@@ -37,7 +37,7 @@ KINDS = {
 
 @pytest.mark.parametrize(
     "kind",
-    [pytest.param(kind, marks=pytest.mark.slow if kind == "three managers" else pytest.mark.soak) for kind in KINDS],
+    [pytest.param(kind, marks=pytest.mark.slow if kind == "three managers" else pytest.mark.release) for kind in KINDS],
 )
 def test_attested_reads_are_linearizable(kind):
     counts: Counter[str] = Counter()

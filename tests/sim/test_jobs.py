@@ -38,7 +38,7 @@ def test_job_runs_complete_despite_faults(seeds):
     assert all(counts[what] for what in ("runs over", "runs by schedule", "clocks set"))
 
 
-@pytest.mark.soak
+@pytest.mark.release
 @pytest.mark.parametrize(
     ("place", "planted", "rule"),
     [

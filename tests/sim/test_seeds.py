@@ -1,6 +1,6 @@
 """Runs the simulator on fixed seeds and on every seed that ever failed, and checks that it is deterministic.
 
-`-m soak` also runs 2,000 new seeds on all cores; replay a failure with `python -m swarmtui.sim --seed N`.
+`-m soak` also runs 2,000 new seeds, in batches; replay a failure with `python -m swarmtui.sim --seed N`.
 SWARMTUI_SIM_SEED sets the first seed, and SWARMTUI_SIM_SEEDS the count.
 """
 
@@ -24,7 +24,8 @@ from swarmtui.sim.scenarios import ATTESTED_FROM, SCENARIOS_FROM, parameters_for
 from swarmtui.sim.soak import fresh_seed, soak
 
 FRESH_RUNS = int(os.environ.get("SWARMTUI_SIM_SEEDS", "2000"))
-FRESH_HUNG_S = 120 + 2 * FRESH_RUNS  # only ends a simulator that hangs
+BATCH_RUNS = 50
+FRESH_HUNG_S = 120 + 4 * BATCH_RUNS  # only ends a simulator that hangs
 FRESH_SEED = int(os.environ.get("SWARMTUI_SIM_SEED", fresh_seed()))
 WORKERS_END_S = 20.0  # a worker exits only after finishing its current seed
 KNOWN = [
@@ -50,11 +51,13 @@ def test_no_fixed_seed_violates_an_invariant(offsets):
 
 @pytest.mark.soak
 @pytest.mark.timeout(FRESH_HUNG_S)
-def test_fresh_seeds():
-    report = soak(FRESH_SEED, math.inf, lambda text: None, failures_max=1, runs=FRESH_RUNS)
-    print(f"\nsimulated: {report.ran} of {FRESH_RUNS} seeds; {report}")
+@pytest.mark.parametrize("offset", range(0, FRESH_RUNS, BATCH_RUNS))
+def test_fresh_seeds(offset):
+    runs = min(BATCH_RUNS, FRESH_RUNS - offset)
+    report = soak(FRESH_SEED + offset, math.inf, lambda text: None, jobs=1, failures_max=1, runs=runs)
+    print(f"\nsimulated: {report.ran} of {runs} seeds; {report}")
     assert not report.failures, report.failures[0].failure
-    assert report.ran == FRESH_RUNS
+    assert report.ran == runs
 
 
 @pytest.mark.slow

@@ -11,8 +11,8 @@ from pathlib import Path
 
 import pytest
 
-DEFAULT_SELECTION = "not soak and not slow"  # as in pyproject.toml
-DESELECTED_MARKS = {"pytest.mark.slow", "pytest.mark.soak"}
+DEFAULT_SELECTION = "not slow and not release and not soak"  # as in pyproject.toml
+DESELECTED_MARKS = {"pytest.mark.slow", "pytest.mark.release", "pytest.mark.soak"}
 FILE_MARKS = re.compile(r"^pytestmark = (\[\n(?: .*\n)+\]|.*)$", re.MULTILINE)
 
 

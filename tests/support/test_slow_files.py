@@ -11,6 +11,7 @@ from tests.support.slow_files import DEFAULT_SELECTION, has_no_default_tests
     ("source", "is_left_out"),
     [
         ("pytestmark = pytest.mark.slow\n", True),
+        ("pytestmark = pytest.mark.release\n", True),
         ("pytestmark = [pytest.mark.cluster, pytest.mark.soak]  # why\n", True),
         ("pytestmark = [\n    pytest.mark.cluster,\n    pytest.mark.slow,\n]\n", True),
         ("pytestmark = [pytest.mark.cluster]\nOTHERS = [\n    pytest.mark.slow,\n]\n", False),

@@ -145,7 +145,7 @@ def test_the_table_has_every_changing_command():
     assert {parse(line.split()).name for line in CHANGES} == changing
 
 
-@pytest.mark.soak
+@pytest.mark.release
 @pytest.mark.timeout(900)
 @pytest.mark.parametrize("line", CHANGES)
 def test_the_packets_are_dropped_at_each_request(line):

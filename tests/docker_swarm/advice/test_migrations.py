@@ -64,7 +64,7 @@ def test_a_migration_that_is_not_retried_is_read_and_run_again(shop, operator):
     eventually(lambda: shop.schemas == ["1", "2"], "the new schema")
 
 
-@pytest.mark.soak
+@pytest.mark.release
 def test_a_migration_that_is_retried_needs_only_its_cause_fixed(shop, operator):
     said = shop.fail_second_release(RETRIED)
     assert "Docker keeps retrying it" in said
@@ -75,7 +75,7 @@ def test_a_migration_that_is_retried_needs_only_its_cause_fixed(shop, operator):
     eventually(lambda: shop.schemas == ["1", "2"], "the new schema")
 
 
-@pytest.mark.soak
+@pytest.mark.release
 def test_web_is_rolled_back_while_the_migration_stays_failed(shop, operator):
     operator.follow(shop.fail_second_release(NOT_RETRIED), "meanwhile, for example:")
     assert operator.swarm.inspect("service", "app_web")["Spec"]["TaskTemplate"]["ContainerSpec"]["Env"] == ["RELEASE=1"]
@@ -83,7 +83,7 @@ def test_web_is_rolled_back_while_the_migration_stays_failed(shop, operator):
     assert shop.schemas == ["1"]
 
 
-@pytest.mark.soak
+@pytest.mark.release
 def test_a_second_attempt_still_names_web_and_a_corrected_release_repairs_the_stack(shop):
     shop.fail_second_release(NOT_RETRIED)
     said = shop.deploy(2, NOT_RETRIED, "--format=json", expect=1)
@@ -95,7 +95,7 @@ def test_a_second_attempt_still_names_web_and_a_corrected_release_repairs_the_st
     assert shop.schemas == ["1", "3"]
 
 
-@pytest.mark.soak
+@pytest.mark.release
 def test_the_named_setting_keeps_docker_from_rolling_back_a_success(shop):
     assert WARNING in shop.deploy(1, RETRIED | on_failure("rollback"))
     said = shop.deploy(2, RETRIED | on_failure("rollback"), expect=1)
@@ -108,7 +108,7 @@ def test_the_named_setting_keeps_docker_from_rolling_back_a_success(shop):
     assert "the table is locked" in shop.deploy(3, RETRIED | on_failure("continue"), expect=1)
 
 
-@pytest.mark.soak
+@pytest.mark.release
 def test_a_failure_that_docker_rolls_back_is_deployed_again(shop, operator):
     settings = NOT_RETRIED | on_failure("rollback")
     said = shop.fail_second_release(settings)

@@ -31,7 +31,7 @@ volumes: {data: {}, shared: {}, uploads: {}, reports: {}}
 Run = Callable[[str], str]
 
 
-@pytest.fixture(params=["swarmtui", pytest.param("compose", marks=pytest.mark.soak)])
+@pytest.fixture(params=["swarmtui", pytest.param("compose", marks=pytest.mark.release)])
 def run(request: pytest.FixtureRequest, tmp_path: Path, engine: OwnEngine) -> Iterator[Run]:
     """Run a command line with one of the tools, and return its standard output."""
     project = Project(tmp_path, engine)
@@ -115,7 +115,7 @@ def test_down_of_a_service_deletes_its_volumes_after_run(run: Run, engine: OwnEn
     assert not volumes(engine) & {"anonymous", "data"}
 
 
-@pytest.mark.soak
+@pytest.mark.release
 def test_down_of_a_service_keeps_its_earlier_anonymous_volume(run: Run, engine: OwnEngine) -> None:
     def names() -> set[str]:
         return set(engine.docker("volume", "ls", "--quiet").stdout.decode().split()) - {"shop_data", "shop_shared"}

@@ -90,8 +90,8 @@ def write_compose_file(real: RealCluster, servers: dict[str, RealServer], keys: 
 @pytest.fixture(
     params=[
         pytest.param(as_processes, marks=pytest.mark.slow),
-        pytest.param(as_procfile, marks=pytest.mark.soak),
-        pytest.param(as_containers, marks=pytest.mark.soak),
+        pytest.param(as_procfile, marks=pytest.mark.release),
+        pytest.param(as_containers, marks=pytest.mark.release),
     ]
 )
 def project(request: pytest.FixtureRequest) -> Iterator[Project]:

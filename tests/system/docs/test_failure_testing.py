@@ -106,7 +106,7 @@ def test_the_example_that_kills_the_leader_passes(tmp_path: Path) -> None:
     assert code == 0, output
 
 
-@pytest.mark.soak
+@pytest.mark.release
 @pytest.mark.cluster
 @pytest.mark.parametrize("title", NEEDS)
 def test_the_example_fails_without_its_timeout_or_retry(title: str, tmp_path: Path) -> None:

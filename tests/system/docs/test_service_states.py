@@ -73,7 +73,7 @@ async def observe(world: World, command: str) -> str:
     return "updates" if "CHANGED" in after[0].environment else "restarts"
 
 
-CELLS = [pytest.param(*cell, marks=() if cell[1] == "up" else pytest.mark.soak) for cell in read_cells()]
+CELLS = [pytest.param(*cell, marks=() if cell[1] == "up" else pytest.mark.release) for cell in read_cells()]
 
 
 @pytest.mark.parametrize(("state", "command", "effect"), CELLS)

@@ -36,7 +36,7 @@ def chosen_versions(*arguments: str) -> dict[str, str]:
     return {package["metadata"]["name"]: package["metadata"]["version"] for package in report["install"]}
 
 
-@pytest.mark.soak
+@pytest.mark.release
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize(
     ("system", "machine"), [("linux", "x86_64"), ("linux", "aarch64"), ("darwin", "x86_64"), ("darwin", "arm64")]

@@ -13,10 +13,12 @@ from tests.support.surroundings import pip_environment
 from tests.system.machines.machines import PROJECT, ROOT, lowest_requirements
 
 SNAPSHOTS = "tests/console/test_pictures.py"  # they are of one version of Textual
-TIMEOUT_S = 1800
+# Other parts of the release tier run beside it.
+TIMEOUT_S = 3600
+TEST_TIMEOUT_S = 300
 
 
-@pytest.mark.soak
+@pytest.mark.release
 @pytest.mark.timeout(TIMEOUT_S)
 def test_the_default_tests_pass_on_the_lowest_versions(tmp_path: Path) -> None:
     subprocess.run([sys.executable, "-m", "venv", tmp_path / "venv"], check=True)
@@ -26,5 +28,6 @@ def test_the_default_tests_pass_on_the_lowest_versions(tmp_path: Path) -> None:
     subprocess.run(install, env=pip_environment(), check=True)
     environment = {name: value for name, value in os.environ.items() if not name.startswith("PYTEST_")}
     command = [python, "-m", "pytest", "-q", "-n", "2", "--tb=short", f"--ignore={SNAPSHOTS}"]
-    command += ["-m", "(any_user or not slow) and not soak"]
+    command += ["-m", "(any_user or not slow) and not soak and not release"]
+    command += ["-p", "tests.support.early_traces", f"--timeout={TEST_TIMEOUT_S}"]
     assert subprocess.run(command, cwd=ROOT, env=environment, check=False).returncode == 0

@@ -9,7 +9,7 @@ import pytest
 from tests.system.machines.controls import Skipped
 from tests.system.machines.machines import MACHINES
 
-pytestmark = [pytest.mark.cluster, pytest.mark.soak]
+pytestmark = [pytest.mark.cluster, pytest.mark.release]
 
 
 @pytest.mark.parametrize("name", [name for name, machine in MACHINES.items() if machine.quick])

@@ -17,7 +17,7 @@ from tests.system.nemesis.storm import StormPlan
 SECONDS = float(os.environ.get("SWARMTUI_NEMESIS_SECONDS", "60"))
 
 
-@pytest.mark.soak
+@pytest.mark.release
 @pytest.mark.cluster
 @pytest.mark.timeout(SECONDS + 400)
 def test_the_history_is_linearizable_under_random_faults(tmp_path: Path):

@@ -29,7 +29,8 @@ from tests.system.promises.history import NO_HISTORY, unpack_commit
 LIST = Path(__file__).with_suffix(".toml")
 REASONS = ("wording", "internal-import", "ended-refusal", "corrected-result")
 TESTS = Path("tests/system/cluster")  # in the previous release
-WORKERS = 2
+WORKERS = 3
+TEST_LIMIT_S = 300  # longer than usual, because other parts of the release tier run beside it
 RUN_LIMIT_S = 2 * 3600
 
 
@@ -65,8 +66,10 @@ def unpack_with_current_package(commit: str, tree: Path) -> bool:
 def run_tests(tree: Path, files: Sequence[str] = (), workers: int = WORKERS) -> dict[str, Outcome]:
     """Run these files of the tree, or all. Raises CalledProcessError if pytest does not get through them."""
     report = tree / "report.xml"
+    shutil.copy(ROOT / "tests/support/early_traces.py", tree)
     paths = [path for file in files for path in (tree / TESTS).rglob(file)] or [TESTS]
-    command = [sys.executable, "-m", "pytest", "-q", "--tb=short", f"-n{workers}", "-m", "not soak", *paths]
+    command = [sys.executable, "-m", "pytest", "-q", "--tb=short", f"-n{workers}", *paths]
+    command += ["-m", "not soak and not release", "-p", "early_traces", f"--timeout={TEST_LIMIT_S}"]
     command += ["--continue-on-collection-errors", f"--junitxml={report}"]
     environment = {name: value for name, value in os.environ.items() if not name.startswith("PYTEST_")}
     environment["PYTHONPATH"] = str(tree)

@@ -31,7 +31,7 @@ def test_skip(): pytest.skip()
 """
 
 
-@pytest.mark.soak
+@pytest.mark.release
 @pytest.mark.cluster
 @pytest.mark.timeout(0)  # `run_tests` has its own limit
 def test_exactly_the_listed_tests_of_the_previous_release_fail(tmp_path):
@@ -41,7 +41,7 @@ def test_exactly_the_listed_tests_of_the_previous_release_fail(tmp_path):
     assert not problems, "\n".join(problems)
 
 
-@pytest.mark.soak
+@pytest.mark.release
 def test_errors_in_imports_and_teardowns_count_as_failures(tmp_path):
     (tmp_path / TESTS).mkdir(parents=True)
     (tmp_path / TESTS / "test_a.py").write_text(SAMPLE)

@@ -12,9 +12,9 @@ early, and nothing else may have started, stopped or run again. Seeds take turns
     containers   18 steps with real containers; needs root
     compared     the same, and then again with `docker-compose`; needs root
 
-A finding is printed with its seed and a bash script. A virtual one is shortened first, and `--confirm` repeats it with
-real processes. `test_directed.py` has chosen sequences, and kills commands after each of their writes in turn. A write
-is a proposal or a request to shut down.
+A finding is printed at once, with its seed and a bash script. A virtual one is then shortened, and `--confirm` repeats
+it with real processes. `test_directed.py` has chosen sequences, and kills commands after each of their writes in turn.
+A write is a proposal or a request to shut down.
 
 A new step is a method in `steps.py`, its effect in `model.py`, its random arguments in `choices.py` and a weight in
 `generator.py`. This changes the sequence of every seed, so add a finding to `test_directed.py`. A difference from
@@ -56,22 +56,23 @@ def parse_arguments() -> argparse.Namespace:
     return parser.parse_args()
 
 
-def run_and_report(seed: int, variant: Variant, engine: OwnEngine | None, arguments: argparse.Namespace) -> Outcome:
+def run(seed: int, variant: Variant, engine: OwnEngine | None, arguments: argparse.Namespace) -> Outcome:
     if variant is not Variant.VIRTUAL:
-        outcome = run_seed(seed, variant, engine, arguments.command)
-        print(outcome.report_with_command() if outcome.finding else outcome, flush=True)
-        return outcome
-    from tests.system.sequences.virtual_runner import run_virtually, shrunk  # The other variants load no product code.
+        return run_seed(seed, variant, engine, arguments.command)
+    from tests.system.sequences.virtual_runner import run_virtually  # The other variants load no product code.
 
-    outcome = run_virtually(generate(seed, variant), seed)
-    print(outcome, flush=True)
-    if outcome.finding:
-        short = shrunk(outcome)
-        print(f"Shortened: {short.report_with_command()}", flush=True)
-        if arguments.confirm:
-            real = trio.run(run_steps, short.steps, seed, Variant.PROCESSES, None, arguments.command)
-            print(f"With real processes: {real.finding or 'no finding'}", flush=True)
-    return outcome
+    return run_virtually(generate(seed, variant), seed)
+
+
+def shorten_and_report(failure: Outcome, arguments: argparse.Namespace) -> None:
+    from tests.system.sequences.virtual_runner import shrunk
+
+    print("Shortening it, which can take minutes.", flush=True)
+    short = shrunk(failure)
+    print(f"Shortened: {short.report_with_command()}", flush=True)
+    if arguments.confirm:
+        real = trio.run(run_steps, short.steps, failure.seed, Variant.PROCESSES, None, arguments.command)
+        print(f"With real processes: {real.finding or 'no finding'}", flush=True)
 
 
 def main() -> int:
@@ -94,10 +95,16 @@ def main() -> int:
     try:
         with own_engine() if needs_engine else nullcontext() as engine:
             for seed, variant in itertools.takewhile(lambda _: time.monotonic() < deadline, plan):
-                outcome = run_and_report(seed, variant, engine, arguments)
+                outcome = run(seed, variant, engine, arguments)
+                print(outcome.report_with_command() if outcome.finding else outcome, flush=True)
                 lengths.append(len(outcome.steps))
                 if outcome.finding:
                     findings.append(str(outcome))
+                    if variant is Variant.VIRTUAL:
+                        shorten_and_report(outcome, arguments)
+    except KeyboardInterrupt:
+        print("Interrupted.")
+        return 1
     finally:
         print(f"\n{len(lengths)} seeds, {sum(lengths)} steps, {len(findings)} findings", *findings, sep="\n")
     return 1 if findings else 0

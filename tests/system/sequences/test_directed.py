@@ -33,7 +33,7 @@ KILLED_IN_CI = {
     "up after stop": (UP, STOP, UP),
     "start": (UP, STOP, move(User.start)),
 }
-KILLED_IN_SOAK = KILLED_IN_CI | {
+KILLED_IN_RELEASE = KILLED_IN_CI | {
     "first up": (UP,),
     "up after edits": (UP, *EDITS, UP),
     "up after down": (UP_WITH_SEED, DOWN, *EDITS, UP),
@@ -161,8 +161,8 @@ def test_a_command_that_is_killed_after_any_write_can_be_repeated_at_once(name: 
     check_each_kill(KILLED_IN_CI[name], pause_s=0.0)
 
 
-@pytest.mark.soak
+@pytest.mark.release
 @pytest.mark.parametrize("pause_s", [0.0, 0.3, 3.0])
-@pytest.mark.parametrize("name", KILLED_IN_SOAK)
+@pytest.mark.parametrize("name", KILLED_IN_RELEASE)
 def test_every_command_that_is_killed_after_any_write_can_be_repeated(name: str, pause_s: float) -> None:
-    check_each_kill(KILLED_IN_SOAK[name], pause_s)
+    check_each_kill(KILLED_IN_RELEASE[name], pause_s)

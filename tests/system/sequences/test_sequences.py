@@ -37,7 +37,7 @@ def test_processes_follow_the_manual(seed: int) -> None:
     passes(seed, Variant.PROCESSES, None)
 
 
-@pytest.mark.soak
+@pytest.mark.release
 @pytest.mark.cluster
 @pytest.mark.timeout(300)
 @pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable())
@@ -46,7 +46,7 @@ def test_containers_follow_the_manual(seed: int, engine: OwnEngine) -> None:
     passes(seed, Variant.CONTAINERS, engine)
 
 
-@pytest.mark.soak
+@pytest.mark.release
 @pytest.mark.cluster
 @pytest.mark.timeout(300)
 @pytest.mark.skipif(bool(why_no_compose()), reason=why_no_compose())

@@ -3,15 +3,21 @@
 from __future__ import annotations
 
 import secrets
+import signal
+from contextlib import suppress
 
 import pytest
 
+from tests.system.sequences import __main__ as program
+from tests.system.sequences import virtual_runner
+from tests.system.sequences.checks import Checker
+from tests.system.sequences.driver import Finding
 from tests.system.sequences.generator import generate
 from tests.system.sequences.projects import Definition, Files, Variant
 from tests.system.sequences.sequence import MAIN, Step, move, steps_of
 from tests.system.sequences.shrink import shrink
 from tests.system.sequences.steps import User
-from tests.system.sequences.virtual_runner import run_virtually, shrunk
+from tests.system.sequences.virtual_runner import run_virtually
 
 SEEDS = (4, 7, 10)
 SOAK_SEED_COUNT = 100
@@ -22,7 +28,7 @@ pytestmark = pytest.mark.timeout(600)
 def check(seed: int) -> None:
     outcome = run_virtually(generate(seed, Variant.VIRTUAL), seed)
     if outcome.finding:
-        pytest.fail(shrunk(outcome).report_with_command(), pytrace=False)
+        pytest.fail(outcome.report_with_command(), pytrace=False)  # that command shortens it, which takes minutes
 
 
 @pytest.mark.slow
@@ -48,3 +54,28 @@ def test_shrinking_keeps_only_what_the_failure_needs() -> None:
     first, *others = shrink(steps_of([files], moves), web_is_stopped)
     assert list(first.projects[MAIN].files.services) == ["web"]
     assert [step.move for step in others] == [move(User.up), move(User.stop, "web"), move(User.up)]
+
+
+@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
+def test_a_finding_is_printed_before_the_shortening_and_a_signal_ends_that(number, monkeypatch, capsys) -> None:
+    printed_before_run = []
+
+    async def fail(self: Checker, step: Step) -> None:
+        printed_before_run.append(capsys.readouterr().out)
+        if len(printed_before_run) == 2:
+            with suppress(KeyboardInterrupt):  # as a simulated command does
+                signal.raise_signal(number)
+        raise Finding("planted")
+
+    monkeypatch.setattr(Checker, "take", fail)
+    monkeypatch.setattr(virtual_runner, "shrink", lambda steps, still_fails: [still_fails(steps), still_fails(steps)])
+    monkeypatch.setattr("sys.argv", ["sequences", "--variant", "virtual", "--seeds", "1"])
+    previous_handlers = {one: signal.getsignal(one) for one in (signal.SIGINT, signal.SIGTERM)}
+    try:
+        assert program.main() == 1
+    finally:
+        for one, handler in previous_handlers.items():
+            signal.signal(one, handler)
+    assert len(printed_before_run) == 2
+    assert "Repeat it in bash" in printed_before_run[1]
+    assert "1 findings" in capsys.readouterr().out

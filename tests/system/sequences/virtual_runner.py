@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import gc
+import signal
 import traceback
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -42,12 +43,36 @@ def run_virtually(steps: list[Step], seed: int) -> Outcome:
             outcome.record(finding, driver)
 
     try:
-        with _collecting_rarely():
+        with _interrupts_deferred(), _collecting_rarely():
             simulate(scenario, seed)
     except Exception as error:
         outcome.finding = f"a process raised {type(error).__name__}"
         outcome.evidence = "".join(traceback.format_exception(error))
     return outcome
+
+
+@contextmanager
+def _interrupts_deferred() -> Iterator[None]:
+    """Raise KeyboardInterrupt only after the simulation, whose processes could take it for their own and go on.
+
+    A second signal interrupts at once.
+    """
+    numbers = [one for one in (signal.SIGINT, signal.SIGTERM) if signal.getsignal(one) is signal.default_int_handler]
+    received = []
+
+    def defer(number: int, _frame: object) -> None:
+        received.append(number)
+        signal.signal(number, signal.default_int_handler)
+
+    for number in numbers:
+        signal.signal(number, defer)
+    try:
+        yield
+    finally:
+        for number in numbers:
+            signal.signal(number, signal.default_int_handler)
+        if received:
+            raise KeyboardInterrupt
 
 
 @contextmanager

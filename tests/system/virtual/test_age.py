@@ -106,7 +106,7 @@ def _two_hours(monkeypatch):
     monkeypatch.setattr(world_module, "SCENARIO_LIMIT_S", 2 * 3600)
 
 
-@pytest.mark.soak
+@pytest.mark.release
 @pytest.mark.timeout(3600)
 @pytest.mark.usefixtures("_two_hours")
 @simulated

@@ -57,7 +57,7 @@ command = ["python", "-m", "swarmtui.demo.ticker"]
 """
 
 
-@pytest.mark.soak
+@pytest.mark.release
 def test_a_cluster_renews_its_certificates_when_the_clock_jumps_either_way(cluster: RealCluster) -> None:
     """The clock jumps forward by 100 days, and then back to before the cluster was created."""
     clock = Clock(cluster)
@@ -86,7 +86,7 @@ FILES_MAX = 250  # the soft and hard limit of each process
 LEAKED = 200  # more connections than that limit allows
 
 
-@pytest.mark.soak
+@pytest.mark.release
 def test_a_program_that_leaks_connections_locks_nobody_out(cluster: RealCluster) -> None:
     """The leaking program first has a task's certificate, and then an admin's."""
     (cluster.directory / "cluster.toml").write_text(BARE.format(name="test", managers=3, workers=0))

@@ -91,7 +91,7 @@ def test_reads_are_attested_with_five_managers_but_not_with_one(
     assert counted["attested"] == (0 if managers == 1 else 20)
 
 
-@pytest.mark.soak
+@pytest.mark.release
 def test_a_paused_follower_delays_reads_only_briefly(cluster: RealCluster, counted: dict[str, int]):
     cluster.up(managers=3)
     followers = cluster.followers()

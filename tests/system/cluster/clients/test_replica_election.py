@@ -12,7 +12,7 @@ from tests.support.waiting import wait_for
 from tests.system.cluster.real_cluster import ROOT
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
-SOAK_S = 300
+LONG_RUN_S = 300
 
 
 class Counter:
@@ -70,11 +70,11 @@ def test_another_replica_takes_over_from_one_that_is_cut_off(cluster):
     counter.check()
 
 
-@pytest.mark.soak
-@pytest.mark.timeout(2 * SOAK_S)
+@pytest.mark.release
+@pytest.mark.timeout(2 * LONG_RUN_S)
 def test_five_minutes_of_pauses_and_partitions_lose_no_increment(cluster):
     counter = Counter(cluster)
-    deadline = time.monotonic() + SOAK_S
+    deadline = time.monotonic() + LONG_RUN_S
     while time.monotonic() < deadline:
         counter.take_over_after(random.choice(["partition", "pause", "pause the task"]))
         cluster.wait_running("counter", 3)

@@ -8,7 +8,7 @@ import trio
 from swarmtui.client.locks import LockLost
 from tests.support.waiting import wait_for
 
-pytestmark = [pytest.mark.cluster, pytest.mark.soak]
+pytestmark = [pytest.mark.cluster, pytest.mark.release]
 
 
 def test_changing_the_pace_loses_no_leader_node_or_lock(cluster):

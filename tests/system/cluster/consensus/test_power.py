@@ -53,7 +53,7 @@ def test_killing_the_host_acts_like_a_power_cut(cluster: RealCluster):
     assert "up" in cluster.run("status", expect=4).stderr
 
 
-@pytest.mark.soak
+@pytest.mark.release
 def test_a_machine_that_slept_restarts_no_task_and_holds_at_most_one_election(cluster: RealCluster):
     cluster.up(FILE.format(name="sleep", managers=3, workers=1, web=4))
     pids = {name: task.pid for name, task in cluster.wait_running("web", 4).items()}

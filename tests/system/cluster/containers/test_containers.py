@@ -130,7 +130,7 @@ def test_containers_reach_processes_by_name_and_their_volumes_go_with_the_cluste
     assert (project.directory / "word").exists()
 
 
-@pytest.mark.soak
+@pytest.mark.release
 def test_a_running_container_resolves_a_process_service_added_later(project: RealCluster, engine: OwnEngine) -> None:
     port = free_port()
     compose(project, {"old": box(user="12")})
@@ -175,7 +175,7 @@ def test_attach_sends_input_to_a_container_and_returns_its_exit_code(project: Re
     wait_for(lambda: said in project.run("logs", "asks").stdout, "its log")
 
 
-@pytest.mark.soak
+@pytest.mark.release
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGKILL])
 def test_a_containers_command_ends_with_its_lock(project: RealCluster, number: int) -> None:
     compose(project, {"db": box()})
@@ -220,7 +220,7 @@ def test_an_engine_with_a_full_disk_says_so_and_the_next_up_succeeds(project: Re
     assert len(engine.names()) == 1
 
 
-@pytest.mark.soak
+@pytest.mark.release
 def test_container_name_resolves_and_a_changed_path_restarts_no_container(project: RealCluster) -> None:
     compose(project, {"db": box("httpd -f -h /etc", container_name="pg", hostname="one")})
     project.run("up", "-d")
@@ -230,7 +230,7 @@ def test_container_name_resolves_and_a_changed_path_restarts_no_container(projec
     assert "restarted" not in project.run("up", "-d").stdout
 
 
-@pytest.mark.soak
+@pytest.mark.release
 def test_watch_copies_files_into_a_container_and_rebuilds_it(project: RealCluster, engine: OwnEngine) -> None:
     source, dockerfile = project.directory / "src", project.directory / "Dockerfile"
     rules = [
@@ -266,7 +266,7 @@ def test_watch_copies_files_into_a_container_and_rebuilds_it(project: RealCluste
             watch.terminate()
 
 
-@pytest.mark.soak
+@pytest.mark.release
 def test_containers_are_drained_and_rebalanced_and_up_restarts_drained_tasks(project: RealCluster) -> None:
     port, both = free_port(), free_port()
     (project.directory / "Dockerfile").write_text(

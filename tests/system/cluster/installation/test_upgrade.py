@@ -49,7 +49,7 @@ def start_release(cluster, tmp_path_factory, monkeypatch):
     return start
 
 
-@pytest.mark.soak
+@pytest.mark.release
 @pytest.mark.parametrize("version", RELEASES)
 def test_up_takes_over_a_running_cluster_with_its_data(cluster, start_release, version):
     if version == __version__:
@@ -65,7 +65,7 @@ def test_up_takes_over_a_running_cluster_with_its_data(cluster, start_release, v
         assert (cluster.data / "volumes/data/starts").read_text().split() == ["start", "start"]
 
 
-@pytest.mark.soak
+@pytest.mark.release
 def test_an_upgrade_by_up_of_one_service_leaves_the_others_as_they_were(cluster, start_release):
     start_release(RELEASES["0.9.0"], FILE + WRITER + '[services.idle]\ncommand = ["sleep", "1001"]\n')
     cluster.run("stop", "idle")
@@ -76,7 +76,7 @@ def test_an_upgrade_by_up_of_one_service_leaves_the_others_as_they_were(cluster,
     cluster.wait_running("web", 1)
 
 
-@pytest.mark.soak
+@pytest.mark.release
 def test_up_warns_that_a_paused_update_reaches_every_replica(cluster, start_release):
     start_release(RELEASES["0.9.0"], FILE + "deploy = { replicas = 2 }\n")
     cluster.run("service", "update", "--args", "false", "web", expect=1)

@@ -144,7 +144,7 @@ def test_the_advice_for_killed_paused_or_partitioned_managers_works(adviser: Adv
         adviser.assert_up_succeeds()
 
 
-@pytest.mark.soak
+@pytest.mark.release
 def test_refused_commands_suggest_one_that_works(adviser: Adviser) -> None:
     output_of, follow, run = adviser.output_of, adviser.follow, adviser.cluster.run
     follow(output_of("node", "rm", "n3"), "swarmtui node demote n3")

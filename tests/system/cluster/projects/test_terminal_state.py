@@ -47,7 +47,7 @@ def cases() -> Iterator[object]:
     for command, (_, keys) in COMMANDS.items():
         for ending in (*keys, *SIGNALS):
             is_sample = ending in (DETACH, QUIT, signal.SIGQUIT) and command not in ("up", "lesson run 1", "demo")
-            yield pytest.param(command, ending, marks=pytest.mark.slow if is_sample else pytest.mark.soak)
+            yield pytest.param(command, ending, marks=pytest.mark.slow if is_sample else pytest.mark.release)
 
 
 @pytest.fixture(scope="module")
@@ -86,7 +86,7 @@ def test_the_terminal_is_restored(shop: RealCluster, command: str, ending: str |
     check(shop, command, ending)
 
 
-@pytest.mark.soak
+@pytest.mark.release
 def test_the_terminal_is_restored_after_a_container(project: RealCluster) -> None:
     (project.directory / "program.sh").write_text(PROGRAM)
     compose(

@@ -60,7 +60,7 @@ def test_an_entry_of_an_earlier_term_is_explained_as_committed_indirectly(cluste
     wait_for(lambda: f"{leader} committed it indirectly" in explained(cluster, index), "the commit")
 
 
-@pytest.mark.soak
+@pytest.mark.release
 def test_after_a_partition_the_lost_write_is_named_and_every_event_has_an_answer(cluster: RealCluster):
     cluster.up(FILE)
     old = cluster.leader()
@@ -96,7 +96,7 @@ def test_after_a_partition_the_lost_write_is_named_and_every_event_has_an_answer
     assert f"{old} discarded" in explained(cluster, "event", "truncated")
 
 
-@pytest.mark.soak
+@pytest.mark.release
 def test_no_request_fails_in_a_start_first_drain_and_the_next_leader_ends_a_rebalance(cluster: RealCluster):
     port = free_port()
     cluster.up(FILE)

@@ -127,7 +127,7 @@ class Curl(threading.Thread):
                 self.failed.append(repr(error))
 
 
-@pytest.mark.soak
+@pytest.mark.release
 def test_a_published_port_loses_at_most_one_request_at_each_fault(healed: RealCluster):
     port = free_port()
     healed.run(

@@ -196,7 +196,7 @@ def student_of(cluster: RealCluster, name: str) -> Iterator[Student]:
 @pytest.mark.parametrize(
     "name",
     [
-        pytest.param(name, marks=() if name in ("kill-leader", "partition") else pytest.mark.soak)
+        pytest.param(name, marks=() if name in ("kill-leader", "partition") else pytest.mark.release)
         for name in packaged_lessons()
         if not find_lesson(name, Path()).is_exercise
     ],
@@ -219,7 +219,7 @@ def test_healing_too_early_stops_the_lesson_and_it_can_be_restarted(cluster):
         assert "pink" not in student.terminal.read()
 
 
-@pytest.mark.soak
+@pytest.mark.release
 def test_no_goal_says_that_writes_work_while_the_hints_keep_the_leader_cut_off(cluster):
     with student_of(cluster, "lose-write") as student:
         student.read_until("Get a write into")
@@ -228,7 +228,7 @@ def test_no_goal_says_that_writes_work_while_the_hints_keep_the_leader_cut_off(c
         assert "Writes work" not in student.terminal.read()
 
 
-@pytest.mark.soak
+@pytest.mark.release
 def test_a_student_recovers_a_lost_majority_in_the_console_and_goes_on_to_the_next_exercise(cluster):
     with student_of(cluster, "lost-majority") as student:
         terminal = student.terminal
@@ -244,7 +244,7 @@ def test_a_student_recovers_a_lost_majority_in_the_console_and_goes_on_to_the_ne
     assert "lost-majority true" in cluster.run("lesson", "ls", "--format", "{{.Name}} {{.Done}}").stdout
 
 
-@pytest.mark.soak
+@pytest.mark.release
 def test_a_real_request_fails_if_the_only_task_loses_its_power(cluster):
     with student_of(cluster, "power-cuts") as student:
         student.read_until("Prepare the cluster")

@@ -16,7 +16,7 @@ PLAYED_ON_VIRTUAL_CLUSTER = ("spare-managers", "missing-task", "dead-manager", "
 @pytest.mark.parametrize(
     "name",
     [
-        pytest.param(name, marks=pytest.mark.soak if name in PLAYED_ON_VIRTUAL_CLUSTER else ())
+        pytest.param(name, marks=pytest.mark.release if name in PLAYED_ON_VIRTUAL_CLUSTER else ())
         for name in packaged_lessons()
     ],
 )
@@ -41,7 +41,7 @@ def test_mistakes_and_goals_that_hold_from_the_start_get_warnings_and_still_pass
     assert "warning: mine: line 5: all goals hold before the student acts" in said
 
 
-@pytest.mark.soak
+@pytest.mark.release
 def test_an_unmet_condition_times_out_with_its_line_number(cluster):
     (cluster.directory / "mine.toml").write_text(BEGINNING + 'until = "term > 99"\nwithin = "2s"\n')
     said = cluster.run("lesson", "run", "--check", "mine.toml", expect=1).stderr
@@ -49,14 +49,14 @@ def test_an_unmet_condition_times_out_with_its_line_number(cluster):
     assert not list(cluster.directory.glob("state/*/lessons/*"))
 
 
-@pytest.mark.soak
+@pytest.mark.release
 def test_a_command_that_should_fail_stops_the_lesson_if_it_succeeds(cluster):
     (cluster.directory / "mine.toml").write_text(BEGINNING + 'fails = "kv put a b"\n')
     said = cluster.run("lesson", "run", "--check", "mine.toml", expect=1).stderr
     assert "line 7: running kv put a b: it succeeded, but should have failed" in said
 
 
-@pytest.mark.soak
+@pytest.mark.release
 def test_a_service_starts_beside_the_lessons_file(cluster):
     (course := cluster.directory / "course").mkdir()
     (course / "app.sh").write_text("swarmtui kv put began yes && exec sleep 100")

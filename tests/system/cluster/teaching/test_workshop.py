@@ -18,7 +18,7 @@ from tests.system.cluster.real_cluster import PATIENCE_S, ROOT, RealCluster
 
 pytestmark = [
     pytest.mark.cluster,
-    pytest.mark.soak,
+    pytest.mark.release,
     pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable()),
     pytest.mark.skipif(not shutil.which("curl"), reason="curl is not installed"),
 ]
