@@ -19,6 +19,7 @@ from swarmtui.console.panes.node_tasks import ENDED, FAILED, LOST, OLD_GLYPH, RU
 from swarmtui.console.stories.story import Copy, EntryCopies, FollowedTask, Scene, ShownTask, StoryFrame, TaskStage
 from swarmtui.health.update_progress import Generation
 from swarmtui.objects.older_wording import with_brief_condition, without_put
+from swarmtui.objects.states import TaskState
 
 FRAMED_ENTRY_ROWS = 3
 UPDATE_TASK_ROWS = 2  # the old and the new task may be on one node
@@ -83,38 +84,52 @@ def task_boxes(
 ) -> tuple[TaskBox, ...]:
     """Return the tasks that the story has told of in colour, and the others in grey.
 
-    Without `shows_other_services`, the others are only those of the service that is followed.
+    Without `shows_other_services`, the others are only those of the service that is followed. If the story
+    `shows_all_tasks`, they are all there, in colour.
     """
-    followed = frame.story.task
-    if followed is None:
+    story = frame.story
+    if story.task is None and not story.shows_all_tasks:
         return ()
+    followed = story.task or FollowedTask("")
     scene = frame.scene
     is_dead = frame.has_history and node.condition.is_dead
+    lost_ids = _lost_task_ids(node, scene) if frame.has_history else set()
     told = [task for task in scene.tasks if task.node == node.name and task.stage is not TaskStage.GONE]
-    boxes = [_told_box(task, followed, snapshot, is_on_dead_node=is_dead) for task in told]
+    boxes = [_told_box(task, followed, snapshot, is_lost=is_dead or task.id in lost_ids) for task in told]
     if not frame.has_history:
         return tuple(boxes)
     generations = {task.id: task.generation or scene.generation for task in node.tasks}
     for box in NodeTasks(attrs.evolve(snapshot, moves=())).boxes(snapshot.node(node.name) or node):
         if scene.task(box.id) is not None or box.id == followed.new_id:
             continue
+        if box.id in lost_ids:
+            box = box._replace(glyph=LOST.glyph, cell=LOST.glyph, state=LOST.word, ink=LOST.ink)
         if box.service == followed.service and followed.is_update:
             boxes.append(_in_grey(_with_generation(box, generations[box.id])))
         elif box.id == followed.old_id:
-            lost = box._replace(glyph=LOST.glyph, state=LOST.word, ink=LOST.ink)
-            boxes.append((lost if is_dead else box)._replace(rank=Rank.MOVED))
+            boxes.append(box._replace(rank=Rank.MOVED))
+        elif story.shows_all_tasks:
+            boxes.append(box)
         elif shows_other_services or box.service == followed.service:
             boxes.append(_in_grey(box))
     return tuple(boxes)
+
+
+def _lost_task_ids(node: NodeRow, scene: Scene) -> set[str]:
+    """Return the tasks that have died with the node, although the history may still have them as alive."""
+    if node.condition.is_dead:
+        return {task.id for task in node.tasks if TaskState.ASSIGNED <= task.state <= TaskState.RUNNING}
+    started = (task for task in node.tasks if task.state in (TaskState.STARTING, TaskState.RUNNING))
+    return {task.id for task in started if task.started_at < scene.died_at.get(node.name, 0.0)}
 
 
 def _in_grey(box: TaskBox) -> TaskBox:
     return box._replace(ink="quiet", tags=(), brief="", rank=Rank.STEADY)
 
 
-def _told_box(task: ShownTask, followed: FollowedTask, snapshot: ClusterSnapshot, *, is_on_dead_node: bool) -> TaskBox:
+def _told_box(task: ShownTask, followed: FollowedTask, snapshot: ClusterSnapshot, *, is_lost: bool) -> TaskBox:
     look = TASK_LOOKS[task.stage]
-    if is_on_dead_node and look in (STARTING, RUNNING, STOPPING):
+    if is_lost and look in (STARTING, RUNNING, STOPPING):
         look = LOST
     ink = service_ink(next((row.ink for row in snapshot.tasks if row.service == task.service), 0))
     if look is RUNNING:

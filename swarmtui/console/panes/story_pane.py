@@ -35,6 +35,7 @@ LANE_ROWS_MIN = 4
 CAPTION_ROWS_MAX = 3  # without its frame
 ROOMY_HEIGHT = 26  # above the caption; from here on, the cards have all tasks and the entry has a frame
 ROOMY_TASK_ROWS = 4
+ALL_TASKS_ROWS = 3  # below that height, if the story shows all tasks
 FRAMED_ENTRY_HEIGHT = 13  # from here on, the entry has a frame if the cards have no tasks
 TRANSCRIPT_WIDTH = 50  # of the column with the earlier steps' sentences
 ROOMY_LANE_WIDTH = 15  # what each lane keeps beside that column
@@ -94,8 +95,11 @@ def _sides(nodes: Sequence[NodeRow], frame: StoryFrame, snapshot: ClusterSnapsho
 def _task_and_entry_rows(story: Story, height: int) -> tuple[int, int]:
     is_roomy = height >= ROOMY_HEIGHT
     task_rows = 0
-    if story.task and is_roomy:
+    if (story.task or story.shows_all_tasks) and is_roomy:
         task_rows = ROOMY_TASK_ROWS
+    elif story.shows_all_tasks:
+        spare_rows = height - CARD_ROWS - 1 - LANE_ROWS_MIN  # one row is the entry's
+        task_rows = max(1, min(ALL_TASKS_ROWS, spare_rows))
     elif story.task:
         task_rows = UPDATE_TASK_ROWS if story.task.is_update else 1
     has_room_for_frame = is_roomy or (not story.task and height >= FRAMED_ENTRY_HEIGHT)

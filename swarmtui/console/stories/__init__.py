@@ -20,6 +20,7 @@ election_steps     an election's summary
 vote_counts        the votes that its winner has counted at each step
 task_facts         which tasks were created, and how they ended
 task_steps         one task, from its creation until it runs
+lost_tasks         the tasks of failed nodes: dead, replaced or waiting
 rollouts           a service's updates and rollbacks, and their slots
 update_steps       those as steps
 lesson_messages    the exchanges for a lesson's page

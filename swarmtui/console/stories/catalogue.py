@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import heapq
 import math
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 
 import attrs
 
@@ -22,6 +22,13 @@ from swarmtui.console.stories.fault_steps import (
     votes_needed,
 )
 from swarmtui.console.stories.leader_steps import with_new_terms, with_resumed_leader
+from swarmtui.console.stories.lost_tasks import (
+    Sequel,
+    after_faults,
+    replacements_on,
+    waiting_for_replacement,
+    with_deaths,
+)
 from swarmtui.console.stories.member_steps import describe_change, member_steps, voters_before, waiting_for_members
 from swarmtui.console.stories.members import member_changes
 from swarmtui.console.stories.own_changes import ROLE_VERBS, EntryKey, OwnChange
@@ -34,23 +41,20 @@ from swarmtui.console.stories.quorum_steps import (
 )
 from swarmtui.console.stories.reports import Reports
 from swarmtui.console.stories.story import EntryCopies, FollowedTask, Kind, Phase, Scene, Step, Story, TaskStage
-from swarmtui.console.stories.task_facts import FAILED, SHUTDOWN, NewTask, end_reports, is_stop, new_tasks
+from swarmtui.console.stories.task_facts import SHUTDOWN, end_reports, is_stop, new_tasks
 from swarmtui.console.stories.task_steps import follow_one, stop_step, with_earlier_tasks
 from swarmtui.console.stories.turning_points import choose_steps
 from swarmtui.console.stories.update_steps import follow_update
 from swarmtui.console.stories.write_steps import APPEND_ENTRIES, STORED, write_steps
 from swarmtui.explain.entries import truncations_in
-from swarmtui.explain.event_fields import is_replacement, is_spec_change, new_availability
+from swarmtui.explain.event_fields import is_spec_change, new_availability
 from swarmtui.explain.explanation import join_names
 from swarmtui.explain.faults import REPORT_DELAY_S, is_fault_or_repair
-from swarmtui.explain.tasks import why_not_replaced
 from swarmtui.health.quorum import QuorumHealth
 from swarmtui.objects import older_wording
 from swarmtui.objects.events import Event, EventKind
 from swarmtui.objects.events.data import (
     EventName,
-    FaultAction,
-    HostFault,
     RaftRole,
     RecordChange,
     Replacement,
@@ -59,12 +63,9 @@ from swarmtui.objects.events.data import (
     recorded_state,
 )
 from swarmtui.objects.slots.restart_rule import ReplacementCause
-from swarmtui.objects.states import Availability, TaskState
+from swarmtui.objects.states import Availability
 
 CAUSE_DISTANCE_S = 1.0  # a row of "What happened" begins within this time of the event that caused it
-
-Sequel = tuple[FollowedTask | None, list[Step]]
-"""What became of the tasks after a change or a fault."""
 
 
 class NoStory(Exception):
@@ -86,10 +87,12 @@ def _story(
     for step in with_resumed_leader(steps):
         is_early = bool(ordered) and step.moment < ordered[-1].moment
         ordered.append(attrs.evolve(step, moment=ordered[-1].moment, is_timed=False) if is_early else step)
-    chosen = choose_steps(kind, with_earlier_tasks(ordered, reports))
+    chosen = choose_steps(kind, with_earlier_tasks(with_deaths(ordered, reports), reports))
     bystanders = {shown.node for step in chosen for shown in step.scene.tasks if shown.stage is not TaskStage.GONE}
     if task is not None and leader:  # a change of a service concerns all of its tasks
         bystanders |= {row.node for row in reports.snapshot.tasks if row.service == task.service and not row.past}
+    if kind is Kind.LOST_QUORUM:
+        bystanders |= {row.node for row in reports.snapshot.tasks if row.node and not row.past}
     return Story(kind, subject, tuple(chosen), task, leader, frozenset(members), frozenset(bystanders))
 
 
@@ -248,10 +251,10 @@ def _next_change_index(change: Event, reports: Reports) -> float:
 
 def _after_drain(change: Event, reports: Reports) -> Sequel:
     end = _next_change_index(change, reports)
-    tasks = _replacements({change.object}, ReplacementCause.DRAINED, reports)
+    tasks = replacements_on({change.object}, ReplacementCause.DRAINED, reports)
     if tasks := [task for task in tasks if change.index < task.created.index <= end]:
         return follow_one(tasks, reports)
-    waiting = _waiting_for_replacement({change.object}, reports) if end == math.inf else []
+    waiting = waiting_for_replacement({change.object}, reports) if end == math.inf else []
     return None, waiting or [_no_new_task(change)]
 
 
@@ -295,26 +298,6 @@ def _no_new_task(change: Event) -> Step:
     return Step(Phase.END, "the leader has reported no new task for this change", change.time, is_timed=False)
 
 
-def _replacements(node_ids: Collection[str], cause: ReplacementCause, reports: Reports) -> list[NewTask]:
-    tasks = (task for task in new_tasks(reports) if _old_node(task) in node_ids)
-    return [task for task in tasks if task.replacement and is_replacement(task.replacement, cause)]
-
-
-def _old_node(task: NewTask) -> str | None:
-    replacement = Replacement.from_event(task.replacement) if task.replacement else None
-    return replacement.node if replacement else None
-
-
-def _waiting_for_replacement(node_ids: Collection[str], reports: Reports) -> list[Step]:
-    """Return a step that says what a task on one of these nodes waits for, if there is such a task."""
-    facts = attrs.evolve(reports.snapshot.facts, events=reports.events)
-    for task in facts.tasks.values():
-        is_wanted = task.desired_state <= TaskState.RUNNING and not task.status.state.is_terminal
-        if task.node_id in node_ids and task.slot and is_wanted and (why := why_not_replaced(task, facts)):
-            return [Step(Phase.WAITING, f"{task.name} is not replaced yet: {why}", facts.now, is_timed=False)]
-    return []
-
-
 # ---- a fault or a takeover ----
 
 
@@ -344,9 +327,9 @@ def fault_story(fault: Event, reports: Reports, own_write: EntryKey | None = Non
         if win.time > fault.time:
             break
     faults = same_command(fault, reports.events)
-    task, sequel = _after_faults(faults, reports)
-    consequences = list(heapq.merge(catch_up_steps(faults, reports), sequel, key=lambda step: step.moment))
     outage = _outage_of(faults, reports)
+    task, sequel = after_faults(faults, reports, outage=outage)
+    consequences = list(heapq.merge(catch_up_steps(faults, reports), sequel, key=lambda step: step.moment))
     if outage is None:
         steps = [fault_step(faults, faults[-1].time)]
     else:
@@ -384,7 +367,7 @@ def _outage_of(faults: Sequence[Event], reports: Reports) -> Outage | None:
 
 def _takeover(election: ElectionSummary, reports: Reports) -> Story:
     win = election.win
-    task, sequel = _after_faults(election.faults, reports, since=win.time)
+    task, sequel = after_faults(election.faults, reports, since=win.time, outage=election.outage)
     steps = [*with_new_terms(election.steps, win.time, reports), *_first_commit(win, reports), *sequel]
     if election.outage is not None:
         subject = f"the majority returns, and elects a leader for term {win.term}"
@@ -410,61 +393,6 @@ def _first_commit(win: Event, reports: Reports) -> list[Step]:
     scene = Scene({win.node: ("", "")}, EntryCopies(entry.index, entry.term, entry.text, states, begins_term=True))
     why = f"It is committed like any write. Only the majority that counted is drawn: {join_names(entry.counted)}."
     return [Step(Phase.LEAD, text, leading.time, (sent, stored, committed), why, scene)]
-
-
-def _after_faults(faults: Sequence[Event], reports: Reports, since: float = 0.0) -> Sequel:
-    """Follow a task that these faults ended, or that was on a node which they took away and was replaced `since`."""
-    tasks = new_tasks(reports)
-    signalled = {fault.object for fault in faults}
-    if restarted := [task for task in tasks if task.replacement and task.replacement.object in signalled]:
-        return follow_one(restarted, reports)
-    snapshot = reports.snapshot
-    lost: dict[str, NewTask] = {}
-    missing_ids = set()
-    for event in faults:
-        fault = HostFault.from_event(event)
-        if fault is None or fault.action == FaultAction.END:
-            continue
-        for node in (node for node in snapshot.nodes if node.name in fault.nodes):
-            end = _next_fault_time(node.name, event, reports)
-            replacements = _replacements({node.id}, ReplacementCause.LOST, reports)
-            lost |= {task.id: task for task in replacements if max(since, event.time) < task.created.time < end}
-            if end == math.inf and (node.cut_off or not node.condition.is_responding):
-                missing_ids.add(node.id)
-    if not lost:
-        return None, _waiting_for_replacement(missing_ids, reports)
-    followed, steps = follow_one(list(lost.values()), reports)
-    return followed, [*_detection(lost[followed.new_id], faults[0].time, reports), *steps]
-
-
-def _next_fault_time(node: str, after: Event, reports: Reports) -> float:
-    """Return when the next fault of this node began, to which any later loss of a task belongs."""
-    for event in reports.events:
-        fault = HostFault.from_event(event) if event.time > after.time else None
-        if fault is not None and fault.action == FaultAction.BEGIN and node in fault.nodes:
-            return event.time
-    return math.inf
-
-
-def _detection(task: NewTask, since: float, reports: Reports) -> list[Step]:
-    """Return the step in which the leader learns of the loss: from the node itself, or from its silence."""
-    node_id = _old_node(task) or ""
-    name = reports.snapshot.facts.node_name(node_id)
-    old_id = task.replacement.object if task.replacement else ""
-    for event in reports.events:
-        if event.object == old_id and recorded_state(event) == FAILED and event.index <= task.created.index:
-            text = f"{name} started again, and reported that its tasks had ended"
-            why = "A node's tasks die with it. It was back before a leader had given them up."
-            return [Step(Phase.DETECT, text, event.time, (event_at(name, "tasks ended", "bad", glyph="!"),), why)]
-    of_node = [event for event in reports.events if event.object == node_id and event.time > since]
-    changes = [event for event in of_node if RecordChange.from_event(event) and not new_availability(event)]
-    change = next((event for event in reversed(changes) if event.index <= task.created.index), None)
-    if change is None:
-        return []
-    text = f"the leader {change.node} concluded that the tasks on {name} are lost"
-    why = f"Nodes also send heartbeats to the leader, which waits in case one is only slow: “{change.text}”."
-    lost = event_at(change.node, f"{name}'s tasks lost", "bad", glyph="!")
-    return [Step(Phase.DETECT, text, change.time, (lost,), why)]
 
 
 def _repair_story(fault: Event, reports: Reports, own_write: EntryKey | None) -> Story | None:

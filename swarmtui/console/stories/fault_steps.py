@@ -31,6 +31,15 @@ def exited_node(event: Event) -> str:
     return change.node if change is not None and change.power == Power.EXITED else ""
 
 
+def ended_nodes(event: Event) -> list[str]:
+    """Return the nodes whose processes the event ends, by a command or not, and with them their tasks."""
+    if node := exited_node(event):
+        return [node]
+    fault = HostFault.from_event(event)
+    is_end = fault is not None and fault.action == FaultAction.BEGIN and traits_of(fault.kind).ends_process
+    return fault.nodes if fault is not None and is_end else []
+
+
 def started_node(event: Event) -> str:
     """Return the node whose process has begun to run, or ""."""
     change = PowerChange.from_event(event)

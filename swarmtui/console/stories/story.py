@@ -118,7 +118,7 @@ class Scene:
 
     `notes` has a few words for some of the nodes. `conditions` has the nodes that a fault has just halted, and
     `returned` those that have just come back. `tasks` replace the history's, and `generation` is the version of the
-    service's other tasks, unless the history has one for them.
+    service's other tasks, unless the history has one for them. `died_at` has the time at which each node last died.
     """
 
     notes: Mapping[str, Span] = attrs.field(factory=dict)
@@ -127,6 +127,7 @@ class Scene:
     conditions: Mapping[str, NodeCondition] = attrs.field(factory=dict)
     returned: frozenset[str] = frozenset()
     generation: Generation = Generation.NONE
+    died_at: Mapping[str, float] = attrs.field(factory=dict, eq=False)
 
     def task(self, task_id: str) -> ShownTask | None:
         return next((task for task in self.tasks if task.id == task_id), None)
@@ -181,6 +182,11 @@ class Story:
     @property
     def title(self) -> str:
         return f"{self.kind}: {self.subject}"
+
+    @property
+    def shows_all_tasks(self) -> bool:
+        """Whether every service's tasks matter, because the story tells which of them keep running."""
+        return self.kind is Kind.LOST_QUORUM
 
     @property
     def participants(self) -> set[str]:

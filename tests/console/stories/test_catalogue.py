@@ -18,6 +18,7 @@ from swarmtui.console.panes.node_cards import build_card
 from swarmtui.console.panes.status_line import StatusLine
 from swarmtui.console.panes.story_pane import story_rows
 from swarmtui.console.stories.catalogue import NoStory, banner_story, election_story, entry_story
+from swarmtui.console.stories.own_changes import OwnChange
 from swarmtui.console.stories.story import Copy, StoryFrame
 from swarmtui.console.view import View
 from swarmtui.explain.explanation import join_names
@@ -284,7 +285,7 @@ async def test_the_other_writes_of_a_shared_entry_are_counted(world: World):
     async with story_console(world) as console, connect_to(world.cluster_directory) as cluster:
         await cluster.propose(*(Transaction((Put(key, b"1"),)) for key in "abcde"))
         await trio.sleep(1)
-        story = entry_story(world.store.index, console.reports, own_write="put e = 1")
+        story = entry_story(world.store.index, console.reports, own=OwnChange("write", "put e = 1", 0.0))
         assert story.title == "A write: put e = 1 (and 4 more)"
 
 
@@ -342,7 +343,7 @@ async def test_a_lost_quorum_is_explained_and_so_is_its_return(world: World):
         _, no_quorum, task = console.own_story.steps
         assert no_quorum.text == "no leader can be elected. 2 of 5 cannot win: 3 are needed"
         assert "But n1, n2 and n3 are killed." in no_quorum.why
-        assert task.text.endswith("is not replaced yet: there is no leader")
+        assert re.fullmatch(r"\d tasks, web.*, are not replaced yet: there is no leader", task.text)
 
         await console.run("heal", 10)
         story = console.own_story

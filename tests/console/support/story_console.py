@@ -13,10 +13,13 @@ import trio
 from swarmtui.client.cluster import connect_to
 from swarmtui.console.actions.risk import own_command
 from swarmtui.console.actions.story_choice import last_election, selection_or_last_change
+from swarmtui.console.drawing.task_boxes import TaskBox
 from swarmtui.console.history.recorder import log_tail_requests
 from swarmtui.console.history.timeline import Timeline
 from swarmtui.console.keys.commands import Invocation
 from swarmtui.console.live.log_requests import LogRequests
+from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
+from swarmtui.console.panes.story_cards import node_in_scene, task_boxes
 from swarmtui.console.panes.story_pane import story_rows
 from swarmtui.console.stories.own_changes import OwnChanges
 from swarmtui.console.stories.reports import Reports
@@ -95,9 +98,18 @@ class StoryConsole:
 
     def cards(self, story: Story, position: int) -> str:
         """Return the cards of a step at 80 columns, drawn from the history as the player draws them."""
-        moment = story.steps[position].moment
-        snapshot = self.timeline.state_at(moment)[0].snapshot(moment)
-        return "\n".join(texts(story_rows(StoryFrame(story, position % len(story.steps)), snapshot, 78, 20))[:6])
+        frame = StoryFrame(story, position % len(story.steps))
+        rows = texts(story_rows(frame, self._snapshot_of(frame), 78, 20))
+        return "\n".join(rows[: 7 if story.shows_all_tasks else 6])
+
+    def boxes(self, story: Story, position: int, node: str) -> tuple[TaskBox, ...]:
+        """Return the tasks on one card of a step."""
+        frame = StoryFrame(story, position)
+        snapshot = self._snapshot_of(frame)
+        return task_boxes(node_in_scene(snapshot.node(node), frame.scene), snapshot, frame, shows_other_services=True)
+
+    def _snapshot_of(self, frame: StoryFrame) -> ClusterSnapshot:
+        return self.timeline.state_at(frame.moment)[0].snapshot(frame.moment)
 
     @property
     def own_story(self) -> Story:
