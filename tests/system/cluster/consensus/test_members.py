@@ -23,18 +23,17 @@ from swarmtui.wire.node_calls import GetStatus, MayLeave, NodeReport
 from swarmtui.wire.rules import NOT_LEADER
 from tests.support.ports import free_port
 from tests.support.waiting import wait_for
-from tests.system.cluster.real_cluster import FILE, RealCluster, ended, is_whole
+from tests.system.cluster.real_cluster import FILE, RealCluster, is_whole
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 
-@pytest.fixture(scope="module")
-def shared(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RealCluster]:
-    """Three managers, a worker and a service with four replicas, shared by this module's tests."""
-    real = RealCluster(tmp_path_factory.mktemp("members"))
-    real.up(FILE.format(name="members", managers=3, workers=1, web=4))
-    yield real
-    ended(real)
+@pytest.fixture
+def real(cluster: RealCluster) -> RealCluster:
+    """Three managers, a worker and a service with four replicas. The tests change its members, so each has its own."""
+    cluster.up(FILE.format(name="members", managers=3, workers=1, web=4))
+    wait_for(lambda: is_whole(cluster), "a whole cluster")
+    return cluster
 
 
 @contextmanager
@@ -96,10 +95,8 @@ def record(real: RealCluster, name: str) -> Node:
     return real.ask(lambda cluster: cluster.nodes.inspect(name))
 
 
-def ensure_managers(real: RealCluster, count: int) -> None:
-    """Add managers until there are at least `count`."""
-    for _ in range(count - len(wait_for(lambda: voters(real), "a leader's voters"))):
-        real.run("swarm", "join", "--role", "manager")
+def add_fourth_manager(real: RealCluster) -> None:
+    real.run("swarm", "join", "--role", "manager")
     wait_for(lambda: is_whole(real), "a whole cluster")
 
 
@@ -116,100 +113,97 @@ def events(real: RealCluster) -> str:
 
 
 @pytest.mark.any_user
-def test_a_fourth_and_a_fifth_manager_join_under_writes(shared: RealCluster):
-    with writing(shared):
-        assert shared.run("swarm", "join", "--role", "manager").stdout == "n5 joined the swarm as a manager.\n"
-        shared.run("swarm", "join", "--role", "manager", "--name", "n8", "--label", "zone=b")
-        assert voters(shared) == {"n1", "n2", "n3", "n5", "n8"}
-    status = shared.status()
+def test_a_fourth_and_a_fifth_manager_join_under_writes(real: RealCluster):
+    with writing(real):
+        assert real.run("swarm", "join", "--role", "manager").stdout == "n5 joined the swarm as a manager.\n"
+        real.run("swarm", "join", "--role", "manager", "--name", "n8", "--label", "zone=b")
+        assert voters(real) == {"n1", "n2", "n3", "n5", "n8"}
+    status = real.status()
     assert status["quorum"]["voters"] == 5
     assert [node["state"] for node in status["nodes"]].count("follower") == 4
-    assert (
-        shared.run("node", "ls", "--filter", "name=n8", "--format", "{{.ManagerStatus}}").stdout.strip() == "Reachable"
-    )
+    assert real.run("node", "ls", "--filter", "name=n8", "--format", "{{.ManagerStatus}}").stdout.strip() == "Reachable"
 
 
-def test_promotion_and_demotion_leave_a_nodes_tasks_running(shared: RealCluster):
+def test_promotion_and_demotion_leave_a_nodes_tasks_running(real: RealCluster):
     only_there = ("--replicas", "2", "--constraint", "node.hostname==n4")
-    shared.run("service", "create", "-d", "--name", "stays", *only_there, "--", "sleep", "3600")
-    before, process = pids(shared, "stays", 2), shared.node("n4")["pid"]
-    shared.run("node", "promote", "n4")
-    assert "n4" in voters(shared)
-    assert (pids(shared, "stays", 2), shared.node("n4")["pid"]) == (before, process)
-    member = record(shared, "n4").member_id
-    shared.run("node", "demote", "n4")
-    assert "n4" not in voters(shared)
-    wait_for(lambda: shared.node("n4")["state"] == "worker", "a worker")
-    assert (pids(shared, "stays", 2), shared.node("n4")["pid"]) == (before, process)
-    wait_for(lambda: not list((shared.data / "nodes" / "n4").glob("raft*")), "its log forgotten")
-    shared.run("node", "promote", "n4")
-    assert record(shared, "n4").member_id != member
-    assert (pids(shared, "stays", 2), shared.node("n4")["pid"]) == (before, process)
-    shared.run("node", "demote", "n4")
+    real.run("service", "create", "-d", "--name", "stays", *only_there, "--", "sleep", "3600")
+    before, process = pids(real, "stays", 2), real.node("n4")["pid"]
+    real.run("node", "promote", "n4")
+    assert "n4" in voters(real)
+    assert (pids(real, "stays", 2), real.node("n4")["pid"]) == (before, process)
+    member = record(real, "n4").member_id
+    real.run("node", "demote", "n4")
+    assert "n4" not in voters(real)
+    wait_for(lambda: real.node("n4")["state"] == "worker", "a worker")
+    assert (pids(real, "stays", 2), real.node("n4")["pid"]) == (before, process)
+    wait_for(lambda: not list((real.data / "nodes" / "n4").glob("raft*")), "its log forgotten")
+    real.run("node", "promote", "n4")
+    assert record(real, "n4").member_id != member
+    assert (pids(real, "stays", 2), real.node("n4")["pid"]) == (before, process)
+    real.run("node", "demote", "n4")
 
 
 @pytest.mark.any_user
-def test_the_leader_is_demoted_under_writes_and_removed(shared: RealCluster):
-    ensure_managers(shared, 4)
-    leader = shared.leader()
-    with writing(shared):
-        assert shared.run("node", "demote", leader).stdout == f"Manager {leader} demoted in the swarm.\n"
-        assert shared.leader() != leader
-    assert "not down and can't be removed" in shared.run("node", "rm", leader, expect=1).stderr
-    shared.run("swarm", "leave", leader)
-    assert leader not in {node["name"] for node in shared.status()["nodes"]}
-    assert not (shared.data / "nodes" / leader).exists()
+def test_the_leader_is_demoted_under_writes_and_removed(real: RealCluster):
+    add_fourth_manager(real)
+    leader = real.leader()
+    with writing(real):
+        assert real.run("node", "demote", leader).stdout == f"Manager {leader} demoted in the swarm.\n"
+        assert real.leader() != leader
+    assert "not down and can't be removed" in real.run("node", "rm", leader, expect=1).stderr
+    real.run("swarm", "leave", leader)
+    assert leader not in {node["name"] for node in real.status()["nodes"]}
+    assert not (real.data / "nodes" / leader).exists()
 
 
-def test_a_demotion_completes_after_the_leader_is_killed(shared: RealCluster):
+def test_a_demotion_completes_after_the_leader_is_killed(real: RealCluster):
     """The next leader completes the demotion."""
-    ensure_managers(shared, 4)
-    leader = shared.leader()
-    victim = shared.followers()[0]
-    with writing(shared):
-        shared.run("node", "demote", "-d", victim)
-        shared.run("kill", leader)
-        wait_for(lambda: victim not in (voters(shared) or {victim}), "the demotion by another leader")
-        wait_for(lambda: record(shared, victim).role == "worker", "a worker")
-    shared.run("start", leader)
-    wait_for(lambda: is_whole(shared), "a whole cluster")
-    shared.run("node", "promote", victim)
+    add_fourth_manager(real)
+    leader = real.leader()
+    victim = real.followers()[0]
+    with writing(real):
+        real.run("node", "demote", "-d", victim)
+        real.run("kill", leader)
+        wait_for(lambda: victim not in (voters(real) or {victim}), "the demotion by another leader")
+        wait_for(lambda: record(real, victim).role == "worker", "a worker")
+    real.run("start", leader)
+    wait_for(lambda: is_whole(real), "a whole cluster")
+    real.run("node", "promote", victim)
 
 
-def test_the_suggested_commands_replace_a_manager_with_a_lost_directory(shared: RealCluster):
-    ensure_managers(shared, 3)
-    lost = shared.followers()[0]
-    shared.run("kill", lost)
-    shutil.rmtree(shared.data / "nodes" / lost)
-    said = shared.run("start", lost, expect=1).stderr
+def test_the_suggested_commands_replace_a_manager_with_a_lost_directory(real: RealCluster):
+    lost = real.followers()[0]
+    real.run("kill", lost)
+    shutil.rmtree(real.data / "nodes" / lost)
+    said = real.run("start", lost, expect=1).stderr
     commands = f"swarmtui node rm --force {lost} && swarmtui swarm join --role manager --name {lost}"
     assert commands in said
-    before = record(shared, lost).id
+    before = record(real, lost).id
     for command in commands.split(" && "):
-        shared.run(*command.split()[1:])
-    assert record(shared, lost).id != before
-    assert lost in voters(shared)
-    wait_for(lambda: is_whole(shared), "a whole cluster")
+        real.run(*command.split()[1:])
+    assert record(real, lost).id != before
+    assert lost in voters(real)
+    wait_for(lambda: is_whole(real), "a whole cluster")
 
 
 def test_a_demoted_manager_with_its_old_directory_becomes_a_worker_without_an_election(
-    shared: RealCluster, tmp_path: Path
+    real: RealCluster, tmp_path: Path
 ):
-    ensure_managers(shared, 4)
-    removed = shared.followers()[0]
-    directory = shared.data / "nodes" / removed
-    shared.run("kill", removed)
+    add_fourth_manager(real)
+    removed = real.followers()[0]
+    directory = real.data / "nodes" / removed
+    real.run("kill", removed)
     shutil.copytree(directory, tmp_path / "kept")
-    shared.run("node", "demote", removed)
-    term = shared.status()["term"]
+    real.run("node", "demote", removed)
+    term = real.status()["term"]
     shutil.rmtree(directory)
     shutil.copytree(tmp_path / "kept", directory)
-    with writing(shared):
-        shared.run("start", removed)
-        wait_for(lambda: shared.node(removed)["state"] == "worker" and is_ready(shared, removed), "a worker")
-        assert shared.status()["term"] == term
-    assert f"{removed} is no longer a manager" in events(shared)
-    shared.run("node", "promote", removed)
+    with writing(real):
+        real.run("start", removed)
+        wait_for(lambda: real.node(removed)["state"] == "worker" and is_ready(real, removed), "a worker")
+        assert real.status()["term"] == term
+    assert f"{removed} is no longer a manager" in events(real)
+    real.run("node", "promote", removed)
 
 
 def test_managers_move_to_other_addresses_and_the_cluster_heals(cluster: RealCluster):
@@ -268,12 +262,12 @@ def _member_addresses(real: RealCluster) -> list[str]:
 
 
 @pytest.mark.any_user
-def test_a_follower_leaves_it_to_the_leader_to_decide_on_a_demotion(shared: RealCluster):
-    follower = shared.followers()[0]
+def test_a_follower_leaves_it_to_the_leader_to_decide_on_a_demotion(real: RealCluster):
+    follower = real.followers()[0]
 
     async def refusal(client: swarmtui.Cluster) -> str:
         with pytest.raises(Refused) as refused:
             await client.ask(follower, MayLeave("any"))
         return refused.value.rule
 
-    assert shared.ask(refusal) == NOT_LEADER
+    assert real.ask(refusal) == NOT_LEADER
