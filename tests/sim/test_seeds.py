@@ -24,7 +24,7 @@ from swarmtui.sim.scenarios import ATTESTED_FROM, SCENARIOS_FROM, parameters_for
 from swarmtui.sim.soak import fresh_seed, soak
 
 FRESH_RUNS = int(os.environ.get("SWARMTUI_SIM_SEEDS", "2000"))
-BATCH_RUNS = 50
+BATCH_RUNS = 20
 FRESH_HUNG_S = 120 + 4 * BATCH_RUNS  # only ends a simulator that hangs
 FRESH_SEED = int(os.environ.get("SWARMTUI_SIM_SEED", fresh_seed()))
 WORKERS_END_S = 20.0  # a worker exits only after finishing its current seed
