@@ -7,7 +7,7 @@ show: no task may be paused by another program, and a recently started task must
 from __future__ import annotations
 
 import time
-from collections.abc import Collection, Sequence
+from collections.abc import Callable, Collection, Sequence
 from contextlib import suppress
 from functools import partial
 
@@ -133,14 +133,20 @@ def _select_services(services: Sequence[Service], names: Collection[str]) -> lis
     return [by_id_or_name[name] for name in names]
 
 
-async def last_output(tasks: Tasks, services: Collection[str] | None = None) -> list[str]:
+async def last_output(
+    tasks: Tasks, services: Collection[str] | None = None, *, where: Callable[[Task], bool] = lambda task: True
+) -> list[str]:
     """Return each service's last output lines under a heading: from its newest failed task, or else its newest task.
 
     Without `services`, return those of each slot of every service: from its newest task, and its newest failed one.
+    Only the tasks for which `where` is true count.
     """
     lines = []
     with trio.move_on_after(OUTPUT_TIMEOUT_S), suppress(ClientError):
-        all_tasks = sorted(await tasks.list(), key=lambda task: (has_failed(task), task.spec_version))
+        all_tasks = sorted(
+            filter(where, await tasks.list()),
+            key=lambda task: (has_failed(task), task.spec_version, task.status.timestamp),
+        )
         # In each dictionary, the last task with a given key replaces the earlier ones.
         if services is None:
             newest_by_slot = {(task.name, has_failed(task)): task for task in all_tasks}

@@ -93,13 +93,11 @@ def _run(
     from swarmtui.console.terminal.running import run_on_terminal
 
     async def finish_up_command() -> None:
-        from swarmtui.commands.framework.output import Failure, Note
-
         assert rest_of_up is not None
         await rest_of_up.run()
         if rest_of_up.error is not None:
             app.call_later(app.exit)
-        elif notes := [item.text for item in rest_of_up.buffer.items if isinstance(item, Failure | Note)]:
+        elif notes := rest_of_up.warnings:
             app.call_later(app.notify, " · ".join(notes), severity="warning", timeout=10)
 
     def make_backend() -> Backend:

@@ -110,6 +110,8 @@ class Terminal:
                 self._write_inspection(item)
             case Line():
                 self._write_line(item)
+            case Note(is_task_output=True):
+                self._write_error(one_line(item.text))
             case Note():
                 self._write_error(one_line(with_selection(item.text, self.selection)))
             case Failure():

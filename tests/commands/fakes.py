@@ -11,6 +11,7 @@ import attrs
 
 from swarmtui.client.errors import ClientError, Conflict, NoQuorum, NotReached, Refused
 from swarmtui.client.nodes import Nodes
+from swarmtui.client.tasks import TaskLine
 from swarmtui.commands.framework.effects import TargetView
 from swarmtui.health.assessment import Quorum
 from swarmtui.health.partitions import cut_pairs, sorted_pairs
@@ -89,6 +90,18 @@ class FakeKeys:
                 yield change
 
 
+class FakeTasks:
+    def __init__(self, cluster: FakeCluster) -> None:
+        self._cluster = cluster
+
+    async def list(self) -> Sequence[Task]:
+        return tuple(self._cluster.store.all(Task))
+
+    async def output(self, task_id: str, *, tail: int) -> AsyncIterator[TaskLine]:
+        for line in self._cluster.outputs.get(task_id, ())[-tail:]:
+            yield TaskLine(self._cluster.store.get(Task, task_id), line)
+
+
 class FakeCluster:
     """By default, three managers and a worker. Tests set `play` to simulate the managers' reaction to each write."""
 
@@ -104,6 +117,7 @@ class FakeCluster:
         self.kv = FakeKeys(self)
         self.host = FakeHost(self)
         self.nodes = Nodes(self)  # type: ignore[arg-type]
+        self.tasks = FakeTasks(self)
         self.running = True
         self.stale = False
         self.fails: Exception | None = None

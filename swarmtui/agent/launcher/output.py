@@ -37,7 +37,10 @@ PARTIAL = ',"partial":true'
 # Pairs of patterns: the last line of a stack trace or error footer, and the error message that precedes it.
 _ENDINGS = (
     # Node.js and Java
-    (r"Node\.js v\d|\s+at \S.*(:\d+|\))$|\s+\.\.\. \d+ (more|common)", r"(Caused by: )?[\w.$]*(Error|Exception)\b"),
+    (
+        r"Node\.js v\d|\s+at \S.*(:\d+|\))$|\s+\.\.\. \d+ (more|common)",
+        r"(Caused by: )?[\w.$]*(Error|Exception)\b|error: ",  # node-postgres names its errors in lower case
+    ),
     (r"npm (error|ERR!) A complete log", r"npm (error|ERR!) (Missing script|code )"),
     # PostgreSQL's errors, from psql or a Python driver
     (r"\s+\^$|(DETAIL|HINT|CONTEXT): |\s+Is the server running", r"(?i).*(error|\bfatal): |psycopg2?\.errors\."),

@@ -94,6 +94,7 @@ class Note:
 
     text: str
     is_progress: bool = attrs.field(default=False, eq=False)  # a progress report, obsolete once the command ends
+    is_task_output: bool = attrs.field(default=False, eq=False)  # quotes a program, so it is not a remark of ours
 
 
 @attrs.frozen

@@ -7,7 +7,7 @@ from collections.abc import Awaitable, Callable
 import attrs
 
 from swarmtui.commands.framework.command import Arguments, Context
-from swarmtui.commands.framework.output import CollectedOutput, ProjectProgress
+from swarmtui.commands.framework.output import CollectedOutput, Failure, Note, ProjectProgress
 
 HEALTH_TIMEOUT_S = 5.0  # how long to wait for health; after that, the console shows what is wrong
 
@@ -36,6 +36,12 @@ class RestOfUp:
         self._steps = steps
         self._stop = stop
         self._is_applied = False
+
+    @property
+    def warnings(self) -> list[str]:
+        """The failures and notes so far. The output of tasks is too long for a notification."""
+        items = (item for item in self.buffer.items if isinstance(item, Failure | Note))
+        return [item.text for item in items if isinstance(item, Failure) or not item.is_task_output]
 
     def _mark_applied(self) -> None:
         self._is_applied = True

@@ -6,6 +6,7 @@ checkouts              decides which checkout of a project gets Docker Compose's
 bring_up               gathers, decides, and carries the plan out: detached, in the foreground or behind the console
 create, apply          the steps before the host starts, and the call of `commands.apply` once there is a leader
 result                 the problems and the last line that `up` prints
+last_lines             the last output of the services that have failed
 upgrade                restarts a cluster that runs an older version
 take_back, taken_names,
 demo_port              the longer of those steps

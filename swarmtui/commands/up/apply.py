@@ -28,6 +28,7 @@ from swarmtui.commands.up.differences import (
     describe_setting_differences,
     describe_tuning_differences,
 )
+from swarmtui.commands.up.last_lines import show_output_of_failed, show_output_of_unready
 from swarmtui.commands.up.plan import DirectoryState, UpPlan
 from swarmtui.commands.up.result import show_result
 from swarmtui.commands.waiting.cluster import HealthWait
@@ -107,6 +108,7 @@ async def apply_and_wait(
             failed_names = {*rejections.services, *(trouble.service for trouble in outcome.troubles)}
             with_advice = not deployment.options.for_run
             await explain_taken_ports(context, project, failed_names, rejections.held_back, with_advice=with_advice)
+            await show_output_of_failed(context, deployment, outcome.troubles)
             show_result(context.out, outcome, refused_count, rejections.held_back)
             return refused_count + len(outcome.failures)
     progress.finish()
@@ -115,7 +117,9 @@ async def apply_and_wait(
     if is_applied and health_timeout_s < math.inf:
         context.out.show(Note(f"not healthy yet: {reasons}"))
         return refused_count
-    if not is_applied:
+    if is_applied:
+        await show_output_of_unready(context, deployment)
+    else:
         advice = await quorum_advice(context.cluster)
         if advice:
             reasons += f"; {advice}"

@@ -93,6 +93,8 @@ def test_lines_that_do_not_decode_exactly_keep_their_raw_bytes(tmp_path: Path, p
     [
         ("Error: Cannot find module 'x'", "Require stack:\n- /a/Error.js\n    at f (a.js:1:1) {\n}\n\nNode.js v20.2.0"),
         ("TypeError [ERR_X]: no", "    at new NodeError (node:errors:1:1)"),
+        ('error: relation "orders" does not exist', "    at /app/pg-pool/index.js:45:11\n    at async up (a.js:2:45)"),
+        ("error: no such role", "    at /app/pg-pool/index.js:45:11 {\n  error: 1\n}\n\nNode.js v22.1.0"),
         ("Caused by: java.net.BindException: in use", "\tat A.main(A.java:3)\n\t... 3 more"),
         ('npm error Missing script: "dev"', "npm error\nnpm error A complete log of this run can be found in: /x"),
         ("psql:m.sql:2: ERROR:  syntax error", "LINE 1: selec 1;\n        ^"),

@@ -17,6 +17,7 @@ from typing import Any
 
 import trio
 
+from swarmtui.client.locks.reusable import AsyncLock
 from swarmtui.commands.framework import errors as command_errors
 from swarmtui.commands.registry import REGISTRY
 from tests.system.cluster.real_cluster import RealCluster
@@ -103,6 +104,7 @@ def documented_methods() -> Iterator[Any]:
         for name, method in inspect.getmembers(owner, inspect.isfunction):
             if f".{name}(" in page:
                 yield method
+    yield AsyncLock.__aenter__  # gives the result of `async with cluster.kv.lock(…)`
 
 
 async def _cluster_attributes() -> dict[str, Any]:

@@ -1,0 +1,45 @@
+"""A failed `up` shows the last lines of the programs that have failed, with real processes."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests.system.cluster.real_cluster import RealCluster
+
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
+
+FILE = """
+services:
+  web: {command: sh -c 'echo web is fine; exec sleep 300'}
+  cache: {command: sh -c 'seq 100; cat reason; echo giving up >&2; exit 1'}
+  vault: {command: sh -c 'cat $$SWARMTUI_SECRETS/key; exit 1', secrets: [key]}
+  slow:
+    command: sh -c 'echo waiting for a licence; exec sleep 300'
+    healthcheck: {test: [CMD, "false"], interval: 1s, start_period: 5m}
+secrets:
+  key: {file: key}
+"""
+
+
+def test_up_shows_the_last_lines_of_the_failed_services_that_have_no_secrets(cluster: RealCluster) -> None:
+    (cluster.directory / "compose.yaml").write_text(FILE)
+    (cluster.directory / "key").write_text("hunter2\n")
+    for reason in ("Address already in use", "No space left"):  # the second failure does not show the first one's lines
+        (cluster.directory / "reason").write_text(reason + "\n")
+        failed = cluster.run("up", "-d", "--format", "json", "web", "cache", expect=1)
+        lines = failed.stderr.partition("last output of cache.1:\n")[2].splitlines()[:20]
+        assert set(lines) == {f"  {text}" for text in (*range(83, 101), reason, "giving up")}
+        assert reason not in failed.stdout
+        assert "web is fine" not in failed.stderr
+
+    error = cluster.run("up", "-d", "vault", expect=1).stderr
+    assert "swarmtui logs vault" in error
+    assert "hunter2" not in error
+    assert "hunter2" in cluster.run("logs", "vault").stdout
+
+    error = cluster.run("up", "-d", "--wait-timeout", "3", "slow", "web", expect=1).stderr
+    assert "last output of slow.1:\n  waiting for a licence\n" in error
+    assert "web is fine" not in error
+
+    followed = cluster.run("up", "--exit-code-from", "cache", "cache", expect=1)
+    assert (followed.stdout + followed.stderr).count("No space left") == 1
