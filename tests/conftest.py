@@ -53,7 +53,6 @@ LONGEST_IN_RELEASE = (
     "docker_swarm/test_real_quorum.py",
     "docker_swarm/advice",
     "lessons",
-    "system/virtual",
     "system/cluster/teaching",
     "system/cluster/clients",
     "docker_swarm",
