@@ -92,7 +92,7 @@ def _service_lines(service: ServiceRow, snapshot: ClusterSnapshot, hides_values:
     lines = _format_fields(
         [
             ("state", service.text),
-            ("next step", _stall_advice(service)),
+            ("next step", _stall_advice(service) or service.instead_of_rollback),
             *(("note", note.text) for note in snapshot.notes_on(service)),
             ("running", f"{service.running} of {service.wanted} desired, {service.mode}"),
             ("stack", service.stack),

@@ -1,5 +1,7 @@
 """The next step for a service in trouble on a Docker swarm, where it differs from that on a local cluster.
 
+`swarm_rollback` decides whether a rollback may be advised.
+
 Docker updates a stack's other services although its migration fails. A rollback of that migration would run the
 previous one again, and leave a stack that looks healthy with new code on the old schema. Docker does not store
 `depends_on`, so only a deploy knows for certain which service is a migration.
@@ -12,33 +14,81 @@ from collections.abc import Sequence
 from msgspec.structs import replace
 
 from swarmtui.health.convergence import Convergence
-from swarmtui.health.troubles import Trouble, TroubleKind
+from swarmtui.health.swarm_rollback import RollbackOutlook, RollbackVerdict, judge_rollback
+from swarmtui.health.troubles import Trouble, TroubleKind, needs_forced_retry, waits_for_node
 from swarmtui.objects.matching import matches_spec
-from swarmtui.objects.records import Service, Task
-from swarmtui.objects.slots.crash_loops import failure_hint, list_exits
+from swarmtui.objects.records import Node, Service, Task
+from swarmtui.objects.slots.crash_loops import end_advice, failure_hint, list_exits
 from swarmtui.objects.slots.lifecycle import is_running
 from swarmtui.objects.states import RestartCondition, TaskState
 
 KEEP_MIGRATION_ADVICE = "set the migration's deploy.update_config.failure_action to continue"
 """What keeps Docker from rolling back a migration that succeeds."""
+FAILING_KINDS = (TroubleKind.CRASHING, TroubleKind.NOT_STARTING, TroubleKind.UNHEALTHY, TroubleKind.FAILED)
 
 
-def with_swarm_advice(trouble: Trouble, service: Service, tasks: Sequence[Task], convergence: Convergence) -> Trouble:
+def with_swarm_advice(
+    trouble: Trouble, service: Service, tasks: Sequence[Task], nodes: Sequence[Node], convergence: Convergence
+) -> Trouble:
     """Return the trouble of a service that is not known to be a migration, with a next step that suits a swarm."""
     name = service.name
     if trouble.kind is TroubleKind.FAILED and convergence.failures and not list_exits(convergence.accounts):
         return replace(trouble, see=f"its restart policy is no; use: swarmtui restart {name}")
-    if not _may_be_migration(service, tasks):
-        return trouble
+    rollback = judge_rollback(service, tasks, nodes)
     is_paused = trouble.kind is TroubleKind.PAUSED
     is_update_stuck = trouble.kind is TroubleKind.STUCK and convergence.updating
-    if not (is_paused or is_update_stuck or trouble.kind is TroubleKind.FAILED):
-        return trouble
-    advice = migration_advice(trouble.kind, service, convergence)
-    has_completed_before = any(task.status.state is TaskState.COMPLETE for task in tasks)
-    if (is_paused or is_update_stuck) and service.previous_spec is not None and not has_completed_before:
-        advice += f"; only if it is not a migration, roll back with: swarmtui service rollback {name}"
+    if _may_be_migration(service, tasks) and (is_paused or is_update_stuck or trouble.kind is TroubleKind.FAILED):
+        advice = migration_advice(trouble.kind, service, convergence)
+        has_completed_before = any(task.status.state is TaskState.COMPLETE for task in tasks)
+        if (is_paused or is_update_stuck) and rollback.is_advised and not has_completed_before:
+            advice += f"; only if it is not a migration, {way_back(service, rollback)}"
+    elif is_paused:
+        advice = paused_swarm_update_advice(service, rollback, convergence)
+    elif trouble.kind is TroubleKind.STUCK and waits_for_node(service, convergence):
+        advice = f"the update waits for a suitable node; {way_back(service, rollback)}"
+    elif trouble.kind in FAILING_KINDS and rollback.serving:
+        advice = f"{trouble.see}; {way_back(service, rollback)}"
+    else:
+        advice = trouble.see
     return replace(trouble, see=advice)
+
+
+def paused_swarm_update_advice(service: Service, rollback: RollbackVerdict, convergence: Convergence) -> str:
+    """Return the way back, and then the way on. While the cause lasts, that only stops more of the old tasks."""
+    name = service.name
+    if needs_forced_retry(service, convergence):
+        hint = failure_hint(service, convergence.accounts)
+        way_on = f"try again with: swarmtui service update --force {name}"
+    else:
+        hint = end_advice(convergence.accounts)
+        way_on = f"resume with: swarmtui service update {name}"
+    choice = f"{way_back(service, rollback)}, or once the cause is fixed, {way_on}"
+    return "; ".join(filter(None, (hint, choice)))
+
+
+def way_back(service: Service, rollback: RollbackVerdict) -> str:
+    """Say how to get a version that works."""
+    if rollback.is_advised:
+        return f"roll back with: swarmtui service rollback {service.name}"
+    step = "deploy a release that works"
+    if rollback.serving:
+        step = f"{rollback.serving} still serves, so deploy that release again"
+    if rollback.outlook is RollbackOutlook.NO_PREVIOUS:
+        return step
+    return f"do not roll back, because {rollback.outlook.value}; {step}"
+
+
+def rollback_warning(service: Service, rollback: RollbackVerdict) -> str:
+    """Say what a rollback that is not advised will do, or return "" if it does no harm."""
+    if rollback.is_advised or service.is_job:
+        return ""
+    if rollback.outlook is RollbackOutlook.SAME and not rollback.serving:
+        return ""
+    effect = "this only continues the update" if rollback.outlook is RollbackOutlook.SAME else "this deploys it again"
+    if not rollback.serving:
+        return f"{rollback.outlook.value}, and {effect}"
+    loss = f"which stops tasks of {rollback.serving}"
+    return f"{rollback.outlook.value}, and {effect}, {loss}; to keep that release, deploy it again instead"
 
 
 def migration_advice(kind: TroubleKind, service: Service, convergence: Convergence) -> str:

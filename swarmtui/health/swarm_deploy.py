@@ -19,13 +19,12 @@ from typing import NamedTuple
 from swarmtui.health.readiness import CHANGE, why_not_ready
 from swarmtui.health.slot_progress import SlotMark, SlotProgress
 from swarmtui.health.swarm_advice import KEEP_MIGRATION_ADVICE, migration_advice, with_swarm_advice
+from swarmtui.health.swarm_rollback import START_AND_STOP_S
 from swarmtui.health.troubles import (
     Trouble,
     TroubleKind,
     Wording,
     exited_server_trouble,
-    paused_update_advice,
-    stuck_advice,
 )
 from swarmtui.health.verdict import ServiceVerdict
 from swarmtui.objects.health import enabled_health_check, health_timing
@@ -44,7 +43,6 @@ from swarmtui.objects.updates import is_rolling_back
 STEADY_MIN_S = 1.0
 STEADY_MAX_S = 5.0
 STUCK_S = 15.0  # longer than a removed service normally takes to free its ports and reservations
-START_AND_STOP_S = 60.0  # allowed for in a task's lifetime, besides the time of its health checks
 SUCCESS_ROLLED_BACK = (
     "the migration succeeded, but Docker took its quick exit for a failure and, "
     "because of failure_action rollback, ran the previous migration after it"
@@ -148,7 +146,7 @@ class DeployedService:
             advice = self._last_advice
         else:
             trouble = Trouble(self.name, kind, text, _advice(kind, verdict), Wording.NAMED)
-            return with_swarm_advice(trouble, service, verdict.tasks, verdict.convergence)
+            return with_swarm_advice(trouble, service, verdict.tasks, verdict.nodes, verdict.convergence)
         return Trouble(self.name, kind, text, advice, Wording.NAMED)
 
     def _was_success_rolled_back(self, verdict: ServiceVerdict) -> bool:
@@ -269,12 +267,11 @@ class DeployedService:
 
 
 def _advice(kind: TroubleKind, verdict: ServiceVerdict) -> str:
+    """Return where to see the cause. `with_swarm_advice` knows the way out of an update."""
     service = verdict.service
     match kind:
-        case TroubleKind.PAUSED:
-            return paused_update_advice(service, verdict.convergence)
         case TroubleKind.STUCK:
-            return stuck_advice(service, verdict.convergence)
+            return f"see: swarmtui service ps {service.name}"
         case TroubleKind.ROLLED_BACK:  # the failed tasks may never have run, and are no longer among the attempts
             return f"see: swarmtui service ps --no-trunc {service.name}"
     return failure_hint(service, verdict.slots)

@@ -128,10 +128,14 @@ def _find_unhealthy_task(slots: Iterable[SlotAccount]) -> Task | None:
 def stuck_advice(service: Service, convergence: Convergence) -> str:
     """Return the next step for a service that makes no progress. A lack of nodes never fails an update."""
     name = service.name
-    is_waiting = phase_of(service) is Phase.UPDATING and bool(convergence.unplaceable)
-    if is_waiting and service.previous_spec is not None and not service.restarted:
+    if waits_for_node(service, convergence) and service.previous_spec is not None and not service.restarted:
         return f"the update waits for a suitable node; roll back with: swarmtui service rollback {name}"
     return f"see: swarmtui service ps {name}"
+
+
+def waits_for_node(service: Service, convergence: Convergence) -> bool:
+    """Whether an update cannot continue, because a new task fits on no node."""
+    return phase_of(service) is Phase.UPDATING and bool(convergence.unplaceable)
 
 
 def paused_update_trouble(service: Service, message: str, convergence: Convergence) -> Trouble:
@@ -148,12 +152,16 @@ def paused_update_advice(service: Service, convergence: Convergence) -> str:
     name = service.name
     has_new_version = service.previous_spec is not None and not service.restarted
     rollback_advice = f"roll back with: swarmtui service rollback {name}, or " if has_new_version else ""
-    if convergence.failures or service.spec.task_template.restart_policy.condition is RestartCondition.NONE:
-        # On Docker, resuming replaces only outdated tasks, so it would not retry the failed ones.
+    if needs_forced_retry(service, convergence):
         hint = failure_hint(service, convergence.accounts)
         return f"{hint}; {rollback_advice}try again with: swarmtui service update --force {name}"
     steps = (end_advice(convergence.accounts), f"{rollback_advice}resume with: swarmtui service update {name}")
     return "; ".join(filter(None, steps))
+
+
+def needs_forced_retry(service: Service, convergence: Convergence) -> bool:
+    """Whether resuming a paused update would not retry its failed tasks. On Docker, it replaces only outdated ones."""
+    return bool(convergence.failures) or service.spec.task_template.restart_policy.condition is RestartCondition.NONE
 
 
 def find_rollback_since(service: Service, since: float) -> Trouble | None:

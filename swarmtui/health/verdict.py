@@ -140,7 +140,7 @@ def find_troubles(
             or no_node_trouble(convergence)
         )
         if trouble is not None and is_swarm:
-            trouble = with_swarm_advice(trouble, verdict.service, verdict.tasks, convergence)
+            trouble = with_swarm_advice(trouble, verdict.service, verdict.tasks, verdict.nodes, convergence)
         if trouble is not None:
             troubles.append(trouble)
         if is_swarm and (stall := stalled_update_trouble(verdict.service, verdict.tasks, verdict.nodes, now)):

@@ -19,6 +19,7 @@ from swarmtui.commands.docker_swarm.paused_updates import is_paused, resumed_upd
 from swarmtui.commands.docker_swarm.reader import read_view
 from swarmtui.commands.docker_swarm.waiting import wait_until_converged
 from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.effects import TargetView
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.output import Line, Note
@@ -30,6 +31,8 @@ from swarmtui.commands.query.views import fetch
 from swarmtui.docker_swarm.changes import SwarmChange, begin_change
 from swarmtui.docker_swarm.redaction import redacted_error
 from swarmtui.engine.registry_login import image_registry
+from swarmtui.health.swarm_advice import rollback_warning
+from swarmtui.health.swarm_rollback import judge_rollback
 from swarmtui.objects.records import Service
 
 FORCE_UPDATE = ("TaskTemplate", "ForceUpdate")
@@ -104,7 +107,7 @@ async def rollback(context: Context, arguments: Arguments) -> None:
         arguments,
         f"roll back {service.name}",
         details,
-        effects=lambda view: [*rollback_warnings(service, view), *effects(view)],
+        effects=lambda view: [_describe_bad_rollback(service, view), *rollback_warnings(service, view), *effects(view)],
     )
     await write_change(context, change)
     # The console would turn the name alone into "web rolled back".
@@ -114,6 +117,11 @@ async def rollback(context: Context, arguments: Arguments) -> None:
         for line in details:
             context.out.show(Note(line))
     await wait_until_converged(context, arguments, [service.id], until_updated=True, is_rollback=True)
+
+
+def _describe_bad_rollback(service: Service, view: TargetView) -> str:
+    tasks = [task for task in view.tasks if task.service_id == service.id]
+    return rollback_warning(service, judge_rollback(service, tasks, view.nodes))
 
 
 async def update(context: Context, arguments: Arguments) -> None:

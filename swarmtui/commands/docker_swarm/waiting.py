@@ -13,10 +13,10 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.waiting.services import UpdateOutcome, wait_for_service
 from swarmtui.docker_swarm.errors import ChangeUnconfirmed, NoSwarmLeader, SwarmError, SwarmRefused, SwarmUnreachable
-from swarmtui.health.convergence import Convergence
-from swarmtui.health.swarm_advice import with_swarm_advice
-from swarmtui.health.troubles import Trouble, paused_update_advice
-from swarmtui.objects.records import Service, Task
+from swarmtui.health.swarm_advice import paused_swarm_update_advice, with_swarm_advice
+from swarmtui.health.swarm_rollback import judge_rollback
+from swarmtui.health.troubles import Trouble
+from swarmtui.health.verdict import ServiceVerdict
 from swarmtui.placement.node_usage import has_failed
 
 POLL_S = 0.5
@@ -104,22 +104,25 @@ class DockerUpdateOutcome(UpdateOutcome):
         self._fails_on_rollback = fails_on_rollback
         self._cause = ""
 
-    def observe(self, service: Service, tasks: Sequence[Task], convergence: Convergence) -> None:
+    def observe(self, verdict: ServiceVerdict) -> None:
+        service = verdict.service
         status = service.update_status
-        if status is not None and status.state.is_paused and convergence.has_done_its_work:
+        if status is not None and status.state.is_paused and verdict.convergence.has_done_its_work:
+            rollback = judge_rollback(service, verdict.tasks, verdict.nodes)
+            advice = paused_swarm_update_advice(service, rollback, verdict.convergence)
             # This fails as the docker command does, because a server that Docker stops may exit with code 0 too.
             raise CommandFailed(
                 f"{service.name}: Docker paused the update because a task exited with code 0, "
-                f"which is normal for a migration; otherwise, {paused_update_advice(service, convergence)}"
+                f"which is normal for a migration; otherwise, {advice}"
             )
-        super().observe(service, tasks, convergence)
+        super().observe(verdict)
         if not self._fails_on_rollback or status is None or not status.state.is_rollback:
             self.rollback_message = ""
             return
-        failed = [task for task in tasks if has_failed(task) and task.created_at >= status.started_at]
+        failed = [task for task in verdict.tasks if has_failed(task) and task.created_at >= status.started_at]
         if first_failed := min(failed, key=lambda task: task.created_at, default=None):
             self._cause = self._cause or first_failed.status.error  # save it now: Docker may delete the failed task
         self.rollback_message = ": ".join(filter(None, ("the update failed and was rolled back", self._cause)))
 
-    def advise(self, trouble: Trouble, service: Service, tasks: Sequence[Task], convergence: Convergence) -> Trouble:
-        return with_swarm_advice(trouble, service, tasks, convergence)
+    def advise(self, trouble: Trouble, verdict: ServiceVerdict) -> Trouble:
+        return with_swarm_advice(trouble, verdict.service, verdict.tasks, verdict.nodes, verdict.convergence)

@@ -82,7 +82,8 @@ def _explain_hidden_tasks(
 
     services = [service for service in tables.services if service.id in hidden_service_ids]
     verdicts = list(filter(needs_note, judge_services(services, tables.tasks, tables.nodes)))
-    for trouble in find_troubles(verdicts, None, context.wall()):
+    is_swarm = context.place.docker is not None
+    for trouble in find_troubles(verdicts, None, context.wall(), is_swarm=is_swarm):
         context.out.show(Note(str(trouble)))
 
 

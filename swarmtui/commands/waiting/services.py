@@ -24,14 +24,14 @@ from swarmtui.commands.waiting.jobs import wait_for_job
 from swarmtui.commands.waiting.polling import STALL_TIMEOUT_S, STUCK_S, NewExits, Poller, ReadyTimer
 from swarmtui.health.convergence import Convergence
 from swarmtui.health.readiness import CHANGE, describe_replaced_script, is_fatal, why_not_ready
-from swarmtui.health.troubles import Trouble, explain_delay, paused_update_trouble, stuck_advice
+from swarmtui.health.troubles import Trouble, TroubleKind, explain_delay, paused_update_trouble, stuck_advice
 from swarmtui.health.verdict import ServiceVerdict, judge_service
 from swarmtui.objects.dependencies import make_lookup, names_to_complete, why_not_running
 from swarmtui.objects.health import (
     is_stable,
 )
 from swarmtui.objects.quantities import SECOND_NS
-from swarmtui.objects.records import Service, Task
+from swarmtui.objects.records import Service
 from swarmtui.objects.slots.crash_loops import list_exits
 from swarmtui.objects.updates import active_update_config, current_update, is_automatic_rollback, is_plain_restart
 
@@ -91,7 +91,7 @@ async def wait_for_service(
         verdict = judge_service(service, tables.tasks, tables.nodes)
         tasks = verdict.tasks
         convergence = verdict.convergence
-        outcome.observe(service, tasks, convergence)
+        outcome.observe(verdict)
         if slot:
             slot_verdict = judge_service(service, (task for task in tasks if task.name == slot), tables.nodes)
             convergence = replace(convergence, failures=slot_verdict.convergence.failures)
@@ -109,7 +109,7 @@ async def wait_for_service(
         if not quiet:
             context.out.show(progress)
         observe_with_dependencies(wait.poller, service, tables, lookup)
-        wait.fail_if_stalled(service, convergence, tables.why_stale or wait_reason)
+        wait.fail_if_stalled(verdict, tables.why_stale or wait_reason)
         await wait.poller.pause()
 
 
@@ -148,13 +148,14 @@ class UpdateOutcome:
         self.rollback_message = ""  # set if the update has failed and was rolled back
         self._written_version = written_version
 
-    def observe(self, service: Service, tasks: Sequence[Task], convergence: Convergence) -> None:
+    def observe(self, verdict: ServiceVerdict) -> None:
         """Record a poll of the service. Raises CommandFailed if the update is paused."""
+        service = verdict.service
         self._written_version = min(self._written_version, service.version)
         update = None if service.wants_none else current_update(service)  # no tasks, so no update can fail
         if update is not None and update.state.is_paused:
-            trouble = paused_update_trouble(service, update.message, convergence)
-            raise CommandFailed(str(self.advise(trouble, service, tasks, convergence)))
+            trouble = paused_update_trouble(service, update.message, verdict.convergence)
+            raise CommandFailed(str(self.advise(trouble, verdict)))
         self.is_in_progress = update is not None
         status = service.update_status
         if status is None or not is_automatic_rollback(status):
@@ -162,7 +163,7 @@ class UpdateOutcome:
         if self.is_in_progress or status.since >= self._written_version:
             self.rollback_message = status.message
 
-    def advise(self, trouble: Trouble, service: Service, tasks: Sequence[Task], convergence: Convergence) -> Trouble:
+    def advise(self, trouble: Trouble, verdict: ServiceVerdict) -> Trouble:
         """Return the trouble with the next step that suits this kind of cluster."""
         return trouble
 
@@ -192,7 +193,7 @@ class _ServiceWait:
         new_ids = self._new_exits.observe({task_exit.task_id: task_exit.at for task_exit in list_exits(verdict.slots)})
         trouble = verdict.trouble(now)
         if trouble is not None and is_fatal(trouble, verdict, CHANGE, has_new_exit=bool(new_ids)):
-            trouble = self._outcome.advise(trouble, verdict.service, verdict.tasks, verdict.convergence)
+            trouble = self._outcome.advise(trouble, verdict)
             raise CommandFailed(trouble.text, advice=trouble.see)
 
     def is_done(self, service: Service, convergence: Convergence, is_ready: bool) -> bool:
@@ -202,9 +203,11 @@ class _ServiceWait:
             return False
         return not convergence.wanted or is_stable(service.spec.task_template.container_spec, self._ready_timer.ready_s)
 
-    def fail_if_stalled(self, service: Service, convergence: Convergence, wait_reason: str) -> None:
+    def fail_if_stalled(self, verdict: ServiceVerdict, wait_reason: str) -> None:
         """Raise CommandFailed if nothing has changed for too long. Tasks that no node can run get only STUCK_S."""
         now = trio.current_time()
+        service = verdict.service
+        convergence = verdict.convergence
         name = service.name
         is_update_blocked = self.has_converged and self._awaits_update and not convergence.wanted
         if is_update_blocked and self.poller.has_stalled(STUCK_S):
@@ -221,7 +224,8 @@ class _ServiceWait:
                 count = (
                     f"{convergence.running} of {convergence.wanted} tasks {verb}, {convergence.serving_count} serving"
                 )
-            raise CommandFailed(f"{name}: {count}: {why}", advice=stuck_advice(service, convergence))
+            trouble = Trouble(name, TroubleKind.STUCK, f"{name}: {count}: {why}", stuck_advice(service, convergence))
+            raise CommandFailed(trouble.text, advice=self._outcome.advise(trouble, verdict).see)
 
 
 def _describe_lack_of_progress(convergence: Convergence) -> str:

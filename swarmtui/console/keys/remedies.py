@@ -50,11 +50,8 @@ def service_to_roll_back(snapshot: ClusterSnapshot, target: KeyTarget | None) ->
 
 def _paused_updates(snapshot: ClusterSnapshot) -> list[ServiceRow]:
     """Return the services that a rollback would repair. Rolling back a paused rollback restores the bad version."""
-    return [
-        service
-        for service in snapshot.services
-        if service.update is not None and service.update.state is UpdateState.PAUSED and service.version_before
-    ]
+    paused = (row for row in snapshot.services if row.update is not None and row.update.state is UpdateState.PAUSED)
+    return [service for service in paused if service.version_before and not service.instead_of_rollback]
 
 
 def _rollback_remedy(snapshot: ClusterSnapshot, target: KeyTarget | None) -> Iterator[Remedy]:

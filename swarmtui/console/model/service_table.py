@@ -18,6 +18,8 @@ from swarmtui.health.faults import ActiveFault, list_faults
 from swarmtui.health.notes import HealthNote, find_notes
 from swarmtui.health.problems import Replicas
 from swarmtui.health.real_ports import UNKNOWN_LISTENERS, ListenersByTask
+from swarmtui.health.swarm_advice import way_back
+from swarmtui.health.swarm_rollback import judge_rollback
 from swarmtui.health.troubles import Trouble, TroubleKind, missing_cause
 from swarmtui.health.update_progress import task_generations, update_progress
 from swarmtui.health.verdict import ServiceVerdict, find_swarm_notes, find_troubles, judge_service
@@ -108,6 +110,9 @@ class _ServiceEntry:
             row = _add_failing_check_to_row(row, tasks)
         if self.context.is_swarm:
             row = attrs.evolve(row, address="")  # a swarm's ports are not on this machine
+            if update is not None and update.state.is_paused:
+                rollback = judge_rollback(service, tasks, nodes)
+                row = attrs.evolve(row, instead_of_rollback="" if rollback.is_advised else way_back(service, rollback))
         return job_row(row, service, run_progress(service, tasks)) if service.is_job else row
 
     @cached_property
@@ -240,7 +245,7 @@ def _add_trouble_to_row(row: ServiceRow, verdict: ServiceVerdict, trouble: Troub
             causes = (update.cause, missing_cause(service, service.update_status.message, verdict.convergence))
             update = replace(update, cause=_with_brief_errors(": ".join(filter(None, causes)), service, tasks))
             text = update.text
-        advice = as_console_advice(end_advice(verdict.slots))
+        advice = as_console_advice("; ".join(filter(None, (row.instead_of_rollback, end_advice(verdict.slots)))))
         return attrs.evolve(
             row, state=ServiceState.IN_TROUBLE, text=text, trouble=trouble, update=update, advice=advice
         )

@@ -84,6 +84,7 @@ class ServiceRow:
     version: str = ""
     exact_version: Version | None = None  # for comparisons
     version_before: str = ""  # the version that a rollback restores
+    instead_of_rollback: str = ""  # on a Docker swarm: the next step, if a rollback would not end its paused update
     address: str = ""  # the address of the first published port, or else of a Procfile's `PORT`
     is_job: bool = False
     is_held: bool = False  # it stays stopped until `up` has applied the project's file

@@ -1,0 +1,78 @@
+"""After two failed deploys, the printed advice loses no healthy task, and does not lead back to itself.
+
+`tests/health/test_swarm_rollback.py` checks every short history against a model of Docker.
+"""
+
+import re
+
+import pytest
+
+from tests.docker_swarm.advice.following import eventually
+from tests.docker_swarm.projects import box
+from tests.docker_swarm.release_histories import is_good, releases_of, short_histories
+from tests.support.real_engine.container_engine import IMAGE
+
+pytestmark = [pytest.mark.soak, pytest.mark.timeout(400)]
+
+REPLICAS = 3
+SETTINGS = {
+    "replicas": REPLICAS,
+    "restart_policy": {"delay": "2s"},
+    "update_config": {"monitor": "3s"},
+    "rollback_config": {"monitor": "3s"},
+}
+CHECK = {"test": ["CMD", "test", "-e", "/up"], "interval": "1s", "retries": 3}
+SCRIPTS = {
+    "good": "touch /up; exec sleep 1000",
+    "crashing": "exit 1",
+    "unhealthy": "exec sleep 1000",
+    "missing": "true",
+}
+
+
+def ends_with_second_failure(history):
+    releases = releases_of(history)
+    return not is_good(releases[-1]) and sum(not is_good(release) for release in releases) == 2
+
+
+def deploy(operator, release):
+    kind = release.rstrip("123")
+    image = "missing:1" if kind == "missing" else IMAGE
+    operator.write({"web": box(f"{SCRIPTS[kind]} # {release}", SETTINGS, image=image, healthcheck=CHECK)})
+    return operator.deploy("--resolve-image=never", expect=0 if is_good(release) else 1)
+
+
+def healthy_count(operator):
+    return len(operator.swarm.docker("ps", "--quiet", "--filter=health=healthy").split())
+
+
+@pytest.mark.parametrize("history", filter(ends_with_second_failure, short_histories()), ids="-".join)
+def test_the_advice_after_two_failures_brings_the_good_release_back(operator, history):
+    eventually(lambda: not healthy_count(operator), "the tasks of the last test to stop")
+    releases = releases_of(history)
+    said = [deploy(operator, release) for release in releases][-1]
+    status = operator.type("status")
+    good_release = next(filter(is_good, releases), None)
+    for text in (said, status):
+        assert ("service rollback" in text) is (releases[-2] == good_release), text
+        assert text.count("resume with") == text.count("once the cause is fixed, resume with"), text
+    if good_release is None:
+        assert "still serves" not in said + status
+        return
+    if releases[-2] == good_release:
+        operator.follow(said, "roll back with:")
+    else:
+        for text in (said, status):
+            assert re.search(rf"\(image {IMAGE}, differs in command\) still serves, so deploy that release", text), text
+        deploy(operator, good_release)
+    assert healthy_count(operator) == REPLICAS
+    assert operator.status()["headline"] == "HEALTHY"
+
+
+def test_a_rollback_against_the_advice_warns_and_is_not_advised_in_turn(operator):
+    for release in ("good1", "crashing2", "missing3"):
+        deploy(operator, release)
+    warning, *_, error = operator.type("--write service rollback --quiet app_web", expect=1).splitlines()[1:]
+    assert "this deploys it again, which stops tasks of the release" in warning
+    assert "do not roll back" in error
+    assert "service rollback" not in error
