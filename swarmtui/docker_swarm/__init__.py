@@ -1,7 +1,7 @@
 """A client for a real Docker swarm, reached through Docker contexts.
 
     client       reads, writes, the read-only guard and the hand-over to the docker command
-    failover     chooses one of the contexts, and moves to another when it fails
+    failover     chooses one of the contexts, and moves to the one that `manager_search` finds when it fails
     split_check  asks the contexts' managers whether they follow the same leader
     engine       the requests to one context; `engine_info` reads its `docker info`
     transport    connections through `docker system dial-stdio`, which `stdio_process` runs
@@ -14,6 +14,7 @@
     specs        converts that JSON to specs
     records      converts it to nodes, services and tasks
     end_causes   adds why a task's container has ended, which `container_ends` asks its node
+    addresses    adds the networks in which a new task waits for an address
     quorum       the managers, and whether a majority is reachable
     snapshot     the whole swarm at one moment
     poller       keeps a snapshot up to date

@@ -1,8 +1,8 @@
 """Chooses which of the named contexts gets the requests, and moves to another when that one fails.
 
-A read that fails or is overdue starts a search, which probes every context. The first manager that has a leader wins,
-and the current one is asked first, so a slow response alone causes no move. If none has a leader, a manager that
-responds is preferred to one that does not. After a move, the unfinished reads start again, and the streams fail.
+At the start, all contexts are asked at once, and the first in the user's order that has a leader is chosen.
+Afterwards, a read that fails or is overdue starts a search; `manager_search` says which manager that tries when. If it
+finds another one, the unfinished reads start again there, and the streams fail.
 
 Only reads are ever repeated. No task runs between requests, and with one context there is no search.
 """
@@ -10,8 +10,8 @@ Only reads are ever repeated. No task runs between requests, and with one contex
 from __future__ import annotations
 
 import itertools
-from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
-from contextlib import suppress
+from collections.abc import Awaitable, Callable, Collection, Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
 from http import HTTPStatus
 from typing import TypeVar
 
@@ -31,6 +31,7 @@ from swarmtui.docker_swarm.errors import (
     WrongSwarm,
 )
 from swarmtui.docker_swarm.fields import JsonFields
+from swarmtui.docker_swarm.manager_search import SEARCH_LIMIT_S, find_manager
 from swarmtui.docker_swarm.records import read_cluster
 from swarmtui.docker_swarm.split_check import SplitCheck
 from swarmtui.objects.records import Cluster
@@ -39,12 +40,48 @@ from swarmtui.util.exception_groups import open_unwrapping_nursery
 T = TypeVar("T")
 
 OVERDUE_S = 0.75  # a read that takes this long starts a search
-HEAD_START_S = 1.0  # how long a search waits for the current manager before it asks the others
-LEADER_WAIT_S = 1.0  # how long a manager that responds has to show that it has a leader
-PROBE_INTERVAL_S = 2.0  # between the probes of one context, while a search waits for a slower one
-SEARCH_LIMIT_S = 20.0  # enough to connect on a slow link, and for a ping to find that an ssh login has died
 OPEN_LEADERLESS_S = 8.0  # how long the other contexts have at the start, once a manager has answered without a leader
 OPEN_GRACE_S = 2.0  # how long the other contexts have at the start, once a manager has answered
+
+
+class _InUse:
+    """An engine, from the move to it until the next move."""
+
+    def __init__(self, engine: SwarmEngine) -> None:
+        self.engine = engine
+        self.ended = trio.Event()
+        self._verified_dials: int | None = None  # the engine's `dials` when it last passed a check
+        self._read_scopes: set[trio.CancelScope] = set()
+
+    @property
+    def has_passed_check(self) -> bool:
+        return self._verified_dials is not None
+
+    @property
+    def is_verified(self) -> bool:
+        return self._verified_dials == self.engine.dials
+
+    def record_check(self, *, has_passed: bool) -> None:
+        """Record whether the engine has just proved to be a manager of the swarm, with a leader."""
+        self._verified_dials = self.engine.dials if has_passed else None
+
+    @contextmanager
+    def reading(self) -> Iterator[None]:
+        """Run a read, which `end` interrupts with SwarmUnreachable."""
+        with trio.CancelScope() as scope:
+            self._read_scopes.add(scope)
+            try:
+                yield
+            finally:
+                self._read_scopes.remove(scope)
+        if scope.cancelled_caught:
+            raise SwarmUnreachable(f"{self.engine.context} does not respond")
+
+    def end(self) -> None:
+        for scope in self._read_scopes:
+            scope.cancel()
+        self.engine.interrupt_streams()
+        self.ended.set()
 
 
 class Failover:
@@ -52,18 +89,21 @@ class Failover:
 
     def __init__(self, name: str, engines: Sequence[SwarmEngine]) -> None:
         self.engines = engines
-        self.current = engines[0]
         self.cluster = Cluster(id="", name=name)
         self.open_errors: dict[SwarmEngine, SwarmError] = {}  # why `open` could not use an engine
         self.split_check = SplitCheck(engines)
-        self._moved = trio.Event()  # set and replaced at each move
-        self._verified_dials: int | None = None  # the current engine's `dials` when it was last verified
-        self._search_ended: trio.Event | None = None  # None unless a search is running
+        self._in_use = _InUse(engines[0])
+        self._search_lock = trio.Lock()
+        self._finished_search_count = 0
+
+    @property
+    def current(self) -> SwarmEngine:
+        return self._in_use.engine
 
     @property
     def is_verified(self) -> bool:
         """Whether `verify` has passed since the last new connection, which might lead to a different engine."""
-        return self._verified_dials == self.current.dials
+        return self._in_use.is_verified
 
     @property
     def lock_errors(self) -> list[SwarmLocked]:
@@ -83,7 +123,7 @@ class Failover:
         leaderless.sort(key=lambda engine: not engine.info.has_swarm_data)
         if not with_leader and not leaderless:
             raise _no_manager_error(list(self.open_errors.values()))
-        self.current = (with_leader or leaderless)[0]
+        self._move_to((with_leader or leaderless)[0])
         await self.split_check.run(with_leader)
         await self._close_unused_connections()
         if not with_leader:
@@ -108,35 +148,23 @@ class Failover:
         """Run a request that is safe to repeat. With `verifies`, a new manager or connection is verified first."""
         if len(self.engines) == 1:
             return await request(self.current)
-        for _ in range(len(self.engines) + 1):
-            engine = self.current
-            error: SwarmError = SwarmUnreachable(f"{engine.context} does not respond")
-            failed = trio.Event()
-            async with open_unwrapping_nursery() as nursery:
-                nursery.start_soon(_cancel_when_set, self._moved, nursery.cancel_scope)
-                nursery.start_soon(self._supervise_read, failed, nursery.cancel_scope)
-                try:
-                    if verifies and not self.is_verified:
-                        await self.verify(engine)
-                    result = await request(engine)
-                except SwarmError as failure:
-                    if isinstance(failure, SwarmRefused) and failure.status < HTTPStatus.INTERNAL_SERVER_ERROR:
-                        raise  # every manager would give this answer
-                    error = failure
-                    if engine is self.current:
-                        self._verified_dials = None
-                    failed.set()
-                else:
-                    nursery.cancel_scope.cancel()
-                    return result
-            has_leader_again = isinstance(error, NoSwarmLeader) and self.is_verified
-            if self.current is engine and not has_leader_again:
-                break
-        raise error
+        retries_left = len(self.engines)
+        while True:
+            in_use = self._in_use
+            try:
+                with in_use.reading():
+                    return await self._read_or_search(in_use, request, verifies)
+            except SwarmError as error:
+                has_moved = self._in_use is not in_use
+                has_leader_again = isinstance(error, NoSwarmLeader) and self.is_verified
+                if not (retries_left and (has_moved or has_leader_again)):
+                    raise
+            retries_left -= 1
 
     async def wait_for_move(self) -> bool:
-        await self._moved.wait()
-        return self._verified_dials is not None
+        """Wait until another engine is in use, and return whether it has a leader."""
+        await self._in_use.ended.wait()
+        return self._in_use.has_passed_check
 
     async def find_contexts(self, node_ids: Collection[str]) -> Mapping[str, str]:
         """Return the contexts that lead to these nodes, by node ID. Wait for slow ones only until one is found."""
@@ -196,43 +224,51 @@ class Failover:
             raise WrongSwarm(f"{engine.context} now leads to a different swarm; start swarmtui again to use it")
         self.cluster = cluster
         if engine is self.current:
-            self._verified_dials = engine.dials
+            self._in_use.record_check(has_passed=True)
 
-    async def _supervise_read(self, failed: trio.Event, read_scope: trio.CancelScope) -> None:
-        """Search while a read is overdue. If it has failed, end it after the search. Concurrent reads share one."""
+    async def _read_or_search(
+        self, in_use: _InUse, request: Callable[[SwarmEngine], Awaitable[T]], verifies: bool
+    ) -> T:
+        """Try the read on one engine. Search while it is overdue, and before raising its failure."""
+        async with open_unwrapping_nursery() as nursery:
+            nursery.start_soon(self._search_while_overdue)
+            try:
+                if verifies and not in_use.is_verified:
+                    await self.verify(in_use.engine)
+                result = await request(in_use.engine)
+            except SwarmError as error:
+                if not _is_same_on_every_manager(error):
+                    in_use.record_check(has_passed=False)
+                    await self._search()
+                raise
+            nursery.cancel_scope.cancel()
+        return result
+
+    async def _search_while_overdue(self) -> None:
         while True:
-            with trio.move_on_after(OVERDUE_S):
-                await failed.wait()
-            if self._search_ended is None:
-                await self._search()
-            else:
-                await self._search_ended.wait()
-            if failed.is_set():
-                read_scope.cancel()
-                return
+            await trio.sleep(OVERDUE_S)
+            await self._search()
 
     async def _search(self) -> None:
-        ended = self._search_ended = trio.Event()
-        try:
-            search = _Search(self.current, self._accept_cluster)
-            await search.run([engine for engine in self.engines if engine is not self.current])
-            if search.has_leader:
-                self._verified_dials = search.best.dials
-            elif search.best is not self.current:
-                self._verified_dials = None
-            self._move_to(search.best)
-        finally:
-            self._search_ended = None
-            ended.set()
-            await self._close_unused_connections()
+        """Move to the best manager. If another read is searching already, its search counts for this one too."""
+        count_before = self._finished_search_count
+        async with self._search_lock:
+            if self._finished_search_count > count_before:
+                return
+            try:
+                others = [engine for engine in self.engines if engine is not self.current]
+                found = await find_manager(self.current, others, self.cluster.id)
+                self._finished_search_count += 1
+                self._move_to(found.engine)
+                if found.cluster is not None:
+                    self._accept_cluster(found.engine, found.cluster)
+            finally:
+                await self._close_unused_connections()
 
     def _move_to(self, engine: SwarmEngine) -> None:
-        if engine is self.current:
-            return
-        self.current.interrupt_streams()
-        self.current = engine
-        self._moved.set()
-        self._moved = trio.Event()
+        if engine is not self.current:
+            self._in_use.end()
+            self._in_use = _InUse(engine)
 
     async def _close_unused_connections(self) -> None:
         """Close the other engines' connections, which could die unnoticed and delay a move. Their ssh logins stay."""
@@ -241,73 +277,8 @@ class Failover:
                 await engine.close_idle_connections()
 
 
-class _Search:
-    """One search for the `best` engine. `accept` raises WrongSwarm for the cluster of another swarm."""
-
-    def __init__(self, current: SwarmEngine, accept: Callable[[SwarmEngine, JsonFields], None]) -> None:
-        self.best = current
-        self.has_leader = False
-        self._current = current
-        self._accept = accept
-        self._responding: set[SwarmEngine] = set()  # those that answered a ping and may be managers of this swarm
-        self._current_failed = trio.Event()
-        self._unfinished: set[SwarmEngine] = set()  # those whose first probe has not ended
-        self._all_probed = trio.Event()
-        self._scope = trio.CancelScope()
-
-    async def run(self, others: Sequence[SwarmEngine]) -> None:
-        self._unfinished = {self._current, *others}
-        with self._scope, trio.move_on_after(SEARCH_LIMIT_S):
-            async with open_unwrapping_nursery() as nursery:
-                nursery.start_soon(self._keep_probing, self._current, nursery)
-                with trio.move_on_after(HEAD_START_S):
-                    await self._current_failed.wait()
-                for engine in others:
-                    nursery.start_soon(self._keep_probing, engine, nursery)
-
-    async def _keep_probing(self, engine: SwarmEngine, nursery: trio.Nursery) -> None:
-        """Probe until all have been probed once, so that a silent engine does not hide another's recovery."""
-        await self._probe(engine, nursery)
-        self._unfinished.discard(engine)
-        if not self._unfinished:
-            self._all_probed.set()
-        async with open_unwrapping_nursery() as repeats:
-            repeats.start_soon(_cancel_when_set, self._all_probed, repeats.cancel_scope)
-            while True:
-                await trio.sleep(PROBE_INTERVAL_S)
-                await self._probe(engine, nursery)
-
-    async def _probe(self, engine: SwarmEngine, nursery: trio.Nursery) -> None:
-        is_current = engine is self._current
-        try:
-            await engine.ping(skips_queue=is_current)
-            self._responding.add(engine)
-            nursery.start_soon(self._choose_without_leader, engine)
-            self._accept(engine, await engine.fetch_cluster(skips_queue=is_current))
-        except SwarmError as error:
-            if not (isinstance(error, NoSwarmLeader) and engine.info.has_swarm_data):
-                self._responding.discard(engine)
-            if is_current:
-                self._current_failed.set()
-        else:
-            self._choose(engine, has_leader=True)
-
-    async def _choose_without_leader(self, engine: SwarmEngine) -> None:
-        """Prefer the engine to a dead one. Docker can take 20 s to report that it has no leader, so do not wait."""
-        await trio.sleep(LEADER_WAIT_S)
-        if engine in self._responding and self._current not in self._responding:
-            self._choose(engine, has_leader=False)
-
-    def _choose(self, engine: SwarmEngine, *, has_leader: bool) -> None:
-        if not self._scope.cancel_called:
-            self.best = engine
-            self.has_leader = has_leader
-            self._scope.cancel()
-
-
-async def _cancel_when_set(event: trio.Event, scope: trio.CancelScope) -> None:
-    await event.wait()
-    scope.cancel()
+def _is_same_on_every_manager(error: SwarmError) -> bool:
+    return isinstance(error, SwarmRefused) and error.status < HTTPStatus.INTERNAL_SERVER_ERROR
 
 
 def _no_manager_error(errors: Sequence[SwarmError]) -> SwarmError:

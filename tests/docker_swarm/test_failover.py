@@ -4,7 +4,7 @@ import pytest
 import trio
 import trio.testing
 
-from swarmtui.docker_swarm import failover, logs
+from swarmtui.docker_swarm import failover, logs, manager_search
 from swarmtui.docker_swarm.client import DockerSwarm, connect
 from swarmtui.docker_swarm.errors import ChangeUnconfirmed, NoSuchContext, SwarmRefused, SwarmUnreachable, WrongSwarm
 from swarmtui.docker_swarm.logs import SwarmLogLine
@@ -58,7 +58,12 @@ async def test_polling_and_logs_move_to_another_manager_with_their_history(fake_
 
 
 def test_the_waits_before_a_move_leave_a_second_of_the_promised_five_for_connecting():
-    waits = logs.FAILOVER_CHECK_INTERVAL_S, failover.OVERDUE_S, failover.HEAD_START_S, failover.LEADER_WAIT_S
+    waits = (
+        logs.FAILOVER_CHECK_INTERVAL_S,
+        failover.OVERDUE_S,
+        manager_search.HEAD_START_S,
+        manager_search.LEADER_WAIT_S,
+    )
     assert sum(waits) <= 4
 
 
@@ -75,7 +80,7 @@ async def test_a_manager_without_a_leader_is_used_until_another_has_one(fake_nod
 
 
 async def test_a_slow_or_refused_read_causes_no_move(fake_nodes, monkeypatch):
-    monkeypatch.setattr(failover, "HEAD_START_S", 60)
+    monkeypatch.setattr(manager_search, "HEAD_START_S", 60)
     n1, n2, *_ = fake_nodes
 
     def answer_after_two_probes(request):
@@ -177,8 +182,8 @@ async def test_a_search_waits_for_a_manager_that_takes_8_s_to_connect(fake_nodes
 
 
 async def test_a_silent_context_does_not_hide_the_recovery_of_another(fake_nodes, monkeypatch):
-    monkeypatch.setattr(failover, "PROBE_INTERVAL_S", 0.01)
-    monkeypatch.setattr(failover, "SEARCH_LIMIT_S", 1000)
+    monkeypatch.setattr(manager_search, "PROBE_INTERVAL_S", 0.01)
+    monkeypatch.setattr(manager_search, "SEARCH_LIMIT_S", 1000)
     n1, n2, *_ = fake_nodes
     async with connect("n1,n2") as swarm:
         n1.hang()
