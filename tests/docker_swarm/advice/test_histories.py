@@ -3,8 +3,6 @@
 `tests/health/test_swarm_rollback.py` checks every short history against a model of Docker.
 """
 
-import re
-
 import pytest
 
 from tests.docker_swarm.advice.following import eventually
@@ -18,7 +16,7 @@ REPLICAS = 3
 SETTINGS = {
     "replicas": REPLICAS,
     "restart_policy": {"delay": "2s"},
-    "update_config": {"monitor": "3s"},
+    "update_config": {"monitor": "5s"},
     "rollback_config": {"monitor": "3s"},
 }
 CHECK = {"test": ["CMD", "test", "-e", "/up"], "interval": "1s", "retries": 3}
@@ -62,8 +60,12 @@ def test_the_advice_after_two_failures_brings_the_good_release_back(operator, hi
     if releases[-2] == good_release:
         operator.follow(said, "roll back with:")
     else:
-        for text in (said, status):
-            assert re.search(rf"\(image {IMAGE}, differs in command\) still serves, so deploy that release", text), text
+        # Docker may begin with the next slot before it notices a failure, so two deploys can stop all three tasks.
+        step = f"(image {IMAGE}, differs in command) still serves, so deploy that release again"
+        if not healthy_count(operator):
+            step = "deploy a release that works"
+        assert step in status
+        assert step in said
         deploy(operator, good_release)
     assert healthy_count(operator) == REPLICAS
     assert operator.status()["headline"] == "HEALTHY"
