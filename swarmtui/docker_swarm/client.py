@@ -15,6 +15,7 @@ from typing import Any
 
 import trio
 
+from swarmtui.docker_swarm.addresses import read_networks
 from swarmtui.docker_swarm.container_ends import ContainerEnds
 from swarmtui.docker_swarm.engine import RESPONSE_LIMIT_S, Query, SwarmEngine, version_numbers
 from swarmtui.docker_swarm.engine_info import EngineInfo
@@ -245,6 +246,15 @@ class DockerSwarm:
 
     async def refresh_tasks(self, builder: SnapshotBuilder, service_ids: Collection[str] | None) -> set[str]:
         """Read the tasks of these services, or of all. Return the IDs of the services whose tasks changed."""
+        changed_ids = await self._read_tasks(builder, service_ids)
+        builder.networks = None
+        if builder.has_task_without_addresses(self.now()):
+            builder.networks = []
+            with suppress(SwarmRefused):
+                builder.networks = read_networks(await self.get("/networks"))
+        return changed_ids
+
+    async def _read_tasks(self, builder: SnapshotBuilder, service_ids: Collection[str] | None) -> set[str]:
         if service_ids is not None:
             service_ids = builder.known_services(service_ids)
         if service_ids is not None and len(service_ids) <= FILTERED_SERVICES_MAX:

@@ -13,6 +13,7 @@ import attrs
 import msgspec
 import trio
 
+from swarmtui.docker_swarm.addresses import SwarmNetwork, lacks_addresses, with_address_advice
 from swarmtui.docker_swarm.fields import JsonFields
 from swarmtui.docker_swarm.quorum import SwarmQuorum, read_quorum
 from swarmtui.docker_swarm.records import (
@@ -60,6 +61,7 @@ class SnapshotBuilder:
         self._tasks: dict[str, dict[int, Task]] = {}  # by service ID
         self._has_same_previous_spec: dict[str, bool] = {}  # by service ID
         self._network_names: Mapping[str, str] = {}
+        self.networks: Sequence[SwarmNetwork] | None = None  # None unless a task lacks its addresses
 
     def set_nodes(self, listing: Listing) -> bool:
         """Replace the nodes, and return whether anything changed."""
@@ -128,14 +130,20 @@ class SnapshotBuilder:
         """Return those of the IDs that were in the latest listing of services."""
         return self._tasks.keys() & service_ids
 
+    def has_task_without_addresses(self, now: float) -> bool:
+        return any(lacks_addresses(task, now) for tasks in self._tasks.values() for task in tasks.values())
+
     def build(self, cluster: Cluster, now: float) -> Snapshot:
         services = sorted(self._services.values(), key=lambda service: service.name)
+        tasks = [task for service in services for task in self._tasks[service.id].values()]
+        if self.networks is not None:
+            tasks = [with_address_advice(task, self.networks) if lacks_addresses(task, now) else task for task in tasks]
         return Snapshot(
             time=now,
             cluster=cluster,
             nodes=self._nodes,
             services=tuple(self._with_results(service, now) for service in services),
-            tasks=tuple(task for service in services for task in self._tasks[service.id].values()),
+            tasks=tuple(tasks),
             quorum=self.quorum,
         )
 

@@ -19,6 +19,7 @@ from swarmtui.objects.slots.account import SlotAccount
 from swarmtui.objects.slots.crash_loops import EXITS_MIN, QUIET_S, failure_hint, find_crash_loop
 from swarmtui.objects.slots.exits import TaskExit, unrequested_exit
 from swarmtui.objects.slots.lifecycle import has_ended
+from swarmtui.objects.states import TaskState
 from swarmtui.wire.host_calls import HostReport, PortNote, WrongConnection
 
 MINUTE_S = 60
@@ -80,8 +81,25 @@ def _sum_up(notes: list[PortNote], now: float) -> HealthNote:
 
 def find_task_notes(service: Service, convergence: Convergence, now: float) -> list[HealthNote]:
     """Return the notes on the tasks of a Docker swarm's service. `now` is by the manager's clock."""
-    facts = (_describe_ended_replicas(service, convergence), _describe_failed_runs(service, convergence, now))
-    return [HealthNote(service.name, port=0, text=f"{service.name}: {fact}") for fact in facts if fact]
+    facts = (
+        _describe_ended_replicas(service, convergence),
+        _describe_failed_runs(service, convergence, now),
+        describe_new_tasks(convergence),
+    )
+    texts = [f"{service.name}: {fact}" for fact in facts if fact]
+    if convergence.no_node_note:
+        texts.append(f"{convergence.no_node_note}; see: swarmtui node ls")
+    return [HealthNote(service.name, port=0, text=text) for text in texts]
+
+
+def describe_new_tasks(convergence: Convergence) -> str:
+    """Say why tasks on a Docker swarm stay `New`, or return "". They get their `advice` once that has lasted."""
+    runnable = (task for slot in convergence.accounts for task in slot.runnable)
+    tasks = [task for task in runnable if task.status.state is TaskState.NEW and task.status.advice]
+    if not tasks:
+        return ""
+    whom = "1 new task its" if len(tasks) == 1 else f"{len(tasks)} new tasks their"
+    return f"Docker has not given {whom} addresses; {tasks[-1].status.advice}"
 
 
 def _describe_ended_replicas(service: Service, convergence: Convergence) -> str:

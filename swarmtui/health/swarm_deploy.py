@@ -16,6 +16,7 @@ from collections import Counter
 from collections.abc import Collection, Mapping
 from typing import NamedTuple
 
+from swarmtui.health.notes import describe_new_tasks
 from swarmtui.health.readiness import CHANGE, why_not_ready
 from swarmtui.health.slot_progress import SlotMark, SlotProgress
 from swarmtui.health.swarm_advice import KEEP_MIGRATION_ADVICE, migration_advice, with_swarm_advice
@@ -229,6 +230,8 @@ class DeployedService:
         if self._awaits_retry():
             return _Decision(SlotMark.MOVING, f"waiting for a retry after its run failed{error}", TroubleKind.FAILED)
         activity = "verifying" if is_ready else activity or "waiting for Docker"
+        if why_new := describe_new_tasks(verdict.convergence):
+            activity += f"; {why_new}"
         return _Decision(SlotMark.MOVING, f"{activity}; last exit{error}" if error else activity)
 
     def _decide_when_steady(self, verdict: ServiceVerdict, state: UpdateState | None) -> _Decision:

@@ -126,7 +126,9 @@ class FakeSwarmEngine(FakeState):
                 return 200, lambda: _json_lines(unread())
             case _ if self.fault == "no leader":
                 return 500, {"message": NO_LEADER}
-            case "GET", "networks" | "secrets" | "configs":
+            case ["GET", "networks"]:
+                return 200, self.networks
+            case "GET", "secrets" | "configs":
                 return 200, []
             case "GET", "nodes" | "services" | "tasks" as table:
                 return 200, self._list(table, request.query)

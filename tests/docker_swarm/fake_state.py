@@ -27,6 +27,7 @@ class FakeState:
         self.nodes: dict[str, Json] = {}
         self.services: dict[str, Json] = {}
         self.tasks: dict[str, Json] = {}
+        self.networks: list[Json] = []
         self.events: list[Json] = []
         self.messages: list[tuple[Json, int, bytes]] = []
         self._indexes = itertools.count(1)

@@ -10,9 +10,10 @@ import trio
 
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.framework.output import Note
+from swarmtui.commands.framework.output import Note, Output
 from swarmtui.commands.waiting.services import UpdateOutcome, wait_for_service
 from swarmtui.docker_swarm.errors import ChangeUnconfirmed, NoSwarmLeader, SwarmError, SwarmRefused, SwarmUnreachable
+from swarmtui.health.notes import describe_new_tasks
 from swarmtui.health.swarm_advice import paused_swarm_update_advice, with_swarm_advice
 from swarmtui.health.swarm_rollback import judge_rollback
 from swarmtui.health.troubles import Trouble
@@ -83,7 +84,7 @@ async def wait_until_converged(
     if arguments.get_flag("detach"):
         return
     for id in ids:
-        outcome = DockerUpdateOutcome(fails_on_rollback=until_updated and not is_rollback)
+        outcome = DockerUpdateOutcome(context.out, fails_on_rollback=until_updated and not is_rollback)
         wait = partial(
             wait_for_service,
             context,
@@ -99,13 +100,19 @@ async def wait_until_converged(
 class DockerUpdateOutcome(UpdateOutcome):
     """The result of an update on Docker. A write clears the update status, so any rollback shown is a new one."""
 
-    def __init__(self, *, fails_on_rollback: bool) -> None:
+    def __init__(self, out: Output, *, fails_on_rollback: bool) -> None:
         super().__init__()
+        self._out = out
+        self._has_explained_new_tasks = False
         self._fails_on_rollback = fails_on_rollback
         self._cause = ""
 
     def observe(self, verdict: ServiceVerdict) -> None:
         service = verdict.service
+        why_new = describe_new_tasks(verdict.convergence)
+        if why_new and not self._has_explained_new_tasks:
+            self._has_explained_new_tasks = True
+            self._out.show(Note(f"{service.name}: {why_new}"))
         status = service.update_status
         if status is not None and status.state.is_paused and verdict.convergence.has_done_its_work:
             rollback = judge_rollback(service, verdict.tasks, verdict.nodes)

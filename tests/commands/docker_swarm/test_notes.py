@@ -66,3 +66,61 @@ def test_a_slot_that_has_recovered_or_is_crashing_gets_none(shell, fake_swarm, r
 def test_a_run_that_has_not_failed_ends_the_series(shell, fake_swarm, state):
     fail_three_times(fake_swarm, run_s=100, running_s=5)[1]["Status"]["State"] = state
     assert status_of(shell) == ("HEALTHY", [])
+
+
+@pytest.mark.parametrize(("role", "has_note"), [("none", True), ("worker", False)])
+def test_a_global_service_that_no_node_may_run_gets_a_note(shell, fake_swarm, role, has_note):
+    service = fake_swarm.add_service("backup", mode="global")
+    service["Spec"]["TaskTemplate"]["Placement"] = {"Constraints": [f"node.role=={role}"]}
+    for task in fake_swarm.tasks_of("backup"):
+        if has_note or task["NodeID"] != fake_swarm.find("nodes", "n4")["ID"]:
+            del fake_swarm.tasks[task["ID"]]
+    text = "backup has no tasks: no node meets the constraint node.role==none; see: swarmtui --docker prod node ls"
+    assert status_of(shell) == ("HEALTHY", [text] if has_note else [])
+
+
+def leave_new(swarm, age_s, networks=("back",), ports=()):
+    """Let the task of solo wait for its addresses."""
+    for number, name in enumerate(("back", "other", "ingress")):
+        ipam = {"Config": [{"Subnet": f"10.0.{number}.0/29"}]}
+        swarm.networks.append({"Id": name * 2, "Name": name, "Scope": "swarm", "IPAM": ipam, "Ingress": number == 2})
+    service = swarm.find("services", "solo")
+    service["Spec"]["EndpointSpec"]["Ports"] = ports
+    (task,) = swarm.tasks_of("solo")
+    for template in (service["Spec"]["TaskTemplate"], task["Spec"]):
+        template["Networks"] = [{"Target": name * 2} for name in networks]
+    task |= {"CreatedAt": now(-age_s), "NodeID": "", "Status": {"State": "new", "Timestamp": now(-age_s)}}
+    return task
+
+
+@pytest.mark.parametrize(
+    ("networks", "ports", "cause"),
+    [
+        (["back"], [], "the usual cause is a full network: back (10.0.0.0/29); run fewer tasks"),
+        (["back"], [{"TargetPort": 80, "PublishedPort": 80}], "back (10.0.0.0/29) or ingress (10.0.2.0/29);"),
+        ([], [], "the log of Docker on the leader says why"),
+    ],
+)
+def test_a_task_that_stays_new_gets_the_networks_that_may_be_full(shell, fake_swarm, networks, ports, cause):
+    leave_new(fake_swarm, 31, networks, ports)
+    _, (text,) = status_of(shell)
+    assert text.startswith("solo: Docker has not given 1 new task its addresses; ")
+    assert cause in text
+
+
+def test_a_task_that_is_only_just_new_gets_no_note_and_costs_no_request(shell, fake_swarm):
+    leave_new(fake_swarm, 1)
+    assert status_of(shell)[1] == []
+    assert "/networks" not in [request.path for request in fake_swarm.requests]
+
+
+def test_a_wait_says_once_why_a_task_stays_new_and_continues(shell, fake_swarm):
+    task = leave_new(fake_swarm, 31)
+
+    def free_an_address(_):
+        if sum(request.path == "/networks" for request in fake_swarm.requests) >= 3:
+            task["NodeID"] = fake_swarm.find("nodes", "n1")["ID"]
+            fake_swarm.set_task(task, "running")
+
+    fake_swarm.intercept = free_an_address
+    assert shell("--write service scale solo=1").err.count("full network: back") == 1
