@@ -487,3 +487,23 @@ def test_an_update_whose_status_docker_has_erased_gets_a_note(console, fake_swar
         await screen.shows("service shop_web", ":service", "--force")
 
     console(scene)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("is_deployed_twice", [False, True])
+def test_a_rollback_is_offered_only_if_it_leads_to_a_good_version(console, fake_swarm, is_deployed_twice):
+    async def scene(screen):
+        with fake_swarm.changed:
+            service = fake_swarm.find("services", "shop_web")
+            good_spec = copy.deepcopy(service["Spec"])
+            service["Spec"]["TaskTemplate"]["ContainerSpec"]["Image"] = "box:2"
+            service["PreviousSpec"] = service["Spec"] if is_deployed_twice else good_spec
+            service["UpdateStatus"] = {"State": "paused", "Message": "update paused"}
+        if is_deployed_twice:
+            text = await screen.shows("UPDATE PAUSED", "do not roll back", "box:1")
+            assert not re.search(r"roll ?back shop_web", text)
+        else:
+            text = await screen.shows("UPDATE PAUSED")
+            assert re.search(r"roll ?back shop_web", text)
+
+    console(scene, write=True)

@@ -82,6 +82,7 @@ def test_a_rollback_by_docker_leads_to_the_failed_task(operator):
         (box(image="missing:1"), "NOT STARTING", "No such image"),
         (box(deploy=NOWHERE), "STUCK", "no suitable node"),
         (box(deploy=NOWHERE | {"mode": "global"}, ports=PORT), "STUCK", "Leader"),
+        (box(deploy=NOWHERE | {"mode": "global"}), "NOTE: app_web has no tasks", "Leader"),
         (box(healthcheck={"test": ["CMD", "true"], "interval": "1h"}), "0/1", "Starting"),
         (box("[ $$SLOT = 2 ] || exec sleep 1000", NEVER | {"replicas": 2}, environment=["SLOT={{.Task.Slot}}"]),
          "the other has exited", "Complete"),
@@ -129,6 +130,21 @@ def test_a_failed_change_leads_to_its_cause(operator):
     deploy(operator, box(deploy={"placement": {"max_replicas_per_node": 1}}))
     said = operator.type("--write service scale app_web=2", expect=1)
     assert "no suitable node" in operator.follow(said, "see:")
+
+
+def test_a_full_network_is_named_and_fewer_tasks_fit(operator):
+    def deploy_with(replicas, *words, expect):
+        networks = {"small": {"ipam": {"config": [{"subnet": "10.99.0.0/29"}]}}}
+        operator.write({"web": box(deploy={"replicas": replicas}, networks=["small"])}, networks=networks)
+        return operator.deploy("--resolve-image=never", *words, expect=expect)
+
+    deploy_with(1, expect=0)
+    cause = "addresses; the usual cause is a full network: app_small (10.99.0.0/29)"
+    assert cause in deploy_with(8, "--timeout=40s", expect=1)
+    assert cause in operator.type("status")
+    deploy_with(2, expect=0)
+    assert not operator.status()["notes"]
+    operator.type("--write stack rm app")
 
 
 def test_a_job_that_fails_again_leads_to_its_output(operator):
