@@ -21,7 +21,8 @@ ROLLBACK = "roll back with: swarmtui service rollback web"
 
 def updated(state, **template):
     service = service_json(**template)
-    return service | {"PreviousSpec": service_json()["Spec"], "UpdateStatus": {"State": state}}
+    previous = service_json(ContainerSpec={"Image": "old"})
+    return service | {"PreviousSpec": previous["Spec"], "UpdateStatus": {"State": state}}
 
 
 def status_advice(service, tasks):
