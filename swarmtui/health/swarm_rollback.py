@@ -19,8 +19,8 @@ Docker lists only the last few tasks of a slot, so the failures of a version may
 from __future__ import annotations
 
 import enum
-import time
 from collections.abc import Sequence
+from datetime import UTC, datetime
 
 import attrs
 from msgspec import Struct
@@ -158,5 +158,5 @@ def _describe_release(task: Task, service: Service) -> str:
     if settings:
         names = ("command" if name == "args" else name for name in settings[:SETTINGS_NAMED_MAX])
         features.append(f"differs in {', '.join(dict.fromkeys(names))}")
-    started = time.strftime("%Y-%m-%d %H:%M UTC", time.gmtime(task.created_at))
+    started = datetime.fromtimestamp(task.created_at, UTC).strftime("%Y-%m-%d %H:%M UTC")
     return f"the release that has run since {started} ({', '.join(features)})"

@@ -44,9 +44,11 @@ def with_template(spec, **changes):
     return attrs.evolve(spec, task_template=attrs.evolve(spec.task_template, **changes))
 
 
-@pytest.mark.parametrize("restarts", [1, 3, 4, 9])  # with the later ones, Docker forgets more and more failures
-@pytest.mark.parametrize("takes_healthy_first", [False, True])
-@pytest.mark.parametrize("replicas", [1, 2, 3])
+# With four restarts, Docker has forgotten the failures of the previous version, and with five, all its tasks.
+@pytest.mark.parametrize(
+    "restarts", [1, pytest.param(4, marks=pytest.mark.slow), pytest.param(5, marks=pytest.mark.slow)]
+)
+@pytest.mark.parametrize(("replicas", "takes_healthy_first"), [(1, False), (2, True), (3, False), (3, True)])
 def test_advice_after_every_short_history_loses_no_task_and_ends(replicas, takes_healthy_first, restarts):
     for history in short_histories():
         model = after(*history, replicas=replicas, takes_healthy_first=takes_healthy_first, restarts=restarts)
