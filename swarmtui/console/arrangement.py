@@ -39,7 +39,8 @@ WRITES_ONLY_CHART_ROWS = 1
 CONNECTIONS_HEIGHT_MIN = 24 - HEADER_AND_KEY_ROWS  # from this height, their chart has priority over taller cards
 ARROW_ROWS = 1  # above the cards; the first row that the node strip gives up
 WHAT_HAPPENED_ROWS_MIN = 2  # a notice, which has no frame
-SHORT_WHAT_HAPPENED_ROWS = 4  # the least that has a frame
+TITLED_WHAT_HAPPENED_ROWS = 3  # the least that has a title
+SHORT_WHAT_HAPPENED_ROWS = 4  # the least that has a whole frame
 WHAT_HAPPENED_ROWS = 5
 TALL_WHAT_HAPPENED_ROWS = 7
 AMPLE_SPARE_ROWS = 2 * WHAT_HAPPENED_ROWS  # the narrow layout adds its larger extras only with more spare rows
@@ -118,6 +119,15 @@ def _rows_below_log(needs: PaneNeeds) -> int:
     return needs.height - needs.nodes[-1] - needs.managers - TABLE_EDGES
 
 
+def _rows_given_to_what_happened(needs: PaneNeeds, node_rows: int, banner_rows: int) -> int:
+    """Return the rows that the node strip gives up, so that "What happened" has a frame or at least its title."""
+    can_give = node_rows - needs.nodes[0]
+    if _rows_kept_for_chart(needs) and SHORT_WHAT_HAPPENED_ROWS - banner_rows == ARROW_ROWS <= can_give:
+        return ARROW_ROWS
+    missing_for_title = TITLED_WHAT_HAPPENED_ROWS - banner_rows
+    return missing_for_title if 0 < missing_for_title < can_give else 0  # the cards keep a row for tasks
+
+
 def _arrange_narrow_raft(needs: PaneNeeds, area: Region) -> Regions:
     """Place the nodes, a list and "What happened". If space is short, omit the chart, then tasks, then cards.
 
@@ -146,9 +156,7 @@ def _arrange_narrow_raft(needs: PaneNeeds, area: Region) -> Regions:
     kept_for_chart = _rows_kept_for_chart(needs)
     if kept_for_chart:
         banner_rows = max(banner_rows, WHAT_HAPPENED_ROWS)  # a fault's cost in connections needs a row
-        rows_missing_for_frame = SHORT_WHAT_HAPPENED_ROWS + kept_for_chart - spare
-        if rows_missing_for_frame == ARROW_ROWS and node_rows > needs.nodes[0]:
-            node_rows -= ARROW_ROWS
+    node_rows -= _rows_given_to_what_happened(needs, node_rows, spare - kept_for_chart)
     node_rows += rows_for_tasks(needs, node_rows, spare - max(banner_rows, needs.notice) - kept_for_chart)
     spare = area.height - node_rows - pane_rows
     shows_services = (

@@ -6,11 +6,10 @@ from collections.abc import Callable, Iterable
 
 from textual.geometry import Region
 
-from swarmtui.console.arrangement import PaneNeeds, Regions, arrange
+from swarmtui.console.arrangement import SHORT_WHAT_HAPPENED_ROWS, PaneNeeds, Regions, arrange
 from swarmtui.console.facts import Placement, Tabs
 from swarmtui.console.layouts import PANES, RAFT, ScreenLayout
 from swarmtui.console.panes.framed_pane import FramedPane
-from swarmtui.console.panes.what_happened import NOTICE_ROWS_MAX
 
 Arrangement = Callable[[PaneNeeds], Regions]
 
@@ -61,5 +60,5 @@ class Arranger:
 
 def _lowest_framed_pane(regions: Regions) -> int | None:
     """Return the pane at the bottom that has a frame, or the widest of several."""
-    framed = [number for number, region in regions.items() if region.height > NOTICE_ROWS_MAX + 1]
+    framed = [number for number, region in regions.items() if region.height >= SHORT_WHAT_HAPPENED_ROWS]
     return max(framed, key=lambda number: (regions[number].bottom, regions[number].width), default=None)

@@ -360,12 +360,12 @@ def test_a_rollback_is_reported_with_the_exit_that_caused_it(console, fake_swarm
                 "StartedAt": completed["StartedAt"],
                 "Message": message,
             }
-        await screen.shows("rolling back to", "shop_web.2: exit 1")
+        await screen.shows("shop_web is rolling back: shop_web.2: exit 1")
         with fake_swarm.changed:
             fake_swarm.update_service(service, good)
             del service["PreviousSpec"]
             service["UpdateStatus"] = completed
-        await screen.shows("rollback completed, back on", "shop_web.2: exit 1")
+        await screen.shows("shop_web rolled back: shop_web.2: exit 1")
 
     console(scene)
 

@@ -66,8 +66,9 @@ class Rollout:
             outcome = "rolled back" if status is not None and status.state.is_rollback else "abandoned"
             return _row(heading, [outcome], self.began, ink="warn")
         if status.state is UpdateState.PAUSED:
-            row = _row(heading, [brief_update_message(status)], self.began, ink="bad")
-            return attrs.evolve(row, paused_service=latest.id)
+            steps = ["update paused", status.failure] if status.failure else [brief_update_message(status)]
+            row = _row(heading, steps, self.began, ink="bad")
+            return attrs.evolve(row, paused_service=latest.id, failure=status.failure or "")
         service_moves = (move for move in state.moves if move.service == self.service.name and move.at >= self.began)
         moves = [move for move in service_moves if move.reason is MoveReason.UPDATED]
         nodes = nodes_of_moves(moves)

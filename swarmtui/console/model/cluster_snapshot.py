@@ -116,6 +116,7 @@ class Banner:
     nodes: tuple[str, ...] = attrs.field(default=(), eq=False)  # the names of the nodes that it reports on
     task: str = attrs.field(default="", eq=False)  # the name of the task, if it reports a signal to one
     paused_service: str = attrs.field(default="", eq=False)  # the service's ID, if it reports a paused update
+    failure: str = attrs.field(default="", eq=False)  # the step that says why an update failed, which outranks all
     bad_news: tuple[str, ...] = attrs.field(default=(), eq=False)  # the steps that are left out last for lack of room
     caught_up: tuple[CaughtUp, ...] = attrs.field(default=(), eq=False)  # if it reports the end of a fault
 

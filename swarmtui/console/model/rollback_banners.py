@@ -28,6 +28,9 @@ def rollback_banner(service: Service, now: float) -> Banner | None:
     is_done = status.state is UpdateState.ROLLBACK_COMPLETED and now - status.completed_at < ROLLBACK_SHOWN_S
     if not (is_done or status.state is UpdateState.ROLLBACK_STARTED):
         return None
+    if status.failure:
+        text = f"{service.name} rolled back" if is_done else f"{service.name} is rolling back"
+        return Banner((text, status.failure), is_done, "warn", status.started_at, failure=status.failure)
     if is_done:
         text = f"{service.name}: rollback completed, back on the previous version"
     else:

@@ -87,7 +87,7 @@ async def test_scaling_and_updates_are_reported_with_their_outcome(world: World)
         await told(console, r"web update \(environment V\) → completed in")
         await world.must("restart -y web")
         await world.run("service update --args 0 web")
-        await told(console, r"web update \(command\) → update paused: web.\d")
+        await told(console, r"web update \(command\) → update paused; web.\d")
         await world.must("service rollback web")
         # This program runs for a moment. An update that is rolled back within one batch of records gets no row.
         await world.run("service update --update-failure-action rollback --args 'sleep 0.3' web")
