@@ -194,7 +194,8 @@ class LessonApp(ConsoleApp):
         view = self.main_screen.status.view
         if self.screen_stack and self.panel.keys.is_mounted and view is not None and view.story is None:
             picture = self._earlier_picture
-            self.panel.show(view, picture.client if picture else self.panel.client_picture())
+            client = picture.client if picture else self.panel.client_picture()
+            self.panel.show(view, client, self.main_screen.target)
             self.message_pane.show(view)
 
     @property

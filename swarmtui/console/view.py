@@ -67,6 +67,15 @@ class View:
     own_change: OwnChange | None = None  # the last change or fault that was made in this console
     is_earlier_page: bool = False  # whether this is the picture of a lesson's page that has been turned
 
+    @property
+    def has_own_change_restored_quorum(self) -> bool:
+        """Whether `own_change` is a repair that was made during the last outage, which has ended since."""
+        own = self.own_change
+        if own is None or own.fault is None or not self.snapshot.outages:
+            return False
+        began, ended = max(self.snapshot.outages)
+        return ended is not None and began < own.made_at <= ended
+
     def format_time(self, moment: float, *, milliseconds: bool = False) -> str:
         """Format a time, with its day unless that is the day shown, which the header gives for a past view."""
         return clock_text(moment, self.now, milliseconds=milliseconds, utc=self.utc)

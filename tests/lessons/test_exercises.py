@@ -161,6 +161,21 @@ async def test_a_rule_on_living_voters_survives_an_election_and_breaks_with_the_
         assert await sitting.verdict_on([loss]) == "Majority"
 
 
+@pytest.mark.parametrize("pause_s", [0, 10], ids=["at once", "later"])
+@pytest.mark.parametrize(("name", "kills"), [("spare-managers", "kill n1 n4 n5"), ("three-zones", "kill n4")])
+@simulated
+async def test_feedback_outlasts_the_return_of_the_tests_nodes_but_not_a_changed_mark(world, name, kills, pause_s):
+    async with virtual_lesson(world, name) as sitting:
+        sitting.begin(sitting.lesson.steps[0])
+        feedback = await sitting.verdict_on([])
+        assert feedback.startswith("We killed")
+        await trio.sleep(pause_s)
+        assert sitting.referee.feedback == feedback
+        await world.must(kills)
+        await world.until(lambda: not sitting.referee.feedback, 5, "the feedback to go")
+        assert not sitting.outcome
+
+
 @simulated
 async def test_healing_during_a_test_does_not_pass_it(world: World):
     async with virtual_lesson(world, "dead-manager") as sitting:

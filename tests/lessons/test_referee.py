@@ -3,6 +3,7 @@
 from pathlib import Path
 from unittest.mock import AsyncMock
 
+import pytest
 import trio
 import trio.testing
 
@@ -12,7 +13,8 @@ from swarmtui.commands.teaching.referee import GOALS_GRACE_S, Referee
 from swarmtui.stretched_clock import StretchedClock
 
 
-def test_a_goal_is_no_longer_called_open_once_it_holds():
+@pytest.mark.parametrize("change", [{"faults.network": "0"}, {"raft.up": "1"}], ids=["that goal", "another"])
+def test_a_goal_is_no_longer_called_open_once_a_mark_changes(change):
     variables = {"raft.up": "2", "raft.quorum": "2", "faults.network": "1"}
     player = Player(AsyncMock())
     player.readings.read = AsyncMock(return_value=variables)
@@ -27,7 +29,7 @@ def test_a_goal_is_no_longer_called_open_once_it_holds():
             referee.request_test()
             await trio.sleep(2 * GOALS_GRACE_S)
             assert referee.feedback == 'This goal is still open: "The network is intact".'
-            variables["faults.network"] = "0"
+            variables.update(change)
             await trio.sleep(2 * STUDENT_POLL_INTERVAL_S)
             assert referee.feedback == ""
             nursery.cancel_scope.cancel()

@@ -17,26 +17,29 @@ from swarmtui.client.errors import ClientError
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.teaching.player import STUDENT_POLL_INTERVAL_S, Player
 from swarmtui.commands.teaching.readings import HOST_TIMEOUT_S
-from swarmtui.lessons.lesson import Exercise, LessonStep, Statement, Trial
-from swarmtui.lessons.variables import NONE, fill_placeholders
+from swarmtui.lessons.lesson import Exercise, LessonStep, Trial
+from swarmtui.lessons.variables import NONE, Variables, fill_placeholders
 from swarmtui.wire.host_calls import Power
 
 STEADY_POLLS = 4  # the goals must hold this many times in a row, as a task that crashes runs for a moment
 GOALS_GRACE_S = 5.0  # how long a test waits for the goals, as the student may ask for it during an election
 
+Marks = tuple[bool, ...]
+"""For each goal of an exercise, whether it holds."""
+
 
 class NotSolved(CommandFailed):
-    """The message tells the student what is still wrong. `open_goal` is the goal that it names, if any."""
+    """The message tells the student what is still wrong. If that is an open goal, `marks` says which goals held."""
 
-    def __init__(self, message: str, open_goal: Statement | None = None) -> None:
+    def __init__(self, message: str, marks: Marks | None = None) -> None:
         super().__init__(message)
-        self.open_goal = open_goal
+        self.marks = marks
 
 
 class Referee:
     """Plays a lesson's steps, and judges those that are exercises.
 
-    `feedback` says why the last test failed. `results` has the outcome of each trial that it ran.
+    `feedback` says why the last test failed, until a goal's mark changes. `results` has the outcome of each trial.
     `needed_no_solution` says that an exercise was solved before its solution was played.
     """
 
@@ -86,21 +89,44 @@ class Referee:
         return all(goal.holds(variables) for goal in exercise.goals)
 
     async def _test_on_request(self, exercise: Exercise, cluster: Cluster, within_s: float) -> None:
-        open_goal = None
         while True:
             while not self.is_testing:
-                variables = await self._player.poll(cluster)
-                if open_goal is not None and open_goal.holds(variables):
-                    self.feedback = ""
+                await self._player.poll(cluster)
                 await trio.sleep(STUDENT_POLL_INTERVAL_S)
             try:
                 await self._test(exercise, cluster, GOALS_GRACE_S, within_s)
                 return
             except NotSolved as error:
                 self.feedback = str(error)
-                open_goal = error.open_goal
+                marks = error.marks
             finally:
                 self.is_testing = False
+            if marks is None:  # a trial has failed, and every goal held when it began
+                marks = (True,) * len(exercise.goals)
+                await self._wait_for_end_of_trial(exercise, cluster, within_s)
+            await self._keep_feedback_while(marks, exercise, cluster)
+
+    async def _keep_feedback_while(self, marks: Marks, exercise: Exercise, cluster: Cluster) -> None:
+        while self.feedback:
+            variables = await self._player.poll(cluster)
+            if _marks(exercise, variables) != marks:
+                self.dismiss_feedback()
+                return
+            await trio.sleep(STUDENT_POLL_INTERVAL_S)
+
+    async def _wait_for_end_of_trial(self, exercise: Exercise, cluster: Cluster, limit_s: float) -> None:
+        """Wait while a failed trial's nodes return, because the marks that they change do not outdate its feedback."""
+        faults = await _fault_ids(cluster)
+        deadline = trio.current_time() + limit_s
+        steady_polls = 0
+        while self.feedback and steady_polls < STEADY_POLLS and trio.current_time() < deadline:
+            if all(_marks(exercise, await self._player.poll(cluster))):
+                steady_polls += 1
+            elif await _fault_ids(cluster) - faults:  # the student has already gone on
+                return
+            else:
+                steady_polls = 0
+            await trio.sleep(STUDENT_POLL_INTERVAL_S)
 
     async def _test(self, exercise: Exercise, cluster: Cluster, grace_s: float, recovery_s: float) -> None:
         """Raise NotSolved unless the goals hold and every trial passes. The last trial's nodes then stay dead."""
@@ -156,8 +182,13 @@ class Referee:
             if steady_polls == STEADY_POLLS:
                 return
             if unmet and trio.current_time() >= deadline:
-                raise NotSolved(f'This goal is still open: "{fill_placeholders(unmet.text, variables)}".', unmet)
+                text = fill_placeholders(unmet.text, variables)
+                raise NotSolved(f'This goal is still open: "{text}".', _marks(exercise, variables))
             await trio.sleep(STUDENT_POLL_INTERVAL_S)
+
+
+def _marks(exercise: Exercise, variables: Variables) -> Marks:
+    return tuple(goal.holds(variables) for goal in exercise.goals)
 
 
 async def _fault_ids(cluster: Cluster) -> set[int]:

@@ -183,7 +183,9 @@ class KeyBar(LineWidget):
 
 def _has_fresh_change(view: View) -> bool:
     own = view.own_change
-    return own is not None and own.fault is None and view.now - own.made_at < FRESH_CHANGE_S
+    if own is None or view.now - own.made_at >= FRESH_CHANGE_S:
+        return False
+    return own.fault is None or view.has_own_change_restored_quorum
 
 
 def _target_keys(target: KeyTarget, view: View) -> Sequence[Key]:

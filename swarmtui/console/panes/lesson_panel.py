@@ -17,7 +17,8 @@ from swarmtui.commands.teaching.referee import Referee
 from swarmtui.console.drawing.bars import KeyHint, clicked_key, key_row
 from swarmtui.console.drawing.caption import CAPTION_ROWS_MIN, caption_frame, wrap_paragraph
 from swarmtui.console.drawing.ink import Line, Span, line_width, one_line
-from swarmtui.console.keys.exercise_keys import exercise_keys
+from swarmtui.console.keys.commands import KeyTarget
+from swarmtui.console.keys.exercise_keys import LAST_PAGE_KEYS, exercise_keys, offer_keys
 from swarmtui.console.keys.table import KeyHints
 from swarmtui.console.layouts import TALL
 from swarmtui.console.panes.client_rows import client_rows
@@ -156,7 +157,8 @@ class LessonPanel(Vertical):
             self._referee.dismiss_feedback()
             self.help_position = (self.help_position + 1) % len(help_labels(self.turn))
 
-    def show(self, view: View, picture: ClientPicture) -> None:
+    def show(self, view: View, picture: ClientPicture, target: KeyTarget | None) -> None:
+        """Draw the page, the client and the keys, which act on `target`."""
         if width := self.size.width:
             managers = [node.name for node in view.snapshot.managers]
             is_tall = self.app.size.height >= TALL
@@ -167,7 +169,7 @@ class LessonPanel(Vertical):
             self.answer.styles.offset = (len("│ "), last_text_row)
             self.text.set_lines(caption, view)
             self.client.set_lines(client, view)
-            self.keys.set_lines([key_row(self._key_hints(), self._right_edge_hints(), width)], view)
+            self.keys.set_lines([key_row(self._key_hints(view, target), self._right_edge_hints(), width)], view)
 
     def _caption(self, width: int) -> list[Line]:
         lesson = self._course.lesson
@@ -221,7 +223,7 @@ class LessonPanel(Vertical):
         label = "next" if self._course.is_at_newest else "ran"
         return [(f" {label}: ", "quiet"), (f"{one_line(page.commands)} ", "key")]
 
-    def _key_hints(self) -> list[KeyHint]:
+    def _key_hints(self, view: View, target: KeyTarget | None) -> list[KeyHint]:
         course = self._course
         page = self._course.page
         if self.is_automatic:
@@ -231,7 +233,7 @@ class LessonPanel(Vertical):
         if self.has_needs:
             return [(":", "command"), ("PgDn", "return here on a new cluster"), ("PgUp", "back")]
         if self.turn is not None and not self._referee.is_testing:
-            return self._turn_hints(self.turn)
+            return self._turn_hints(self.turn, view, target)
         if self.is_busy:
             return []
         if self.answer.has_focus:
@@ -241,7 +243,7 @@ class LessonPanel(Vertical):
         if page.is_last and course.lesson.next_name:
             return [("PgDn", f"begin {course.lesson.next_name}"), ("PgUp", "back"), ("^t", "again"), (":", "command")]
         if page.is_last:
-            return [("K", "kill"), ("X", "partition"), ("H", "heal"), (":", "command"), ("PgUp", "back")]
+            return [*offer_keys(LAST_PAGE_KEYS, view, target, self.key_hint), ("PgUp", "back")]
         next_label = "answer" if self.answer.display else "next"
         if page.commands:
             next_label = "reset" if page.step is course.lesson.reset else "run it"
@@ -250,13 +252,13 @@ class LessonPanel(Vertical):
             hints.append((key, "replay"))
         return hints
 
-    def _turn_hints(self, exercise: Exercise) -> list[KeyHint]:
+    def _turn_hints(self, exercise: Exercise, view: View, target: KeyTarget | None) -> list[KeyHint]:
         labels = help_labels(exercise)
         hints = [("PgDn", "test it")] if exercise.trials else []
         hints.append(("h", labels[(self.help_position + 1) % len(labels)]))
         if self.is_task_hidden:
             hints.append(("esc", "task"))
-        hints += exercise_keys(self._course.lesson, exercise, self.key_hint)
+        hints += offer_keys(exercise_keys(self._course.lesson, exercise), view, target, self.key_hint)
         hints.append(("PgUp", "back"))
         hints.append(("^t", "restart"))
         if self._course.lesson.next_name:
