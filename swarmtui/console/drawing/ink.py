@@ -21,13 +21,14 @@ Line = tuple[Span, ...]
 TERM_INKS = 6
 PLAIN = ""
 CHANGED = "changed"
+TERM_INK = "term-"  # prefix for the colour of a Raft term
 DIMMED_INK = "dimmed:"  # prefix for a paler form of an ink that has no background
 LITERAL_INK = "style:"  # prefix for a literal Rich style, such as a colour in task output
 
 
 def term_ink(term: int, *, fill: bool = False, cell: bool = False) -> str:
     """Return the style name for a Raft term. `fill` gives a solid background, and `cell` a paler one."""
-    name = f"term-{term % TERM_INKS}"
+    name = f"{TERM_INK}{term % TERM_INKS}"
     if fill:
         return f"{name}-fill"
     return f"{name}-cell" if cell else name

@@ -12,7 +12,7 @@ from itertools import pairwise
 import attrs
 from rich.cells import cell_len
 
-from swarmtui.console.drawing.ink import Line, Pen, Span, fit_to_width, merge_spans, one_line
+from swarmtui.console.drawing.ink import PLAIN, TERM_INK, Line, Pen, Span, fit_to_width, merge_spans, one_line
 from swarmtui.console.model.exchange import Arrow, Delivery, Exchange
 
 LANE_WIDTH_MIN = 4  # a lane reaches from one lifeline to the next
@@ -83,7 +83,9 @@ def text_width(names: Sequence[str], width: int) -> int:
 
 def narrow_row(exchange: Exchange, lifelines: Lifelines, width: int, progress: float = 1.0) -> Line:
     pen = Pen(width).write_spans(merge_spans(_marked_cells(exchange, lifelines, progress)))
-    return pen.write(one_line(exchange.text), exchange.ink).skip().write(one_line(exchange.detail), "quiet").line()
+    # The arrow shows the term. Some of the terms' colours are too dark for many rows of text.
+    text_ink = PLAIN if exchange.ink.startswith(TERM_INK) else exchange.ink
+    return pen.write(one_line(exchange.text), text_ink).skip().write(one_line(exchange.detail), "quiet").line()
 
 
 # ---- as lanes ----

@@ -1,6 +1,6 @@
 """The sequence diagram's arrows, events and labels."""
 
-from swarmtui.console.drawing.ink import line_width, to_ascii
+from swarmtui.console.drawing.ink import PLAIN, line_width, term_ink, to_ascii
 from swarmtui.console.drawing.sequence_diagram import Lifelines, lane_rows, sequence_diagram
 from swarmtui.console.model.exchange import Arrow, Delivery, event_at, messages
 
@@ -15,6 +15,12 @@ def test_rows_are_drawn_between_their_lifelines():
     texts = ["".join(text for text, _ in line).rstrip() for line in lines]
     assert texts == [" n1  n2  n3", " ├──────▸│  ask term=2", " │✗┄┄┤   │  reply", " │   ●   │  crash"]
     assert "?" not in to_ascii("".join(texts))
+
+
+def test_only_the_arrow_of_a_message_has_the_colour_of_its_term():
+    _, row = sequence_diagram(["n1", "n2"], [messages("ask", [Arrow("n1", "n2")], term_ink(5))], 40)
+    assert ("ask", PLAIN) in row
+    assert any("▸" in text and ink == term_ink(5) for text, ink in row)
 
 
 LANES = Lifelines({"n1": 1, "n2": 15, "n3": 29}, 31)
