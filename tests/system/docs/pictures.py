@@ -1,6 +1,7 @@
 """Regenerate the manual's pictures of the console from real clusters: `python -m tests.system.docs.pictures`.
 
-It takes about three minutes, and needs the ports 5000 and 8080.
+It takes about three minutes, and needs the ports 5432, 6379, 8000 and 8080. The project in `shop/` needs the extra
+`examples`, and the programs of Redis and PostgreSQL on the PATH.
 """
 
 from __future__ import annotations
@@ -11,6 +12,8 @@ import tempfile
 from collections.abc import AsyncIterator, Iterator
 from contextlib import asynccontextmanager, contextmanager
 from pathlib import Path
+from urllib.parse import urlencode
+from urllib.request import urlopen
 
 from swarmtui.cli.lesson import run_command
 from swarmtui.client.discovery import read_manifest
@@ -31,23 +34,14 @@ from tests.system.docs.screen_image import screenshot
 
 IMAGES = ROOT / "docs/images"
 HISTORY_S = 62  # until the chart is full, and no longer shows the start-up
-PROJECT = {
-    "Procfile": "web: python -um http.server $PORT\nworker: python -u worker.py\nmailer: python mailer.py\n",
-    "worker.py": (
-        "import itertools, time, urllib.request\n"
-        "for job in itertools.count(1):\n"
-        "    time.sleep(1)\n"
-        "    urllib.request.urlopen('http://127.0.0.1:5000/')\n"
-        "    print(f'job {job} finished')\n"
-    ),
-    "mailer.py": (
-        "import os, time\n"
-        "for mail in range(1, 13):\n"
-        "    print(f'mail {mail} queued', flush=True)\n"
-        "    time.sleep(1)\n"
-        "raise SystemExit(os.getenv('SMTP_HOST', 'SMTP_HOST is not set'))\n"
-    ),
-}
+SHOP = Path(__file__).with_name("shop")
+ORDERS = [
+    ("a kettle", 39, "DE"),
+    ("two mugs", 14, "FR"),
+    ("a teapot", 27, "NL"),
+    ("a jug", 9, "DE"),
+    ("a tray", 18, "CH"),
+]
 
 
 @contextmanager
@@ -65,6 +59,7 @@ def running(name: str, files: dict[str, str]) -> Iterator[RealCluster]:
     with own_home() as home:
         directory = home / name
         directory.mkdir()
+        home.chmod(0o755)  # under root, PostgreSQL runs as another user
         for file, text in files.items():
             (directory / file).write_text(text)
         real = RealCluster(directory)
@@ -77,6 +72,10 @@ def running(name: str, files: dict[str, str]) -> Iterator[RealCluster]:
 
 def demo_files() -> dict[str, str]:
     return {"cluster.toml": (ROOT / "cluster.toml").read_text()}
+
+
+def shop_files() -> dict[str, str]:
+    return {path.name: path.read_text() for path in SHOP.iterdir() if path.is_file()}
 
 
 @asynccontextmanager
@@ -115,9 +114,17 @@ async def draw_replay(real: RealCluster) -> None:
         screenshot(console.app).save(IMAGES / "replay.png", optimize=True)
 
 
+def place_order(item: str, price: int, country: str) -> None:
+    form = urlencode({"item": item, "price": price, "country": country})
+    urlopen("http://127.0.0.1:8000/orders", form.encode(), timeout=10).close()
+
+
 async def draw_crash(real: RealCluster) -> None:
-    """Draw the console after one program of a Procfile has crashed."""
-    async with console_of(real, (112, 18)) as console:
+    """Draw the console after an order has crashed the shop's worker."""
+    async with console_of(real, (112, 16)) as console:
+        for order in ORDERS:
+            await asyncio.to_thread(place_order, *order)
+            await asyncio.sleep(1)
         await console.until("the crash", lambda picture: any(service.is_below_desired for service in picture.services))
         await console.pilot.pause(2.5)
         screenshot(console.app).save(IMAGES / "console-services.png", optimize=True)
@@ -152,7 +159,7 @@ def main() -> None:
     with running("demo", demo_files()) as real:
         asyncio.run(draw_replay(real))
         asyncio.run(draw_partition(real))
-    with running("shop", PROJECT) as real:
+    with running("shop", shop_files()) as real:
         asyncio.run(draw_crash(real))
 
 
