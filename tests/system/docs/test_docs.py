@@ -153,5 +153,5 @@ def test_every_relative_link_has_a_target(path: Path) -> None:
     assert [link for link in links if not (path.parent / link).exists()] == []
 
 
-def test_the_readme_has_at_most_110_lines() -> None:
+def test_the_readme_has_at_most_100_lines() -> None:
     assert len((ROOT / "README.md").read_text().splitlines()) <= 100
