@@ -165,6 +165,7 @@ def translate_project(context: Context, arguments: Arguments, *, to_deploy: bool
         directory=str(directory),
         profiles=texts.profiles,
         to_deploy=to_deploy,
+        is_ordered=bool(arguments.if_declared("ordered")),
         shell=Shell(context.place.environment, typed_directory if is_same_directory else str(directory)),
         naming=naming,
     )

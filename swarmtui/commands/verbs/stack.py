@@ -144,6 +144,7 @@ COMMANDS: tuple[Command, ...] = (
             replace(flag("-d --detach", "Return immediately; --detach=false waits for the services"), default=True),
             flag("-q --quiet", "Suppress progress output"),
             flag("--dry-run", "With --docker: show what would change, and change nothing"),
+            flag("--ordered", "With --docker: deploy in stages along depends_on; a local cluster always follows it"),
             flag("--with-registry-auth", "Ignored; nodes always use your registry logins"),
             option(
                 "--resolve-image",

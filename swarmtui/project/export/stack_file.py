@@ -10,7 +10,7 @@ import re
 import shlex
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from functools import cache
-from typing import Any, NamedTuple
+from typing import Any
 
 import attrs
 
@@ -24,6 +24,7 @@ from swarmtui.project.compose.service import ServiceInputs
 from swarmtui.project.export.cluster_toml import escape_dollars
 from swarmtui.project.export.comparison import interpolation_differences, with_docker_merge_order
 from swarmtui.project.export.conversions import Conversion, ConversionReason
+from swarmtui.project.export.dependencies import Dependencies, completion_dependencies, read_active_dependencies
 from swarmtui.project.export.docker_readings import Unquoted
 from swarmtui.project.export.legacy_values import LegacyValue, Path
 from swarmtui.project.export.mounts import volume_key
@@ -43,14 +44,6 @@ _NUMBER_ADVICE = "Docker rewrites an unquoted number or date; put it in quotes t
 _PLAIN = re.compile(r"(?!(?:y|n|yes|no|on|off|true|false|null)$)[a-z/][\w./:-]*", re.IGNORECASE)
 
 
-class CompletionDependency(NamedTuple):
-    """`service` depends on `awaited` with the condition `service_completed_successfully`."""
-
-    service: str
-    awaited: str
-    is_required: bool
-
-
 @attrs.frozen
 class SwarmFile:
     """A stack file, with the findings of its translation."""
@@ -60,7 +53,7 @@ class SwarmFile:
     project: str  # the project's name
     omitted_services: frozenset[str]  # those that are not in `tables`, such as processes and inactive services
     built_services: frozenset[str]  # those that have a `build`
-    completion_dependencies: tuple[CompletionDependency, ...]  # of the active services
+    dependencies: Dependencies  # of the active services
     sources: tuple[ValueSource, ...]  # the secrets and configs that a deploy must store
     conversions: tuple[Conversion, ...]  # where a deploy differs from `docker stack deploy`
     legacy_values: tuple[LegacyValue, ...]  # what swarmtui 0.6 read differently; running services may keep it
@@ -69,7 +62,8 @@ class SwarmFile:
     @property
     def awaited_services(self) -> frozenset[str]:
         """The services that another needs to complete, without optional dependencies."""
-        return frozenset(dependency.awaited for dependency in self.completion_dependencies if dependency.is_required)
+        dependencies = completion_dependencies(self.dependencies)
+        return frozenset(dependency.service for _, dependency in dependencies if dependency.required)
 
 
 def build_swarm_file(
@@ -80,6 +74,7 @@ def build_swarm_file(
     directory: str,
     profiles: Collection[str] = (),
     to_deploy: bool = False,
+    is_ordered: bool = False,
     shell: Shell | None = None,
     naming: Naming | None = None,
 ) -> SwarmFile:
@@ -90,7 +85,7 @@ def build_swarm_file(
 
     Without `to_deploy`, the result is a file for the user to deploy, and its notes say what to prepare. With it, the
     caller deploys the result, and must itself store the secrets and configs (`sources`), check the images, and report
-    on both.
+    on both. With `is_ordered`, it also follows `depends_on`, which must then be valid.
     """
     problems = Problems()
     shell = shell or Shell(inputs.environment, directory)
@@ -102,14 +97,15 @@ def build_swarm_file(
     result = None
     with problems.collecting():
         root = reader.read(files)
-        dependencies = tuple(_completion_dependencies(root, profiles))
-        awaited = {dependency.awaited for dependency in dependencies}
+        services = _section(root, "services")
+        dependencies = read_active_dependencies(services, profiles, problems if is_ordered else Problems())
         variables = (secret.get("environment") for secret in _section(root, "secrets").values())
         secret_variables = {str(variable.value) for variable in variables if variable}
-        translation = Translation(reader, problems, inputs, directory, shell, awaited, secret_variables, to_deploy)
+        translation = Translation(
+            reader, problems, inputs, directory, shell, dependencies, secret_variables, to_deploy, is_ordered
+        )
         written_name = root.lookup("cluster.name").value
         project = written_name if isinstance(written_name, str) else name
-        services = _section(root, "services")
         image_prefix = (naming.override or naming.compose_project) if naming else ""
         tables = _translate_tables(root, image_prefix or project, profiles, translation)
         if to_deploy and not problems.errors:
@@ -122,7 +118,7 @@ def build_swarm_file(
             project,
             omitted_services=frozenset({*services, *_section(root, "jobs")} - tables["services"].keys()),
             built_services=frozenset(key for key, service in services.items() if service.get("build")),
-            completion_dependencies=dependencies,
+            dependencies=dependencies,
             sources=tuple(translation.sources),
             conversions=tuple(dict.fromkeys(translation.conversions)),
             legacy_values=tuple(translation.legacy_values),
@@ -135,18 +131,6 @@ def build_swarm_file(
 
 def _section(root: Located, key: str) -> dict[str, Located]:
     return (root.get(key) or root.with_value({})).table()
-
-
-def _completion_dependencies(root: Located, profiles: Collection[str]) -> Iterator[CompletionDependency]:
-    for key, service in _section(root, "services").items():
-        if not is_in_active_profile(service, profiles):
-            continue
-        for name, options in _section(service, "depends_on").items():
-            condition = options.get("condition")
-            if condition and "completed_successfully" in str(condition.value):
-                required = options.get("required")
-                is_required = required is None or not is_false(required.value)
-                yield CompletionDependency(key, name, is_required)
 
 
 def _translate_tables(

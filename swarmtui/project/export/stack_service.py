@@ -3,9 +3,12 @@
 from __future__ import annotations
 
 import ipaddress
+from collections.abc import Iterable
 from contextlib import suppress
 from typing import Any
 
+from swarmtui.objects.specs import Dependency
+from swarmtui.objects.states import DependencyCondition
 from swarmtui.parsing.command_text import shell_split
 from swarmtui.parsing.located import Located, locate
 from swarmtui.parsing.merging import EXTENSION_KEY, SERVICE, as_table, merged
@@ -14,6 +17,7 @@ from swarmtui.project.compose.deploy import read_condition, read_restart
 from swarmtui.project.compose.keys import IGNORED_KEYS, MISPLACED_KEYS, SERVICE_KEYS
 from swarmtui.project.compose.ports import with_published_port
 from swarmtui.project.export.conversions import Conversion, ConversionReason
+from swarmtui.project.export.dependencies import completion_dependencies
 from swarmtui.project.export.docker_readings import split_command
 from swarmtui.project.export.legacy_values import published_port_text
 from swarmtui.project.export.mounts import is_bind, mount_source, mount_target, with_source
@@ -46,7 +50,8 @@ def translate_service(name: str, service: Located, translation: Translation) -> 
     service = _with_commands(name, with_environment(name, service, table, translation), translation)
     if table.raw("restart", None) == "no" and not (service.get("deploy") or service).get("restart_policy"):
         translation.conversions.append(Conversion(name, "restart", ConversionReason.RESTART, "any", "none"))
-    service = _move_keys_under_deploy(service, table, name in translation.awaited, notes)
+    awaited = {dependency.service for _, dependency in completion_dependencies(translation.dependencies)}
+    service = _move_keys_under_deploy(service, table, name in awaited, notes)
     service = _with_ports(name, _with_mounts(name, service, translation), translation)
     if networks := service.get("networks"):
         service = service.with_entries(networks=as_table(networks, "networks"))
@@ -60,10 +65,17 @@ def translate_service(name: str, service: Located, translation: Translation) -> 
         notes.append(
             f"Docker Swarm does not build images: push {table.raw('image')} to a registry that all nodes can reach"
         )
-    if service.get("depends_on"):
-        notes.append("depends_on is left out: Docker Swarm starts all services at once")
+    if service.get("depends_on") and not translation.is_ordered:
+        notes.append(_depends_on_note(translation.dependencies.get(name, ())))
     translation.notes.extend(f"{name}: {text}" for text in notes)
     return service.without("build", "depends_on")
+
+
+def _depends_on_note(dependencies: Iterable[Dependency]) -> str:
+    note = "depends_on is left out: Docker Swarm starts all services at once"
+    if any(dependency.condition is not DependencyCondition.STARTED for dependency in dependencies):
+        return f"{note}; to wait for its conditions, deploy with swarmtui's stack deploy --ordered"
+    return note
 
 
 def _with_commands(name: str, service: Located, translation: Translation) -> Located:

@@ -13,6 +13,7 @@ from swarmtui.parsing.tables import Problems, error_at
 from swarmtui.project.compose.secrets import ValueSource
 from swarmtui.project.compose.service import ServiceInputs
 from swarmtui.project.export.conversions import Conversion
+from swarmtui.project.export.dependencies import Dependencies
 from swarmtui.project.export.docker_readings import fill_variables
 from swarmtui.project.export.legacy_values import LegacyValue, Path
 from swarmtui.project.export.mounts import is_host_path
@@ -50,8 +51,8 @@ class ComparingReader(ProjectReader):
 class Translation:
     """The state of one translation into a stack file. Its lists become the fields of `SwarmFile`.
 
-    `directory` is the project directory. `awaited` names the services whose completion others wait for.
-    `secret_variables` names the variables that hold a secret. For `to_deploy`, see `build_swarm_file`.
+    `directory` is the project directory. `secret_variables` names the variables that hold a secret. For `to_deploy`
+    and `is_ordered`, see `build_swarm_file`.
     """
 
     reader: ProjectReader
@@ -59,9 +60,10 @@ class Translation:
     inputs: ServiceInputs
     directory: str
     shell: Shell
-    awaited: Collection[str]
+    dependencies: Dependencies
     secret_variables: Collection[str]
     to_deploy: bool
+    is_ordered: bool
     sources: list[ValueSource] = attrs.field(factory=list, init=False)
     notes: list[str] = attrs.field(factory=list, init=False)
     conversions: list[Conversion] = attrs.field(factory=list, init=False)

@@ -67,7 +67,7 @@ def test_a_server_is_still_rolled_back(service, other_tasks):
 @pytest.mark.parametrize(
     ("previous", "is_offered"),
     [
-        ({"PreviousSpec": service_json(ForceUpdate=1)["Spec"]}, True),
+        ({"PreviousSpec": service_json(ContainerSpec={"Image": "old"})["Spec"]}, True),
         ({"PreviousSpec": service_json()["Spec"]}, False),  # the same file was deployed twice
         ({}, False),  # the first deploy
     ],
@@ -91,7 +91,7 @@ def test_a_service_with_the_new_release_gets_a_rollback_if_docker_has_an_older_v
 def test_after_a_rollback_the_services_that_kept_the_release_are_named(state, migrations, is_named, is_offered):
     api = updated(state)
     api["Spec"]["Name"] = "api"
-    web = service_json() | {"PreviousSpec": service_json(ForceUpdate=1)["Spec"]}
+    web = service_json() | {"PreviousSpec": service_json(ContainerSpec={"Image": "old"})["Spec"]}
     verdicts = [verdict(api, [task("old")]), verdict(web, [task("new")])]
     trouble = Trouble("api", TroubleKind.ROLLED_BACK, "it has failed", "see: swarmtui service ps api")
     advice = with_new_release(trouble, {"api", "web"}, verdicts, migrations).see

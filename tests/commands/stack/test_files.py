@@ -36,6 +36,7 @@ def commands(empty, tmp_path, autojump_clock):
         ("stack deploy --prune", "docs", {}),
         ("stack deploy", "mocks", {"mock": "mock"}),
         ("stack deploy shop", ".", {"shop_web": "dev"}),
+        ("stack deploy --ordered --detach shop", ".", {"shop_web": "dev"}),
     ],
 )
 async def test_only_the_projects_own_services_come_from_the_kept_files(

@@ -3,10 +3,12 @@
 plan, images   what a deploy checks first
 checks         the settings that Docker would silently ignore
 secrets        the secrets and configs that a deploy creates
-migrations     the warning about a migration that Docker would roll back, and who has the release if one fails
+migrations     the checks of migrations, and who has the new release after a failure
 ports          the label that makes Docker apply new ports
 preview, diff  the specs that a deploy would post, and how they differ from the swarm's
 report         that diff as text and JSON
+send           gives the services to the docker command
+ordered        the deploy of --ordered (`stages`: their order; `gate`: when the next may be sent)
 wait           the wait after a deploy (`stack_poll`: what it reads)
 result         the last line of that wait, for scripts
 exits          the output and the health check of a task that made it fail

@@ -2,15 +2,10 @@
 
 from __future__ import annotations
 
-import json
-import re
 from collections import defaultdict
-from collections.abc import Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
-
-import attrs
 
 from swarmtui.commands.docker_swarm.confirmation import confirm, format_announcement, needs_confirmation
 from swarmtui.commands.docker_swarm.deploy.checks import (
@@ -32,7 +27,8 @@ from swarmtui.commands.docker_swarm.deploy.diff import (
     without_replacements,
 )
 from swarmtui.commands.docker_swarm.deploy.images import Registries, check_images
-from swarmtui.commands.docker_swarm.deploy.migrations import find_released_services, migration_warnings
+from swarmtui.commands.docker_swarm.deploy.migrations import check_migrations, find_released_services, find_running_jobs
+from swarmtui.commands.docker_swarm.deploy.ordered import deploy_in_stages
 from swarmtui.commands.docker_swarm.deploy.plan import (
     DeployPlan,
     check_former_volumes,
@@ -40,57 +36,51 @@ from swarmtui.commands.docker_swarm.deploy.plan import (
     plan_services,
 )
 from swarmtui.commands.docker_swarm.deploy.ports import label_port_changes
-from swarmtui.commands.docker_swarm.deploy.preview import Preview, preview_deploy
+from swarmtui.commands.docker_swarm.deploy.preview import Preview
 from swarmtui.commands.docker_swarm.deploy.report import DeployReport
-from swarmtui.commands.docker_swarm.deploy.result import failed_change_problem, result_line
+from swarmtui.commands.docker_swarm.deploy.result import Rollout
 from swarmtui.commands.docker_swarm.deploy.secrets import (
     ValueChanges,
     ValueReader,
     plan_secrets_and_configs,
     set_labels,
 )
+from swarmtui.commands.docker_swarm.deploy.send import (
+    CheckedDeploy,
+    create_values,
+    describe_continuation,
+    docker_warnings,
+    preview_services,
+    prune,
+    result_on_failure,
+    send_services,
+    warning_after_change,
+)
+from swarmtui.commands.docker_swarm.deploy.stages import plan_stages, services_of
 from swarmtui.commands.docker_swarm.deploy.wait import StackWatch
-from swarmtui.commands.docker_swarm.docker_cli import run_docker
 from swarmtui.commands.docker_swarm.paused_updates import resumed_update_warnings
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.errors import CommandFailed, Reworded, WrongUsage
-from swarmtui.commands.framework.output import Document, Failure, Line, Note
+from swarmtui.commands.framework.output import Document, Failure, Note
 from swarmtui.commands.options.compose import DEPLOY_TIMEOUT
 from swarmtui.commands.selection.files import PIPED_NAME
 from swarmtui.commands.stack.files import Translated, translate_project
 from swarmtui.docker_swarm import credentials
 from swarmtui.docker_swarm.engine import version_numbers
-from swarmtui.docker_swarm.errors import SwarmError, SwarmRefused
+from swarmtui.docker_swarm.errors import SwarmError
 from swarmtui.docker_swarm.redaction import redacted
 from swarmtui.health.stalled_update import repeated_deploy_warning
 from swarmtui.objects.stacks import check_stack_name
-from swarmtui.project.export.cluster_toml import escape_dollars, unescape_dollars
+from swarmtui.project.export.cluster_toml import unescape_dollars
 from swarmtui.project.export.legacy_values import restore_deployed_values
 
 DEFAULT_TIMEOUT_S = 600.0
 
-# These warnings of the docker command are hidden. We omit --detach on purpose, to support older clients, and
-# `check_images` has already reported image problems.
-_REDUNDANT_WARNINGS = re.compile(
-    r"Since --detach=false was not specified.*\n.*default\.\s*"
-    r"|image \S+ could not be accessed on a registry(?s:.*?)versions of the image\.\s*"
-)
-_UNSAFE_IN_YAML = re.compile(r"[\x7f-\x9f\u2028\u2029\ud800-\udfff\ufeff\ufffe\uffff]")
-
-
-@attrs.frozen
-class _Deploy:
-    """A deploy that has passed its checks. `file` is what the docker command reads."""
-
-    plan: DeployPlan
-    values: ValueChanges
-    file: bytes = attrs.field(repr=False)
-    preview: Preview
-    report: DeployReport
-
 
 async def deploy(context: Context, arguments: Arguments) -> None:
     context.interrupted = "nothing was changed"
+    if arguments.get_flag("ordered") and arguments.get_flag("detach"):
+        raise WrongUsage("--ordered cannot be combined with --detach, because it must wait between its stages")
     project = translate_project(context, arguments, to_deploy=True)
     reader = ValueReader()
     prepared = await _prepare_deploy(context, arguments, project, reader, shown_warnings=())
@@ -108,54 +98,40 @@ async def deploy(context: Context, arguments: Arguments) -> None:
     watch = StackWatch(context.swarm, stack, context.out, known_credentials, quiet=arguments.get_flag("quiet"))
     await watch.record_earlier_tasks()
     context.interrupted = "no service was changed"
-    with _result_on_failure(context, arguments, stack):
+    plan = prepared.plan
+    with result_on_failure(context, arguments, stack, Rollout((), services_of(plan.stages)) if plan.stages else None):
         await set_labels(context.swarm, prepared.values.relabelled)
+    limit_s = arguments.get(DEPLOY_TIMEOUT) or DEFAULT_TIMEOUT_S
+    migrations = set(map(plan.full_name, project.file.awaited_services))
+    released = find_released_services(plan, project.file, prepared.report.services)
+    if plan.stages:
+        await deploy_in_stages(context, arguments, prepared, watch, limit_s, migrations, released)
+        return
+    await _send_at_once(context, arguments, prepared)
+    if not arguments.get_flag("detach"):
+        context.interrupted = describe_continuation(context, stack)
+        await watch.wait(list(map(plan.full_name, plan.tables["services"])), limit_s, migrations, released)
+
+
+async def _send_at_once(context: Context, arguments: Arguments, prepared: CheckedDeploy) -> None:
+    plan = prepared.plan
+    warning = f"stack {plan.stack} may be partly deployed; deploy it again to finish"
     try:
-        with _result_on_failure(context, arguments, stack), _warning_of_partial_deploy(context, stack):
-            await _execute_deploy(context, arguments, prepared)
+        with result_on_failure(context, arguments, plan.stack), warning_after_change(context, warning):
+            await create_values(context, arguments, prepared.values)
+            await prune(context, arguments, plan)  # first, because the deploy may need the freed ports
+            await send_services(context, arguments, plan, prepared.preview)
     except (CommandFailed, SwarmError) as error:
         raise Reworded(error, f"{error}; {context.interrupted}") from None
-    if not arguments.get_flag("detach"):
-        context.interrupted = (
-            f"Docker continues the deploy; see: swarmtui --docker {context.swarm.name} stack ps {stack}"
-        )
-        names = [prepared.plan.full_name(key) for key in prepared.plan.tables["services"]]
-        migrations = set(map(prepared.plan.full_name, project.file.awaited_services))
-        released = find_released_services(prepared.plan, project.file, prepared.report.services)
-        await watch.wait(names, arguments.get(DEPLOY_TIMEOUT) or DEFAULT_TIMEOUT_S, migrations, released)
 
 
-@contextmanager
-def _result_on_failure(context: Context, arguments: Arguments, stack: str) -> Iterator[None]:
-    """Show the deploy's result if Docker rejects a change of the body, or if the body fails after it has sent one."""
-    earlier_changes = context.swarm.changes_sent
-    try:
-        yield
-    except (CommandFailed, SwarmError) as error:
-        is_rejected = isinstance(error, CommandFailed | SwarmRefused)
-        if (is_rejected or context.swarm.changes_sent != earlier_changes) and not arguments.get_flag("detach"):
-            context.out.show(result_line(stack, [failed_change_problem(stack, error)], (), has_failed=True))
-        raise
-
-
-@contextmanager
-def _warning_of_partial_deploy(context: Context, stack: str) -> Iterator[None]:
-    """Set what an error or a Ctrl-C says about the stack, if the body has sent a change."""
-    earlier_changes = context.swarm.changes_sent
-    try:
-        yield
-    finally:
-        if context.swarm.changes_sent != earlier_changes:
-            context.interrupted = f"stack {stack} may be partly deployed; deploy it again to finish"
-
-
-def _diff_text(context: Context, prepared: _Deploy) -> str:
+def _diff_text(context: Context, prepared: CheckedDeploy) -> str:
     return format_announcement(context, f"deploy stack {prepared.plan.stack}", prepared.report.lines())
 
 
 async def _confirm_diff(
-    context: Context, arguments: Arguments, project: Translated, reader: ValueReader, prepared: _Deploy
-) -> _Deploy:
+    context: Context, arguments: Arguments, project: Translated, reader: ValueReader, prepared: CheckedDeploy
+) -> CheckedDeploy:
     """Ask for confirmation. Ask again if another user or a new image changed the diff meanwhile."""
     while True:
         confirmed_lines = prepared.report.lines()
@@ -168,7 +144,7 @@ async def _confirm_diff(
 
 async def _prepare_deploy(
     context: Context, arguments: Arguments, project: Translated, reader: ValueReader, shown_warnings: Sequence[str]
-) -> _Deploy:
+) -> CheckedDeploy:
     """Plan and check the deploy. Print errors and new warnings, and raise CommandFailed if there are errors."""
     swarm = context.swarm
     registries = Registries(context.swarm, context.place.environment)
@@ -179,8 +155,7 @@ async def _prepare_deploy(
 
     async def compare() -> tuple[Preview, Deployed, list[ServiceDiff]]:
         """Find out what docker would post for the plan as it is now, and compare that with the deployed services."""
-        words = _docker_arguments(arguments, plan)
-        preview = await preview_deploy(swarm, plan, values.new, registries, words, _file_for_docker(plan))
+        preview = await preview_services(context, arguments, plan, values, registries)
         specs = [preview.specs[name] for name in sorted(preview.specs)]
         networks = {network["Target"] for spec in specs for network in spec["TaskTemplate"].get("Networks", ())}
         updated = {name: service for name, service in services.items() if name in preview.specs}
@@ -194,19 +169,22 @@ async def _prepare_deploy(
             if to_replace := [diff.name for diff in diffs if diff.keeps_old_ports]:
                 label_port_changes(plan, to_replace)
                 preview, deployed, diffs = await compare()
-            plan.warnings += _docker_warnings(preview)
+            plan.warnings += docker_warnings(preview)
             plan.warnings += filled_variable_warnings(plan, preview.specs)
-            plan.warnings += migration_warnings(plan, project.file, preview.specs)
+            check_migrations(plan, project.file, preview.specs)
             check_specs(plan, preview, version_numbers(swarm.api_version))
             plan.warnings += await resumed_update_warnings(swarm, deployed.services.values())
             stalled = await find_stalled_updates(swarm, diffs, deployed)
             plan.warnings += map(repeated_deploy_warning, stalled)
-            report = _build_report(context, project, plan, preview, deployed, without_replacements(diffs, stalled))
+            running_jobs = find_running_jobs(plan, diffs, deployed)
+            plan.changes += [f"wait for the run of {name} that is under way" for name in sorted(running_jobs)]
+            diffs = without_replacements(diffs, {*running_jobs, *(service.name for service in stalled)})
+            report = _build_report(context, project, plan, preview, deployed, diffs)
             check_volume_subpaths(plan, preview.specs, report.services)
             check_networks(plan, preview.created)
             plan.warnings += [text for diff in report.services for text in volume_warnings(diff)]
             if not plan.errors:
-                return _Deploy(plan, values, _file_for_docker(plan), preview, report)
+                return CheckedDeploy(plan, values, preview, report, running_jobs)
     finally:
         for warning in plan.warnings:
             if warning not in shown_warnings:
@@ -227,7 +205,7 @@ async def _make_plan(
     """Check the project against the swarm. `services` is the unredacted JSON of all the swarm's services, by name."""
     swarm = context.swarm
     file = project.file
-    prune = arguments.get_flag("prune")
+    should_prune = arguments.get_flag("prune")
     try:
         stack = arguments.get_text("stack") or check_stack_name(project.name)
     except ValueError as error:
@@ -248,11 +226,13 @@ async def _make_plan(
     if not arguments.get_text("stack"):
         plan.warnings += former_stack_warnings(plan, project.former_names)
     check_former_volumes(plan, project.former_volumes)
-    plan_services(plan, file, prune=prune)
+    if arguments.get_flag("ordered"):
+        plan_stages(plan, file)
+    plan_services(plan, file, prune=should_prune)
     # Keep the labels that earlier deploys have added.
     label_port_changes(plan)
     check_ignored_restrictions(plan, file)
-    values = plan_secrets_and_configs(plan, file.sources, reader, swarm.cluster_id, prune=prune)
+    values = plan_secrets_and_configs(plan, file.sources, reader, swarm.cluster_id, prune=should_prune)
     logins = [await registries.get_login(service.get("image", "")) for service in plan.tables["services"].values()]
     plan.sends_logins = any(login.header for login in logins)
     if arguments.get_text("resolve_image") != "never":
@@ -290,52 +270,10 @@ def _build_report(
         else:
             changes.append(conversion.text)
     files = [_file_name(context.place.working_directory, path) for path in project.paths]
-    return DeployReport(plan.stack, files, changes, diffs, conversions)
+    return DeployReport(plan.stack, files, changes, diffs, conversions, plan.stages)
 
 
 def _file_name(start: Path, path: Path) -> str:
     if path.name == PIPED_NAME:
         return "standard input"
     return str(path.relative_to(start) if path.is_relative_to(start) else path)
-
-
-def _file_for_docker(plan: DeployPlan) -> bytes:
-    """Encode the stack file as JSON, which is valid YAML and much quicker to write.
-
-    Docker's parser cannot read surrogate pairs, so only the characters that YAML forbids are escaped.
-    """
-    text = json.dumps(escape_dollars(plan.tables), ensure_ascii=False)
-    return _UNSAFE_IN_YAML.sub(lambda match: f"\\u{ord(match[0]):04x}", text).encode()
-
-
-def _docker_arguments(arguments: Arguments, plan: DeployPlan, *options: str) -> tuple[str, ...]:
-    resolve = f"--resolve-image={arguments.get_text('resolve_image') or 'always'}"
-    return ("stack", "deploy", resolve, *options, "--compose-file=-", plan.stack)
-
-
-def _docker_warnings(preview: Preview) -> list[str]:
-    return list(filter(None, _REDUNDANT_WARNINGS.sub("", preview.stderr).splitlines()))
-
-
-async def _execute_deploy(context: Context, arguments: Arguments, prepared: _Deploy) -> None:
-    plan = prepared.plan
-    quiet = arguments.get_flag("quiet")
-    for value in prepared.values.new:
-        words = (value.kind, "create", *value.options, "--", value.name, "-")
-        await run_docker(context, words, stdin=value.data, quiet=True)
-        if not quiet:
-            context.out.show(Line(f"Creating {value.kind} {value.name}"))
-    for kind, docker_object in plan.removals:  # remove first: the deploy may need the freed ports
-        await context.swarm.delete(f"/{kind}s/{docker_object['ID']}")
-        if not quiet:
-            context.out.show(Line(f"Removing {kind} {docker_object['Spec']['Name']}"))
-    options = ["--with-registry-auth"] if plan.sends_logins else []
-    shown_warnings = map(re.escape, _docker_warnings(prepared.preview))
-    await run_docker(
-        context,
-        _docker_arguments(arguments, plan, *options),
-        specs=list(prepared.preview.specs.values()),
-        stdin=prepared.file,
-        quiet=quiet,
-        ignore=re.compile("|".join([_REDUNDANT_WARNINGS.pattern, *shown_warnings])),
-    )

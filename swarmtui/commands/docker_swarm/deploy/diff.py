@@ -114,9 +114,8 @@ async def find_stalled_updates(swarm: DockerSwarm, diffs: Sequence[ServiceDiff],
     ]
 
 
-def without_replacements(diffs: Sequence[ServiceDiff], services: Collection[Service]) -> list[ServiceDiff]:
+def without_replacements(diffs: Sequence[ServiceDiff], names: Collection[str]) -> list[ServiceDiff]:
     """Return the diffs, with those of these services saying that no task is replaced."""
-    names = {service.name for service in services}
     return [attrs.evolve(diff, replacement=Replacement.NONE) if diff.name in names else diff for diff in diffs]
 
 

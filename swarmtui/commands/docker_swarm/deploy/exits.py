@@ -28,7 +28,7 @@ class TaskExits:
     """The tasks whose containers exited during a deploy. `earlier_exit_ids` are those that had ended before it."""
 
     def __init__(self, earlier_exit_ids: Collection[str]) -> None:
-        self._earlier_exit_ids = earlier_exit_ids
+        self.earlier_exit_ids = earlier_exit_ids
         self._exited: dict[str, Task] = {}  # by ID; kept here because Docker deletes old tasks
         self._running_ids: set[str] = set()
         self._once_healthy_ids: set[str] = set()
@@ -39,7 +39,7 @@ class TaskExits:
         for task in tasks:
             if task.status.state is TaskState.RUNNING:
                 running_ids.add(task.id)
-            elif has_exited(task) and task.id not in self._earlier_exit_ids:
+            elif has_exited(task) and task.id not in self.earlier_exit_ids:
                 self._exited[task.id] = task
         # A task is `starting` until it is healthy. But one that exits with 0 passes through `running` regardless, so a
         # single poll proves nothing.

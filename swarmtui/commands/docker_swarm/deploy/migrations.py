@@ -2,32 +2,60 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any
 
 from msgspec.structs import replace
 
-from swarmtui.commands.docker_swarm.deploy.diff import ServiceDiff
+from swarmtui.commands.docker_swarm.deploy.diff import Deployed, ServiceDiff
 from swarmtui.commands.docker_swarm.deploy.plan import DeployPlan
 from swarmtui.docker_swarm.replacement import Replacement
 from swarmtui.health.swarm_advice import KEEP_MIGRATION_ADVICE
+from swarmtui.health.swarm_rollback import judge_rollback
 from swarmtui.health.troubles import Trouble
 from swarmtui.health.verdict import ServiceVerdict
 from swarmtui.objects.records import Service
+from swarmtui.objects.states import DependencyCondition
+from swarmtui.project.export.dependencies import completion_dependencies
 from swarmtui.project.export.stack_file import SwarmFile
 
 
-def migration_warnings(plan: DeployPlan, file: SwarmFile, specs: Mapping[str, Any]) -> Iterator[str]:
-    """Warn of each awaited service that Docker may roll back after a success. `specs` would be posted, by name."""
-    awaited_names = {plan.full_name(dependency.awaited) for dependency in file.completion_dependencies}
+def check_migrations(plan: DeployPlan, file: SwarmFile, specs: Mapping[str, Any]) -> None:
+    """Warn of each awaited service that Docker may roll back after a success. `specs` would be posted, by name.
+
+    It is an error if a stage needs that service, because the stage would then never be sent.
+    """
+    awaited_names = {plan.full_name(dependency.service) for _, dependency in completion_dependencies(file.dependencies)}
+    needed_names = _needed_migrations(plan)
     for name in sorted(awaited_names & specs.keys()):
         config = specs[name].get("UpdateConfig") or {}
         tolerates_all_failures = config.get("MaxFailureRatio", 0) >= 1
         if config.get("FailureAction") == "rollback" and not tolerates_all_failures:
-            yield (
+            findings = plan.errors if name in needed_names else plan.warnings
+            findings.append(
                 f"{name}: with failure_action rollback, Docker takes a quick success for a failed update, "
                 f"and runs the previous release's migration after the new one; {KEEP_MIGRATION_ADVICE}"
             )
+
+
+def find_running_jobs(plan: DeployPlan, diffs: Iterable[ServiceDiff], deployed: Deployed) -> set[str]:
+    """Return the unchanged jobs that a stage needs, and whose run an earlier deploy has left under way.
+
+    A deploy with --ordered waits for that run. If it sent the job, Docker would stop the run and start another.
+    """
+    unchanged_jobs = {diff.name for diff in diffs if diff.replacement is Replacement.JOB and not diff.fields}
+    names = set()
+    for name in unchanged_jobs & _needed_migrations(plan):
+        tasks = deployed.tasks.get(deployed.services[name]["ID"], ())
+        if any(task["DesiredState"] == "complete" and task["Status"]["State"] == "running" for task in tasks):
+            names.add(name)
+    return names
+
+
+def _needed_migrations(plan: DeployPlan) -> set[str]:
+    """Return the services without whose completion a stage is not sent."""
+    dependencies = (dependency for stage in plan.stages for dependency in stage.dependencies if dependency.required)
+    return {dependency.service for dependency in dependencies if dependency.condition is DependencyCondition.COMPLETED}
 
 
 def find_released_services(plan: DeployPlan, file: SwarmFile, diffs: Iterable[ServiceDiff]) -> set[str]:
@@ -36,7 +64,7 @@ def find_released_services(plan: DeployPlan, file: SwarmFile, diffs: Iterable[Se
     The latter count even if they are unchanged, because an earlier attempt to deploy may have updated them.
     """
     changed = {diff.name for diff in diffs if diff.replacement is not Replacement.NONE}
-    return changed | {plan.full_name(dependency.service) for dependency in file.completion_dependencies}
+    return changed | {plan.full_name(key) for key, _ in completion_dependencies(file.dependencies)}
 
 
 def with_new_release(
@@ -47,19 +75,19 @@ def with_new_release(
     failed = (verdict.service for verdict in verdicts if verdict.service.name == trouble.service)
     if not is_migration and not any(map(is_rolled_back, failed)):
         return trouble
-    services = [
-        verdict.service
+    ahead = [
+        verdict
         for verdict in verdicts
         if verdict.service.name in released and verdict.service.name != trouble.service and _has_new_tasks(verdict)
     ]
-    if not services:
+    if not ahead:
         return trouble
-    names = ", ".join(service.name for service in services)
-    verb = "has" if len(services) == 1 else "have"
+    names = ", ".join(verdict.service.name for verdict in ahead)
+    verb = "has" if len(ahead) == 1 else "have"
     fact = f"already {verb} the new release" if is_migration else "kept the new release"
     advice = f"{names} {fact}; {trouble.see}"
-    servers = (service for service in services if service.name not in migrations)
-    if revertible := [service.name for service in servers if _has_previous_version(service)]:
+    servers = (verdict for verdict in ahead if verdict.service.name not in migrations)
+    if revertible := [verdict.service.name for verdict in servers if _may_roll_back(verdict)]:
         condition = "the previous version suits the schema" if migrations else "their versions must match"
         advice += (
             f"; if {condition}, you can roll back {', '.join(revertible)} meanwhile, "
@@ -73,10 +101,8 @@ def is_rolled_back(service: Service) -> bool:
     return service.update_status is not None and service.update_status.state.is_rollback
 
 
-def _has_previous_version(service: Service) -> bool:
-    """Whether a rollback would run other tasks. A second deploy of the same file overwrites the spec to return to."""
-    previous = service.previous_spec
-    return not service.is_job and previous is not None and previous.task_template != service.spec.task_template
+def _may_roll_back(verdict: ServiceVerdict) -> bool:
+    return not verdict.service.is_job and judge_rollback(verdict.service, verdict.tasks, verdict.nodes).is_advised
 
 
 def _has_new_tasks(verdict: ServiceVerdict) -> bool:

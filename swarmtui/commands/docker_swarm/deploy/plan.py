@@ -14,6 +14,7 @@ from typing import Any
 import attrs
 
 from swarmtui.docker_swarm.validation import name_refusals
+from swarmtui.objects.specs import Dependency
 from swarmtui.objects.stacks import prefix_of, stack_of
 from swarmtui.project.export.conversions import Conversion
 from swarmtui.project.export.mounts import is_bind, mount_source, volume_key
@@ -23,6 +24,14 @@ PORT_DIGITS_MAX = 5
 BUILT_IN_NETWORKS = ("host", "bridge", "none")
 
 PortOwners = dict[tuple[int, str, str], str]  # service names by port, protocol and mode
+
+
+@attrs.frozen
+class Stage:
+    """The services that `--ordered` sends together, once their `dependencies` are met. All names are the swarm's."""
+
+    services: tuple[str, ...]
+    dependencies: tuple[Dependency, ...]
 
 
 @attrs.define
@@ -42,6 +51,7 @@ class DeployPlan:
     errors: list[str] = attrs.field(factory=list)
     removals: list[tuple[str, Mapping[str, Any]]] = attrs.field(factory=list)  # kind and JSON
     sends_logins: bool = False  # whether docker is run with --with-registry-auth
+    stages: list[Stage] = attrs.field(factory=list)  # empty without --ordered
 
     @property
     def env_to_redact(self) -> dict[str, list[str]]:
@@ -52,6 +62,10 @@ class DeployPlan:
     def full_name(self, key: str) -> str:
         """Return the name that the swarm has for a key of the file: `shop_web` for `web`."""
         return prefix_of(self.stack) + key
+
+    def stages_after(self, name: str) -> int:
+        """Return how many stages follow that of the service. Without --ordered, all services are in the last one."""
+        return next((count for count, stage in enumerate(reversed(self.stages)) if name in stage.services), 0)
 
     def volume_name(self, key: str, declared: Mapping[str, Any]) -> str:
         return external_name(key, declared) or declared.get("name") or self.full_name(key)
@@ -92,6 +106,7 @@ def plan_services(plan: DeployPlan, file: SwarmFile, *, prune: bool) -> None:
             plan.errors += [f"{key}: {reason}" for reason in name_refusals("service", name)]
         plan.warnings += [f"{key}: {text}" for text in _mount_warnings(plan, service, deployed.get(name))]
     _check_ports(plan)
+    _check_pruned_ports(plan)
     _check_moved_ports(plan)
     _check_external_objects(plan)
 
@@ -175,6 +190,21 @@ def _check_ports(plan: DeployPlan) -> None:
             owners |= dict.fromkeys(product(_port_numbers(published), [protocol], [mode]), plan.full_name(key))
 
 
+def _check_pruned_ports(plan: DeployPlan) -> None:
+    """Report the ports that a stage needs before --prune has freed them, which it does just before the last stage."""
+    owners = _port_owners(docker_object for kind, docker_object in plan.removals if kind == "service")
+    for key, service in plan.tables["services"].items():
+        if not plan.stages_after(plan.full_name(key)):
+            continue
+        for owner in sorted(
+            {owner for port in service.get("ports", ()) for owner in _conflicting_owners(port, owners)}
+        ):
+            plan.errors.append(
+                f"{key}: it takes a port from {owner}, which --ordered prunes only at the last stage; "
+                f"first remove that with: swarmtui service rm {owner}"
+            )
+
+
 def _check_moved_ports(plan: DeployPlan) -> None:
     """Report ports that move between the file's services. Docker updates them one by one, in a random order."""
     services = {plan.full_name(key): service for key, service in plan.tables["services"].items()}
@@ -192,7 +222,12 @@ def _check_moved_ports(plan: DeployPlan) -> None:
         return
     for name, previous_owners in takes_from.items():
         for owner in sorted(previous_owners):
-            plan.warnings.append(f"{name} takes a port from {owner}, and fails if Docker updates it first; {advice}")
+            if plan.stages_after(name) > plan.stages_after(owner):
+                plan.errors.append(f"{name} takes a port from {owner}, which is in a later stage; {advice}")
+            elif plan.stages_after(name) == plan.stages_after(owner):
+                plan.warnings.append(
+                    f"{name} takes a port from {owner}, and fails if Docker updates it first; {advice}"
+                )
 
 
 def _port_owners(services: Iterable[Mapping[str, Any]]) -> PortOwners:

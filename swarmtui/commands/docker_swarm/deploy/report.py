@@ -8,8 +8,10 @@ from typing import Any
 import attrs
 
 from swarmtui.commands.docker_swarm.deploy.diff import ServiceDiff
+from swarmtui.commands.docker_swarm.deploy.plan import Stage
 from swarmtui.docker_swarm.replacement import Replacement
 from swarmtui.docker_swarm.spec_fields import value_text
+from swarmtui.objects.dependencies import describe_waiting
 
 REPLACEMENT_TEXTS = {
     Replacement.NONE: "no task is replaced",
@@ -33,11 +35,13 @@ class DeployReport:
     changes: Sequence[str]
     services: Sequence[ServiceDiff]
     conversions: Mapping[str, Sequence[str]]
+    stages: Sequence[Stage]  # empty without --ordered
 
     def lines(self) -> list[str]:
         lines = [f"read {', '.join(self.files)}", *self.changes]
         for service in self.services:
             lines += [_heading(service), *(f"  {line}" for line in self._detail_lines(service))]
+        lines += [describe_stage(number, stage) for number, stage in enumerate(self.stages, start=1)]
         if any(service.replacement for service in self.services):
             lines.append(ROLLBACK_NOTE)
         return lines
@@ -53,12 +57,19 @@ class DeployReport:
             }
             for service in self.services
         ]
-        return {"Stack": self.stack, "Files": list(self.files), "Changes": list(self.changes), "Services": services}
+        fields = {"Stack": self.stack, "Files": list(self.files), "Changes": list(self.changes), "Services": services}
+        return fields | {"Stages": [list(stage.services) for stage in self.stages]} if self.stages else fields
 
     def _detail_lines(self, service: ServiceDiff) -> Iterator[str]:
         for change in service.fields:
             yield change.text if service.replacement else f"{change.name}: {value_text(change.field, change.new)}"
         yield from self.conversions.get(service.name, ())
+
+
+def describe_stage(number: int, stage: Stage) -> str:
+    heading = f"stage {number}: {', '.join(stage.services)}"
+    dependencies = dict.fromkeys(attrs.evolve(dependency, required=True) for dependency in stage.dependencies)
+    return f"{heading}; {describe_waiting(dependencies)}" if dependencies else heading
 
 
 def _action_name(service: ServiceDiff) -> str:

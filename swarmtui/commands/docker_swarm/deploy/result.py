@@ -7,6 +7,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+import attrs
+
 from swarmtui.commands.docker_swarm.dispatch import add_docker_flags
 from swarmtui.commands.framework.output import Line
 from swarmtui.commands.query.problems import describe_stack, result_fields
@@ -17,22 +19,51 @@ from swarmtui.health.problems import Problem, ProblemKind
 from swarmtui.health.quorum import QuorumHealth
 from swarmtui.health.slot_progress import SlotProgress
 
+FINISH_ORDERED_ADVICE = "deploy again with --ordered to finish"
 
-def result_line(stack: str, problems: Sequence[Problem], notes: Sequence[HealthNote], *, has_failed: bool) -> Line:
+
+@attrs.frozen
+class Rollout:
+    """Who has which release after a deploy with --ordered. A service that has failed is in neither list."""
+
+    updated: Sequence[str]
+    not_updated: Sequence[str]
+
+    def __str__(self) -> str:
+        groups = {"updated": self.updated, "not updated": self.not_updated}
+        return "; ".join(f"{label}: {', '.join(names)}" for label, names in groups.items() if names)
+
+
+def result_line(
+    stack: str,
+    problems: Sequence[Problem],
+    notes: Sequence[HealthNote],
+    *,
+    has_failed: bool,
+    rollout: Rollout | None = None,
+) -> Line:
     text = f"stack {stack} is not healthy ({headline(problems)})" if has_failed else describe_stack(stack, problems)
-    return Line(text, more_fields=result_fields(problems, notes))
+    fields = result_fields(problems, notes)
+    if rollout is not None:
+        fields |= {"Updated": list(rollout.updated), "NotUpdated": list(rollout.not_updated)}
+        if has_failed and str(rollout):
+            text += f"; {rollout}"
+    return Line(text, more_fields=fields)
 
 
-def unfinished_problem(state: SlotProgress, limit_s: float, swarm_name: str) -> Problem:
+def unfinished_problem(state: SlotProgress, limit_s: float, swarm_name: str, later_step: str = "") -> Problem:
     """Return the problem of a service that was neither ready nor failed at the timeout."""
     cause = f"{state.name} is unfinished after {limit_s:g} s ({state.text}), and Docker continues"
     next_step = add_docker_flags(f"see: swarmtui service ps {state.name}", swarm_name)
+    if later_step:
+        next_step += f"; {later_step}"
     return Problem(ProblemKind.SERVICE, state.name, "UNFINISHED", cause, next_step)
 
 
-def failed_change_problem(stack: str, error: Exception) -> Problem:
+def failed_change_problem(stack: str, error: Exception, *, is_ordered: bool = False) -> Problem:
     """Return the problem of a deploy that has failed before its wait, but after it had sent a change."""
-    return Problem(ProblemKind.SERVICE, stack, "FAILED", str(error), "deploy it again to finish")
+    next_step = FINISH_ORDERED_ADVICE if is_ordered else "deploy it again to finish"
+    return Problem(ProblemKind.SERVICE, stack, "FAILED", str(error), next_step)
 
 
 def outage_problem(error: SwarmError, swarm_name: str) -> Problem:

@@ -14,8 +14,9 @@ from swarmtui.commands.docker_swarm.deploy.exits import (
     describe_last_output,
     with_suspected_check,
 )
+from swarmtui.commands.docker_swarm.deploy.gate import Gate, exited_dependency_trouble
 from swarmtui.commands.docker_swarm.deploy.migrations import with_new_release
-from swarmtui.commands.docker_swarm.deploy.result import outage_problem, result_line, unfinished_problem
+from swarmtui.commands.docker_swarm.deploy.result import Rollout, outage_problem, result_line, unfinished_problem
 from swarmtui.commands.docker_swarm.deploy.stack_poll import poll_stack
 from swarmtui.commands.docker_swarm.status import judge_swarm, list_notes
 from swarmtui.commands.docker_swarm.waiting import OUTAGE_MAX_S
@@ -32,9 +33,10 @@ from swarmtui.health.stalled_update import stalled_update_trouble, unreported_up
 from swarmtui.health.swarm_deploy import DeployedService
 from swarmtui.health.troubles import Trouble
 from swarmtui.health.verdict import ServiceVerdict
+from swarmtui.objects.records import Task
 from swarmtui.objects.slots.crash_loops import RECOVERED_AFTER_S, find_crash_loop
 from swarmtui.objects.stacks import STACK_LABEL
-from swarmtui.objects.states import NodeState
+from swarmtui.objects.states import NodeState, TaskState
 
 POLL_S = 0.5
 
@@ -42,7 +44,8 @@ POLL_S = 0.5
 class StackWatch:
     """Waits for a deployed stack. Call `record_earlier_tasks` before the deploy, so that old failures are ignored.
 
-    `credentials` are hidden in the output of a failed task.
+    A deploy in stages calls that and `wait` once for each stage. The waits then share their time limit, and each also
+    follows the services of the earlier ones. `credentials` are hidden in the output of a failed task.
     """
 
     def __init__(
@@ -59,6 +62,9 @@ class StackWatch:
         self._stalled_names: set[str] = set()  # of the services whose stall has been reported
         self._stalls: dict[str, Trouble] = {}  # by service, at the last successful poll
         self._exits = TaskExits(())
+        self._services: dict[str, DeployedService] = {}  # all that have been sent, by name
+        self._deadline = math.inf
+        self._gate: Gate | None = None  # None without --ordered
         self._states: list[SlotProgress] = []  # of the services, at the last successful poll
         self._verdicts: Sequence[ServiceVerdict] = ()
         self._snapshot: Snapshot | None = None
@@ -68,44 +74,97 @@ class StackWatch:
         tasks = await self._swarm.get("/tasks", filters(label=self._label_filter))
         self._earlier_exit_ids = {task["ID"] for task in tasks if read_task_state(task["Status"]["State"]).is_terminal}
         self._earlier_live_ids = {task["ID"] for task in tasks} - self._earlier_exit_ids
-        self._exits = TaskExits(self._earlier_exit_ids)
+        self._exits.earlier_exit_ids = self._earlier_exit_ids
 
     async def wait(
-        self, names: Collection[str], limit_s: float, migrations: Collection[str] = (), released: Collection[str] = ()
+        self,
+        names: Collection[str],
+        limit_s: float,
+        migrations: Collection[str] = (),
+        released: Collection[str] = (),
+        gate: Gate | None = None,
     ) -> None:
         """Wait until the services are healthy, or raise CommandFailed. Raises TryLater if the swarm is unreachable.
 
         In each case, the last line that it shows has the result. `migrations` names the services that must complete.
         It is no failure if only their runs are under way at the limit. If one fails, or if Docker rolls a service
         back, the result says which of the `released` services have been updated.
+
+        If the `gate` holds services back, this waits only until it opens, and then shows no result.
         """
-        services = {
-            name: DeployedService(name, self._earlier_exit_ids, self._earlier_live_ids, is_migration=name in migrations)
-            for name in names
-        }
-        self._states = [SlotProgress(name, SlotMark.MOVING, "its state was not read yet") for name in names]
-        with trio.move_on_after(limit_s) as timeout:
-            await self._poll_until_settled(services.values())
+        for name in names:
+            self._services[name] = DeployedService(
+                name, self._earlier_exit_ids, self._earlier_live_ids, is_migration=name in migrations
+            )
+            self._states.append(SlotProgress(name, SlotMark.MOVING, "its state was not read yet"))
+        self._gate = gate
+        self._deadline = min(self._deadline, trio.current_time() + limit_s)
+        with trio.move_on_at(self._deadline) as timeout:
+            await self._poll_until_settled(self._services.values())
         if self._outage:
-            problem = outage_problem(self._outage, self._swarm.name)
-            self._out.show(result_line(self._stack, [problem], (), has_failed=True))
-            raise TryLater(f"stack {self._stack} was deployed, but its state is unknown: {self._outage}")
+            raise self._report_outage(self._outage)
+        if not timeout.cancelled_caught and self._is_gate_open():
+            return
         unhealthy = [state for state in self._states if state.mark is not SlotMark.RUNNING]
         if not unhealthy:
-            with trio.move_on_at(timeout.deadline):
-                await self._wait_for_recoveries(services.values())
-        has_failed = not all(services[state.name].is_migrating for state in unhealthy)
-        found = (services[state.name].trouble or self._stalls.get(state.name) for state in unhealthy)
-        troubles = [with_new_release(trouble, released, self._verdicts, migrations) for trouble in filter(None, found)]
-        timed_out = [state for state in unhealthy if services[state.name].trouble is None]
-        unfinished = [unfinished_problem(state, limit_s, self._swarm.name) for state in timed_out]
-        await self._report_result(unhealthy if has_failed else (), troubles, unfinished)
-        if not has_failed:
-            return
+            with trio.move_on_at(self._deadline):
+                await self._wait_for_recoveries(self._services.values())
+        has_failed = bool(self._held) or not all(self._services[state.name].is_migrating for state in unhealthy)
+        found = filter(None, map(self._find_trouble, unhealthy))
+        troubles = [with_new_release(trouble, released, self._verdicts, migrations) for trouble in found]
+        await self._report_result(unhealthy if has_failed else (), troubles, self._list_unfinished(limit_s))
+        if has_failed:
+            raise CommandFailed(self._describe_failure(limit_s, has_timed_out=timeout.cancelled_caught))
+
+    @property
+    def _held(self) -> Sequence[str]:
+        return self._gate.held if self._gate else ()
+
+    def _is_gate_open(self) -> bool:
+        return self._gate is not None and self._gate.is_open(self._states, self._verdicts, self._earlier_exit_ids)
+
+    def _make_rollout(self, failed_names: Collection[str] = ()) -> Rollout | None:
+        if self._gate is None:
+            return None
+        return Rollout([name for name in self._services if name not in failed_names], self._held)
+
+    def _find_trouble(self, state: SlotProgress) -> Trouble | None:
+        trouble = self._services[state.name].trouble or self._stalls.get(state.name) or exited_dependency_trouble(state)
+        if trouble is None or self._gate is None:
+            return trouble
+        services = {verdict.service.name: verdict.service for verdict in self._verdicts}
+        return self._gate.with_next_step(trouble, services.get(state.name))
+
+    def _list_unfinished(self, limit_s: float) -> list[Problem]:
+        """Return a problem for each service that is neither ready nor in trouble."""
+        later_step = self._gate.next_step if self._gate and self._held else ""
+        return [
+            unfinished_problem(state, limit_s, self._swarm.name, later_step)
+            for state in self._states
+            if state.mark not in (SlotMark.RUNNING, SlotMark.FAILED) and self._services[state.name].trouble is None
+        ]
+
+    def _describe_failure(self, limit_s: float, *, has_timed_out: bool) -> str:
         see = f"see: swarmtui stack ps --no-trunc {self._stack}"
-        if timeout.cancelled_caught:
-            raise CommandFailed(f"stack {self._stack} is not healthy after {limit_s:g} s, and Docker continues; {see}")
-        raise CommandFailed(f"the deploy of stack {self._stack} failed; {see}")
+        if not has_timed_out:
+            return f"the deploy of stack {self._stack} failed; {see}"
+        if self._gate and self._held:
+            return (
+                f"the deploy of stack {self._stack} has stopped after {limit_s:g} s, and Docker continues only the "
+                f"stages that were sent; {see}; unless one of them fails, {self._gate.next_step}"
+            )
+        return f"stack {self._stack} is not healthy after {limit_s:g} s, and Docker continues; {see}"
+
+    def _report_outage(self, outage: SwarmError) -> TryLater:
+        """Show the result of a deploy that has lost the swarm, and return the error to raise."""
+        problem = outage_problem(outage, self._swarm.name)
+        self._out.show(result_line(self._stack, [problem], (), has_failed=True, rollout=self._make_rollout()))
+        if self._gate and self._held:
+            return TryLater(
+                f"stack {self._stack} is partly deployed, and its state is unknown: {outage}; "
+                f"once the swarm answers, {self._gate.next_step}"
+            )
+        return TryLater(f"stack {self._stack} was deployed, but its state is unknown: {outage}")
 
     async def _report_result(
         self, failed: Sequence[SlotProgress], troubles: Iterable[Trouble], unfinished: Sequence[Problem]
@@ -131,12 +190,19 @@ class StackWatch:
             self._out.show(Failure(f"{state.name}: {state.text}"))
             if suspicion := suspicions.get(state.name):
                 self._out.show(Failure(suspicion.text))
-            if task := self._exits.last_exit(state.name):
+            if task := self._exits.last_exit(state.name) or self._find_earlier_failure(state.name):
                 for line in await describe_last_output(self._swarm, task, self._credentials):
                     self._out.show(Note(line))
             if next_step := next_steps.get(state.name):
                 self._out.show(Note(f"{state.name}: {next_step}"))
-        self._out.show(result_line(self._stack, problems, notes, has_failed=bool(failed)))
+        rollout = self._make_rollout(failed_names)
+        self._out.show(result_line(self._stack, problems, notes, has_failed=bool(failed), rollout=rollout))
+
+    def _find_earlier_failure(self, name: str) -> Task | None:
+        """Return a task that has failed for good before this deploy, if that is what holds a stage back."""
+        slots = (slot for verdict in self._verdicts if verdict.service.name == name for slot in verdict.slots)
+        failed = (slot.final for slot in slots if slot.final and slot.final.status.state is TaskState.FAILED)
+        return next(failed, None) if self._held else None
 
     def _report_new_stalls(self, snapshot: Snapshot) -> None:
         """Say at once why an update waits. The verdicts cannot tell, because they lack the tasks of lost nodes."""
@@ -170,7 +236,7 @@ class StackWatch:
                 await self._poll_services(services)
 
     async def _poll_until_settled(self, services: Collection[DeployedService]) -> None:
-        """Poll until every service is healthy or has failed, or the swarm has not answered for OUTAGE_MAX_S."""
+        """Poll until the gate opens, each service is healthy or has failed, or an outage has lasted OUTAGE_MAX_S."""
         answered_at = trio.current_time()
         while trio.current_time() - answered_at < OUTAGE_MAX_S:
             try:
@@ -192,7 +258,7 @@ class StackWatch:
                 self._states = states
                 self._outage = None
                 answered_at = trio.current_time()
-                if is_settled or {*marks} == {SlotMark.RUNNING}:
+                if is_settled or {*marks} == {SlotMark.RUNNING} or self._is_gate_open():
                     return
             await trio.sleep(POLL_S)
 
@@ -214,7 +280,8 @@ class StackWatch:
             verdict = verdicts[service.name]
             if tasks := service.tasks_to_inspect(verdict):
                 service.record_inspection(tasks, await self._swarm.container_ends.read_check_failures(tasks))
-            states.append(service.observe(verdict, polled_at, _last_healthy_at(services)))
+            state = service.observe(verdict, polled_at, _last_healthy_at(services))
+            states.append(self._gate.review(state, verdict) if self._gate else state)
         return states
 
 

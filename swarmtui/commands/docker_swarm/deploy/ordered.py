@@ -1,0 +1,107 @@
+"""Deploys with `--ordered`: sends one stage, waits for the dependencies of the next, and so on.
+
+Docker hears nothing about a service before its stage. So whenever the deploy stops, the services of the later stages
+keep their tasks, their spec and the spec that a rollback returns to.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+
+import attrs
+
+from swarmtui.commands.docker_swarm.deploy.gate import Gate
+from swarmtui.commands.docker_swarm.deploy.images import Registries
+from swarmtui.commands.docker_swarm.deploy.plan import DeployPlan
+from swarmtui.commands.docker_swarm.deploy.result import FINISH_ORDERED_ADVICE, Rollout
+from swarmtui.commands.docker_swarm.deploy.send import (
+    CheckedDeploy,
+    create_values,
+    describe_continuation,
+    preview_services,
+    prune,
+    result_on_failure,
+    send_services,
+    warning_after_change,
+)
+from swarmtui.commands.docker_swarm.deploy.stages import services_of
+from swarmtui.commands.docker_swarm.deploy.wait import StackWatch
+from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.errors import CommandFailed, Reworded
+from swarmtui.commands.framework.output import Line
+from swarmtui.docker_swarm.errors import SwarmError
+
+
+async def deploy_in_stages(
+    context: Context,
+    arguments: Arguments,
+    prepared: CheckedDeploy,
+    watch: StackWatch,
+    limit_s: float,
+    migrations: Collection[str],
+    released: Collection[str],
+) -> None:
+    """Send the stages and wait for them. The last three arguments are those of `StackWatch.wait`."""
+    stages = prepared.plan.stages
+    # A dependency, such as a database, is meant to be ahead of its dependents, so no rollback is suggested for it.
+    dependency_names = {dependency.service for stage in stages for dependency in stage.dependencies}
+    for index, stage in enumerate(stages):
+        if not arguments.get_flag("quiet"):
+            context.out.show(Line(f"Stage {index + 1} of {len(stages)}: {', '.join(stage.services)}"))
+        try:
+            await _send_stage(context, arguments, prepared, watch, index)
+        except (CommandFailed, SwarmError) as error:
+            raise Reworded(error, f"{error}; {context.interrupted}") from None
+        if unsent := stages[index + 1 :]:
+            gate = Gate(unsent[0].dependencies, services_of(unsent))
+            context.interrupted = f"{Rollout(services_of(stages[: index + 1]), gate.held)}; {FINISH_ORDERED_ADVICE}"
+        else:
+            gate = Gate()
+            context.interrupted = describe_continuation(context, prepared.plan.stack)
+        await watch.wait(stage.services, limit_s, migrations, set(released) - dependency_names, gate)
+
+
+async def _send_stage(
+    context: Context, arguments: Arguments, prepared: CheckedDeploy, watch: StackWatch, index: int
+) -> None:
+    plan = prepared.plan
+    names = plan.stages[index].services
+    sent = services_of(plan.stages[:index])
+    later = services_of(plan.stages[index + 1 :])
+    part = _with_only(plan, set(names).difference(prepared.running_jobs))
+    if sent:
+        with result_on_failure(context, arguments, plan.stack, Rollout(sent, (*names, *later))):
+            await _check_images_unchanged(context, arguments, prepared, part)
+            await watch.record_earlier_tasks()
+    rollout = Rollout(sent, later)  # Docker may accept any part of this stage
+    warning = "; ".join(filter(None, (f"{', '.join(names)} may be updated", str(rollout), FINISH_ORDERED_ADVICE)))
+    with result_on_failure(context, arguments, plan.stack, rollout), warning_after_change(context, warning):
+        if not sent:
+            await create_values(context, arguments, prepared.values)
+        if not later:  # until now, the old release may have needed what this removes
+            await prune(context, arguments, plan)
+        if part.tables["services"]:
+            await send_services(context, arguments, part, prepared.preview)
+
+
+def _with_only(plan: DeployPlan, names: Collection[str]) -> DeployPlan:
+    services = {key: service for key, service in plan.tables["services"].items() if plan.full_name(key) in names}
+    return attrs.evolve(plan, tables=plan.tables | {"services": services})
+
+
+async def _check_images_unchanged(
+    context: Context, arguments: Arguments, prepared: CheckedDeploy, part: DeployPlan
+) -> None:
+    """Raise CommandFailed if Docker would now pin another image than in the preview.
+
+    Docker looks up a tag anew for each stage. After a push in between, a service would be ahead of its migration.
+    """
+    if arguments.get_text("resolve_image") == "never" or not part.tables["services"]:
+        return
+    registries = Registries(context.swarm, context.place.environment)
+    preview = await preview_services(context, arguments, part, prepared.values, registries)
+    for name, spec in preview.specs.items():
+        image = spec["TaskTemplate"]["ContainerSpec"]["Image"]
+        planned_image = prepared.preview.specs[name]["TaskTemplate"]["ContainerSpec"]["Image"]
+        if image != planned_image:
+            raise CommandFailed(f"{name} would now get the image {image}, but the deploy began with {planned_image}")

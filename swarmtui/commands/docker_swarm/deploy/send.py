@@ -1,0 +1,133 @@
+"""Sends a deploy that has passed its checks, whole or in part, and reports a change that Docker rejects."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Collection, Iterator
+from contextlib import contextmanager
+
+import attrs
+
+from swarmtui.commands.docker_swarm.deploy.images import Registries
+from swarmtui.commands.docker_swarm.deploy.plan import (
+    DeployPlan,
+)
+from swarmtui.commands.docker_swarm.deploy.preview import Preview, preview_deploy
+from swarmtui.commands.docker_swarm.deploy.report import DeployReport
+from swarmtui.commands.docker_swarm.deploy.result import Rollout, failed_change_problem, result_line
+from swarmtui.commands.docker_swarm.deploy.secrets import (
+    ValueChanges,
+)
+from swarmtui.commands.docker_swarm.docker_cli import run_docker
+from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.output import Line
+from swarmtui.docker_swarm.errors import SwarmError, SwarmRefused
+from swarmtui.project.export.cluster_toml import escape_dollars
+
+# These warnings of the docker command are hidden. We omit --detach on purpose, to support older clients, and
+# `check_images` has already reported image problems.
+_REDUNDANT_WARNINGS = re.compile(
+    r"Since --detach=false was not specified.*\n.*default\.\s*"
+    r"|image \S+ could not be accessed on a registry(?s:.*?)versions of the image\.\s*"
+)
+_UNSAFE_IN_YAML = re.compile(r"[\x7f-\x9f\u2028\u2029\ud800-\udfff\ufeff\ufffe\uffff]")
+
+
+@attrs.frozen
+class CheckedDeploy:
+    """A deploy that has passed its checks. `running_jobs` are not sent; see `find_running_jobs`."""
+
+    plan: DeployPlan
+    values: ValueChanges
+    preview: Preview
+    report: DeployReport
+    running_jobs: Collection[str]
+
+
+@contextmanager
+def result_on_failure(
+    context: Context, arguments: Arguments, stack: str, rollout: Rollout | None = None
+) -> Iterator[None]:
+    """Show the deploy's result if Docker rejects a change of the body, or if a change has been sent before it fails."""
+    earlier_changes = context.swarm.changes_sent
+    try:
+        yield
+    except (CommandFailed, SwarmError) as error:
+        is_rejected = isinstance(error, CommandFailed | SwarmRefused)
+        has_sent = context.swarm.changes_sent != earlier_changes or bool(rollout and rollout.updated)
+        if (is_rejected or has_sent) and not arguments.get_flag("detach"):
+            problem = failed_change_problem(stack, error, is_ordered=rollout is not None)
+            context.out.show(result_line(stack, [problem], (), has_failed=True, rollout=rollout))
+        raise
+
+
+@contextmanager
+def warning_after_change(context: Context, warning: str) -> Iterator[None]:
+    """Make an error or a Ctrl-C say `warning` about the stack, if the body has sent a change."""
+    earlier_changes = context.swarm.changes_sent
+    try:
+        yield
+    finally:
+        if context.swarm.changes_sent != earlier_changes:
+            context.interrupted = warning
+
+
+def describe_continuation(context: Context, stack: str) -> str:
+    """Return what a Ctrl-C says once every service has been sent."""
+    return f"Docker continues the deploy; see: swarmtui --docker {context.swarm.name} stack ps {stack}"
+
+
+async def create_values(context: Context, arguments: Arguments, values: ValueChanges) -> None:
+    for value in values.new:
+        words = (value.kind, "create", *value.options, "--", value.name, "-")
+        await run_docker(context, words, stdin=value.data, quiet=True)
+        if not arguments.get_flag("quiet"):
+            context.out.show(Line(f"Creating {value.kind} {value.name}"))
+
+
+async def prune(context: Context, arguments: Arguments, plan: DeployPlan) -> None:
+    for kind, docker_object in plan.removals:
+        await context.swarm.delete(f"/{kind}s/{docker_object['ID']}")
+        if not arguments.get_flag("quiet"):
+            context.out.show(Line(f"Removing {kind} {docker_object['Spec']['Name']}"))
+
+
+async def send_services(context: Context, arguments: Arguments, plan: DeployPlan, preview: Preview) -> None:
+    options = ["--with-registry-auth"] if plan.sends_logins else []
+    shown_warnings = map(re.escape, docker_warnings(preview))
+    await run_docker(
+        context,
+        _docker_arguments(arguments, plan, *options),
+        specs=list(preview.specs.values()),
+        stdin=_file_for_docker(plan),
+        quiet=arguments.get_flag("quiet"),
+        ignore=re.compile("|".join([_REDUNDANT_WARNINGS.pattern, *shown_warnings])),
+    )
+
+
+async def preview_services(
+    context: Context, arguments: Arguments, plan: DeployPlan, values: ValueChanges, registries: Registries
+) -> Preview:
+    """Find out what `send_services` would post now."""
+    words = _docker_arguments(arguments, plan)
+    return await preview_deploy(context.swarm, plan, values.new, registries, words, _file_for_docker(plan))
+
+
+def _file_for_docker(plan: DeployPlan) -> bytes:
+    """Encode the stack file as JSON, which is valid YAML and much quicker to write.
+
+    Docker's parser cannot read surrogate pairs, so only the characters that YAML forbids are escaped.
+    """
+    text = json.dumps(escape_dollars(plan.tables), ensure_ascii=False)
+    return _UNSAFE_IN_YAML.sub(lambda match: f"\\u{ord(match[0]):04x}", text).encode()
+
+
+def _docker_arguments(arguments: Arguments, plan: DeployPlan, *options: str) -> tuple[str, ...]:
+    resolve = f"--resolve-image={arguments.get_text('resolve_image') or 'always'}"
+    return ("stack", "deploy", resolve, *options, "--compose-file=-", plan.stack)
+
+
+def docker_warnings(preview: Preview) -> list[str]:
+    return list(filter(None, _REDUNDANT_WARNINGS.sub("", preview.stderr).splitlines()))

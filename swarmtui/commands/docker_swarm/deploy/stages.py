@@ -1,0 +1,64 @@
+"""Splits a deploy with `--ordered` into stages along `depends_on`. No I/O.
+
+Each service is in exactly one stage, the earliest that comes after all its dependencies. Sending it a second time would
+run a job again, and overwrite the spec that a rollback returns to.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+
+import attrs
+
+from swarmtui.commands.docker_swarm.deploy.plan import DeployPlan, Stage
+from swarmtui.objects.dependencies import find_cycle, topological_groups
+from swarmtui.objects.specs import Dependency
+from swarmtui.project.export.stack_file import SwarmFile
+
+
+def plan_stages(plan: DeployPlan, file: SwarmFile) -> None:
+    """Set the plan's stages, and add an error for each dependency that a deploy cannot follow."""
+    awaited = {key: list(_awaited_dependencies(plan, file, key)) for key in plan.tables["services"]}
+    graph = {key: [dependency.service for dependency in dependencies] for key, dependencies in awaited.items()}
+    plan.errors += _missing_dependency_errors(plan, file)
+    if cycle := next(filter(None, (find_cycle(key, graph) for key in graph)), None):
+        plan.errors.append(f"--ordered cannot follow the dependency cycle {' -> '.join(cycle)}")
+    for keys in topological_groups(graph, graph):
+        dependencies = (dependency for key in keys for dependency in awaited[key])
+        plan.stages.append(Stage(tuple(map(plan.full_name, keys)), _with_full_names(plan, dependencies)))
+
+
+def services_of(stages: Iterable[Stage]) -> tuple[str, ...]:
+    return tuple(name for stage in stages for name in stage.services)
+
+
+def _awaited_dependencies(plan: DeployPlan, file: SwarmFile, key: str) -> Iterator[Dependency]:
+    """Yield the dependencies to wait for. As on a local cluster, one that is absent or wants no tasks is met."""
+    for dependency in file.dependencies.get(key, ()):
+        service = plan.tables["services"].get(dependency.service)
+        if service is not None and service.get("deploy", {}).get("replicas") != 0:
+            yield dependency
+
+
+def _missing_dependency_errors(plan: DeployPlan, file: SwarmFile) -> Iterator[str]:
+    for key in plan.tables["services"]:
+        for dependency in file.dependencies.get(key, ()):
+            name = dependency.service
+            if not dependency.required or name in plan.tables["services"]:
+                continue
+            if name in file.omitted_services:
+                yield (
+                    f"{key}: --ordered cannot wait for {name}, which is left out of this deploy; "
+                    "include it, or give the dependency required: false"
+                )
+            else:
+                yield f"{key}: --ordered cannot wait for {name}, which is not in the file"
+
+
+def _with_full_names(plan: DeployPlan, dependencies: Iterable[Dependency]) -> tuple[Dependency, ...]:
+    """Return the dependencies with the swarm's names, and without duplicates. `restart` means nothing to a deploy."""
+    renamed = (
+        attrs.evolve(dependency, service=plan.full_name(dependency.service), restart=False)
+        for dependency in dependencies
+    )
+    return tuple(dict.fromkeys(renamed))
