@@ -53,14 +53,20 @@ def find_conflicts(before: Any, ours: Any, theirs: Any) -> list[str]:
 
 def changed_settings(before: TaskSpec, after: TaskSpec) -> list[str]:
     """Name the settings that differ, such as `image` or `env COLOR`. Their values may be secret, and are left out."""
+    names = []
+    for (field, *rest), _, _ in setting_changes(before, after):
+        names.append(f"env {rest[0]}" if field == "env" else field.replace("_", " "))
+    return list(dict.fromkeys(names))
+
+
+def setting_changes(before: TaskSpec, after: TaskSpec) -> Iterator[tuple[Leaf, Any, Any]]:
+    """Yield the path of each setting that differs, such as ("env", "COLOR"), and its two values. None is absent."""
     old_settings = dict(_walk_settings(before))
     new_settings = dict(_walk_settings(after))
-    names = []
     for leaf in sorted(old_settings.keys() | new_settings.keys()):
         if old_settings.get(leaf) != new_settings.get(leaf):
-            field, *rest = leaf[1:] if leaf[0] == "container_spec" else leaf
-            names.append(f"env {rest[0]}" if field == "env" else field.replace("_", " "))
-    return list(dict.fromkeys(names))
+            path = leaf[1:] if leaf[0] == "container_spec" else leaf
+            yield path, old_settings.get(leaf), new_settings.get(leaf)
 
 
 def _walk_settings(value: Any, path: Leaf = ()) -> Iterator[tuple[Leaf, Any]]:

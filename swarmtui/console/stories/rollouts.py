@@ -13,6 +13,7 @@ from swarmtui.console.stories.task_facts import end_reports, is_stop, new_tasks,
 from swarmtui.explain.event_fields import is_spec_change, new_update_state
 from swarmtui.objects.events import Event
 from swarmtui.objects.events.data import RecordChange, TaskUpdate
+from swarmtui.objects.release_changes import task_changes
 from swarmtui.objects.states import TaskState, UpdateState
 
 
@@ -198,6 +199,18 @@ def _decisions(rollout: Rollout, reports: Reports) -> list[tuple[Event, str, str
                 decisions.append((task.created, task.name, task.replacement.object))
     included = [decision for decision in decisions if rollout.includes(decision[0].index)]
     return sorted(included, key=lambda decision: decision[0].index)
+
+
+def changes_of(rollout: Rollout, slots: Sequence[Slot], reports: Reports) -> list[str]:
+    """Return what the rollout changes, in words. An older leader does not report that, so a slot's tasks must do."""
+    record = RecordChange.from_event(rollout.change)
+    if record is not None and record.changes:
+        return record.changes
+    tasks = reports.snapshot.facts.tasks
+    for slot in slots:
+        if slot.old_id in tasks and slot.new_id in tasks:
+            return task_changes(tasks[slot.old_id].spec, tasks[slot.new_id].spec)
+    return []
 
 
 def first_failure(rollout: Rollout, slots: Sequence[Slot]) -> Slot | None:

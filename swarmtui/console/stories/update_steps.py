@@ -13,7 +13,7 @@ import attrs
 
 from swarmtui.console.model.exchange import Exchange, event_at
 from swarmtui.console.stories.reports import Reports
-from swarmtui.console.stories.rollouts import Order, Rollout, Slot, first_failure, rollouts_of, slots_of
+from swarmtui.console.stories.rollouts import Order, Rollout, Slot, changes_of, first_failure, rollouts_of, slots_of
 from swarmtui.console.stories.story import FollowedTask, Kind, Phase, Scene, ShownTask, Step, TaskStage
 from swarmtui.console.stories.task_facts import NewTask, describe_end, is_failure, is_stop
 from swarmtui.console.stories.task_steps import TASKS_NAMED_MAX, crash_step, describe_nodes, progress_steps
@@ -24,7 +24,6 @@ from swarmtui.objects import older_wording
 from swarmtui.objects.events import Event
 from swarmtui.objects.events.data import recorded_brief
 from swarmtui.objects.states import UpdateState
-from swarmtui.objects.versions import version_label
 
 OUTCOMES = {
     UpdateState.COMPLETED: (Phase.UPDATE, "the update of {} completed", "completed", "good", "✓"),
@@ -45,7 +44,8 @@ OUTCOMES = {
 class UpdateStory:
     """All of a story but its commit.
 
-    For that, `action` names a rollback, `reason` explains it, and `generation` is the version that ran until then.
+    For that, `action` names the change, `reason` explains a rollback, and `generation` is the version that ran
+    until then.
     """
 
     kind: Kind
@@ -70,7 +70,8 @@ def follow_update(change: Event, reports: Reports) -> UpdateStory | None:
     later = rollouts[position + 1 :]
     if later and later[0].is_rollback and _is_unfinished(rollouts[position]):
         return _rolled_back_update_story(narrator, _Narrator(later[0], reports))
-    story = UpdateStory(Kind.CHANGE, [*narrator.replacements(), *narrator.outcome()], narrator.task, narrator.untouched)
+    steps = [*narrator.replacements(), *narrator.outcome()]
+    story = UpdateStory(Kind.CHANGE, steps, narrator.task, narrator.untouched, action=narrator.action)
     if rollouts[position].state is UpdateState.PAUSED:
         return attrs.evolve(story, kind=Kind.FAILED_UPDATE, subject=f"the update of {story.task.service} paused")
     return story
@@ -90,7 +91,7 @@ def _rollback_story(rollback: _Narrator, update: _Narrator | None) -> UpdateStor
         rollback.task,
         Generation.NEW if update is None else Generation.OLD,
         subject=f"{service} returns to its old version",
-        action=f"roll back {service}",
+        action=f"roll back {service}{rollback.changes}",
         reason=_after_failure(update, "A rollback is an update to the previous version."),
     )
 
@@ -108,7 +109,7 @@ def _rolled_back_update_story(update: _Narrator, rollback: _Narrator) -> UpdateS
         steps += update.outcome()
     steps += [rollback.beginning(update), *rollback.restoration(update), *rollback.outcome(update)]
     subject = f"the update of {service} {'failed, and is' if update.failure else 'is'} undone"
-    return UpdateStory(Kind.ROLLBACK, steps, update.task, Generation.OLD, subject)
+    return UpdateStory(Kind.ROLLBACK, steps, update.task, Generation.OLD, subject, update.action)
 
 
 class _Narrator:
@@ -118,6 +119,7 @@ class _Narrator:
         self.rollout = rollout
         self.slots = slots_of(rollout, reports)
         self.failed_slot = first_failure(rollout, self.slots)
+        self.changes = _in_brackets(changes_of(rollout, self.slots, reports))  # to follow a noun; "" if unknown
         self._reports = reports
         self._before = Generation.NEW if rollout.is_rollback else Generation.OLD
         self._after = Generation.OLD if rollout.is_rollback else Generation.NEW
@@ -127,6 +129,11 @@ class _Narrator:
         if not self.slots:
             return FollowedTask(self.rollout.service, is_update=True)
         return FollowedTask(self.rollout.service, self.slots[0].new_id, self.slots[0].old_id, is_update=True)
+
+    @property
+    def action(self) -> str:
+        """The update with what it has changed, or "" if that is not known."""
+        return f"{self.rollout.service} updated{self.changes}" if self.changes else ""
 
     @property
     def untouched(self) -> Generation:
@@ -159,7 +166,13 @@ class _Narrator:
             state = new_update_state(report)
             if state is not None and state.is_paused:
                 later.append(self._state_step(report, state, f"{_quote(report)} It was resumed later."))
-        return [*steps, *sorted(later, key=lambda step: step.moment)]
+        return [self._with_changes(step) for step in (*steps, *sorted(later, key=lambda step: step.moment))]
+
+    def _with_changes(self, step: Step) -> Step:
+        """Say at the crash of a new task what was new about it."""
+        if step.phase is not Phase.CRASH or self.rollout.is_rollback or not self.changes:
+            return step
+        return attrs.evolve(step, why=f"It ran the update{self.changes}. {step.why}")
 
     def _new_task(self, slot: Slot) -> NewTask:
         return NewTask(slot.name, slot.decided, None, self._after)
@@ -246,6 +259,8 @@ class _Narrator:
         change = self.rollout.change
         text = f"the leader {change.node} began a rollback of {self.rollout.service} to the old version"
         why = update.failure or _quote(self.rollout.reports_of_state[0])
+        if update.changes:
+            why += f" So the update{update.changes} is undone."
         row = event_at(change.node, "rolls back", "warn", glyph="!")
         return Step(Phase.ROLLBACK, text, change.time, (row,), why)
 
@@ -311,15 +326,19 @@ class _Narrator:
     def _explain_outcome(self, update: _Narrator | None) -> str:
         quote = _quote(self.rollout.reports_of_state[-1])
         if self.rollout.state is UpdateState.PAUSED:
-            return f"{quote} The other slots wait, until the update is resumed or rolled back."
+            return f"{quote} The other slots wait, until the update{self.changes} is resumed or rolled back."
         if self.rollout.state is UpdateState.COMPLETED:
-            return self._describe_orders(self.slots)
+            done = f"The update{self.changes} has reached every task. " if self.changes else ""
+            return done + self._describe_orders(self.slots)
         if not self.rollout.is_completed:
             return quote
-        old_ids = [slot.new_id for slot in self.slots] + [slot.old_id for slot in (update.slots if update else ())]
-        record = next(filter(None, map(self._reports.snapshot.facts.tasks.get, old_ids)), None)
-        version = "the version" if record is None else f"version {version_label(record.spec)},"
-        return _after_failure(update, f"The tasks run {version} from before the update.")
+        if update is None:
+            return f"The rollback{self.changes} has reached every task."
+        return _after_failure(update, f"The update{update.changes} is undone.")
+
+
+def _in_brackets(changes: Sequence[str]) -> str:
+    return f" ({', '.join(changes)})" if changes else ""
 
 
 def _last_report_time(slots: Sequence[Slot]) -> float:

@@ -16,6 +16,7 @@ from swarmtui.objects.causes import with_brief_exit
 from swarmtui.objects.events import EventKind
 from swarmtui.objects.events.data import RecordChange
 from swarmtui.objects.records import Config, Node, Record, Secret, Service, Task
+from swarmtui.objects.release_changes import release_changes
 from swarmtui.objects.specs import replicas_of, with_forced_update
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.updates import with_brief_message
@@ -59,6 +60,7 @@ def _report_change(store: Store, events: Events, term: int, change: Change) -> N
             data.recorded = record.status.state.name.lower()
         if isinstance(change.before, Service) and isinstance(change.after, Service):
             data.update = _new_update_state(change.before, change.after)
+            data.changes = release_changes(change.before, change.after)
         if (brief := _brief_text(text, record)) != text:
             data.brief = brief
         events.emit(EventKind(record.TABLE), text, term=term, index=change.index, object=record.id, data=data)

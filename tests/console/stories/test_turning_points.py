@@ -52,7 +52,11 @@ async def test_a_failed_update_shows_the_crash_and_then_the_restored_task(world:
         assert restored.text == restoration
         assert outcome.text == "web was rolled back: every task runs the old version"
         assert outcome.why.startswith("The new web.1 had failed: exit 1")
-        assert console.reports.snapshot.service("web").version in outcome.why
+        change = f"(command: sleep infinity → {program})"
+        assert story.steps[0].text.endswith(f": web updated {change}")
+        assert crash.why.startswith(f"It ran the update {change}.")
+        assert outcome.why.endswith(f"The update {change} is undone.")
+        assert console.reports.snapshot.service("web").version not in repr(story)
         assert running_tasks(console.cards(story, -1)) == [f"◎ old web.{slot}" for slot in (1, 2, 3, 4)]
 
 
@@ -80,11 +84,24 @@ async def test_a_paused_update_shows_the_crash_and_its_rollback_restores_the_old
         await console.run("service rollback -d web", 10)
         story = console.own_story
         assert story.title == "A rollback: web returns to its old version"
-        assert story.steps[0].text.endswith(": roll back web")
+        assert story.steps[0].text.endswith(f": roll back web (command: {CRASHES} → sleep infinity)")
         assert story.steps[0].why.startswith("The new web.1 had failed: exit 1: no database.")
         assert story.steps[-2].text.startswith("old web.1 runs on ")
         for position in (-2, -1):
             assert running_tasks(console.cards(story, position)) == [f"◎ old web.{slot}" for slot in (1, 2, 3, 4)]
+
+
+@simulated
+async def test_a_changed_variable_is_named_without_its_values_even_once_its_tasks_are_gone(world: World):
+    async with story_console(world) as console:
+        await world.must("service update --env-add TOKEN=hush1 web")
+        await console.run("service update --env-add TOKEN=hush2 web")
+        await world.must("service rm web")
+        await trio.sleep(3)
+        story = console.own_story
+        assert story.title == "A change: web updated (variable TOKEN changed)"
+        assert story.steps[-1].why.startswith("The update (variable TOKEN changed) has reached every task.")
+        assert "hush" not in repr(story) + repr(console.reports.events)
 
 
 @simulated
