@@ -8,6 +8,7 @@ from swarmtui.console.cluster_screen import ClusterScreen
 from swarmtui.console.keys.commands import KeyTarget
 from swarmtui.console.model.log_cache import NO_COMMIT, NodeLog
 from swarmtui.console.view import View
+from swarmtui.explain.causal_order import in_causal_order
 from swarmtui.explain.cluster import explain_cluster
 from swarmtui.explain.entries import Copy, explain_entry
 from swarmtui.explain.events import explain_event
@@ -49,9 +50,7 @@ def _copy_in(log: NodeLog, index: int) -> Copy:
 
 
 def explain_subject(subject: Subject, view: View) -> Explanation:
-    # Earlier events arrive grouped by node, so sort them by time.
-    events = sorted(view.events, key=lambda event: event.time)
-    facts = attrs.evolve(view.snapshot.facts, events=events, utc=view.utc)
+    facts = attrs.evolve(view.snapshot.facts, events=in_causal_order(view.events), utc=view.utc)
     if subject is None:
         return explain_cluster(facts)
     if isinstance(subject, Event):

@@ -4,6 +4,8 @@ Pure functions turn `Facts`, what is known at one moment, into an `Explanation`.
 nodes. The console takes them from the state on screen, which may be in the past or recorded.
 
     facts, explanation         the input and output types
+    causal_order               the order of events, whatever their timestamps say
+    effects                    why a write changed nothing
     rules                      the rules that explanations cite, with their sections in the Raft paper
     elections, entries         terms, votes and the log
     services, tasks            where tasks run, what they wait for and why an update fails

@@ -8,16 +8,13 @@ from __future__ import annotations
 import math
 from collections.abc import Sequence
 
-import attrs
-
 from swarmtui.explain.event_fields import PRE_VOTE_ANSWERS, candidate_of, recipient, starts_pre_vote
-from swarmtui.explain.faults import REPORT_DELAY_S
 from swarmtui.objects.events import Event
-from swarmtui.objects.events.data import RaftRole, ReasonCode, event_name, new_role, reason_code
+from swarmtui.objects.events.data import EventName, RaftRole, ReasonCode, event_name, new_role, reason_code
 
 
 def without_earlier_attempts(events: Sequence[Event], term: int, before: Sequence[Event] = ()) -> list[Event]:
-    """Return the events, which are in time order, without the attempts that played no part in the election for `term`.
+    """Return the ordered events without the attempts that played no part in the election for `term`.
 
     An attempt is a pre-vote with its answers. Two kinds are dropped:
 
@@ -25,19 +22,21 @@ def without_earlier_attempts(events: Sequence[Event], term: int, before: Sequenc
       events, which are searched for that too;
     - those from before the first event of any node that took part in the election.
 
-    If that would leave no attempt at all, nothing is dropped. In either case, a node's first request is put before
-    the answers to it.
+    If that would leave no attempt at all, nothing is dropped.
     """
-    events = _questions_first(events)
     gave_up_at = {
         event.node: event.time
         for event in (*before, *events)
         if reason_code(event) == ReasonCode.LEADER_HEARD and event.term < term
     }
+    candidates = {event.node for event in events if new_role(event) == RaftRole.CANDIDATE}
+    still_asking = candidates - gave_up_at.keys()
     asking: set[str] = set()  # the nodes that have started a pre-vote that is kept
     relevant = []
     for event in events:
-        if event.time <= gave_up_at.get(event.node, -math.inf):
+        # A grant still counts for its asker after its voter has heard from the leader again.
+        is_counted = event_name(event) == EventName.PRE_VOTE_GRANTED and pre_vote_asker(event) in still_asking
+        if event.time <= gave_up_at.get(event.node, -math.inf) and not is_counted:
             continue
         if starts_pre_vote(event):
             asking.add(event.node)
@@ -49,37 +48,6 @@ def without_earlier_attempts(events: Sequence[Event], term: int, before: Sequenc
     began_at = next((event.time for event in relevant if event.node in involved), -math.inf)
     relevant = [event for event in relevant if event.time >= began_at or not pre_vote_asker(event)]
     return relevant if involved or asking else list(events)
-
-
-def _questions_first(events: Sequence[Event]) -> list[Event]:
-    """Move a node's first request of each kind before the answers to it.
-
-    A node reports a request only after sending it, so an answer can have the earlier timestamp.
-    """
-    ordered: list[Event] = []
-    seen: set[tuple[str, int, bool]] = set()
-    for event in events:
-        position = len(ordered)
-        is_pre_vote = starts_pre_vote(event)
-        is_request = is_pre_vote or new_role(event) == RaftRole.CANDIDATE
-        if is_request and (event.node, event.term, is_pre_vote) not in seen:
-            seen.add((event.node, event.term, is_pre_vote))
-            answer_positions = (index for index, earlier in enumerate(ordered) if _is_answer_to(earlier, event))
-            position = next(answer_positions, position)
-        if position < len(ordered):
-            ordered.insert(position, attrs.evolve(event, time=ordered[position].time))
-        else:
-            ordered.append(event)
-    return ordered
-
-
-def _is_answer_to(event: Event, request: Event) -> bool:
-    """Whether an event that was reported before a request for votes or pre-votes is an answer to it."""
-    return (
-        recipient(event) == request.node
-        and bool(pre_vote_asker(event)) == starts_pre_vote(request)
-        and request.time - event.time < REPORT_DELAY_S
-    )
 
 
 def pre_vote_asker(event: Event) -> str:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import attrs
 
 from swarmtui.explain import elections, rules
+from swarmtui.explain.causal_order import is_same_event
 from swarmtui.explain.entries import describe_truncations, explain_truncation, is_truncation
 from swarmtui.explain.event_fields import event_subtype, is_replacement, new_availability
 from swarmtui.explain.explanation import Explanation
@@ -60,7 +61,8 @@ RULES_BY_SUBTYPE: dict[str, rules.CitedRule] = {
 
 
 def explain_event(event: Event, facts: Facts) -> Explanation:
-    return attrs.evolve(_explain(event, facts), title=f"event {facts.format_time(event.time)} {event.node}")
+    corrected = next((known for known in facts.events if is_same_event(known, event)), event)
+    return attrs.evolve(_explain(corrected, facts), title=f"event {facts.format_time(event.time)} {event.node}")
 
 
 def _explain(event: Event, facts: Facts) -> Explanation:

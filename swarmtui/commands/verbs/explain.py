@@ -18,6 +18,7 @@ from swarmtui.commands.framework.output import Document
 from swarmtui.commands.query.event_lines import event_line
 from swarmtui.commands.query.targets import NodeTarget, ServiceTarget, TaskTarget, node_names, resolve
 from swarmtui.commands.query.views import TableSnapshot, fetch
+from swarmtui.explain.causal_order import in_causal_order
 from swarmtui.explain.cluster import explain_cluster
 from swarmtui.explain.elections import explain_term
 from swarmtui.explain.entries import Copy, explain_entry
@@ -42,6 +43,7 @@ Explainer = Callable[[Facts], Explanation]
 async def run_explain(context: Context, arguments: Arguments) -> None:
     facts, view = await _gather_facts(context)
     explain = await _choose_explainer(context, arguments.get_texts("what"), facts, view)
+    facts = attrs.evolve(facts, events=in_causal_order(facts.events))  # not before, as an event is chosen by its stamp
     # The text shows the day of an older time. The JSON does not, because scripts rely on the format that it has had.
     value = _as_json(explain(attrs.evolve(facts, shows_days=False)))
     context.out.show(Document(value, "\n".join(explain(facts).lines(WIDTH))))

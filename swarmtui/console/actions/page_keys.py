@@ -9,6 +9,8 @@ from swarmtui.console.modals.election import ElectionPage
 from swarmtui.console.modals.text import TextPage
 from swarmtui.console.modals.why import WhyPage
 from swarmtui.console.stories.election_messages import elections_in
+from swarmtui.explain.causal_order import is_same_event
+from swarmtui.objects.events import Event
 
 DETAIL_LINES = 10  # output lines on a task's detail page
 
@@ -59,5 +61,8 @@ class PageKeys:
             self._app.notify("the events up to this time include no election")
             return
         subjects = list_subjects(self._screen, view)
-        selected_terms = (term for subject in subjects for term in elections if subject in elections[term])
+        chosen = [subject for subject in subjects if isinstance(subject, Event)]
+        selected_terms = (
+            term for event in chosen for term in elections if any(is_same_event(event, own) for own in elections[term])
+        )
         self._app.push_screen(ElectionPage(elections, next(selected_terms, max(elections)), view))

@@ -46,6 +46,7 @@ from swarmtui.console.stories.task_steps import follow_one, stop_step, with_earl
 from swarmtui.console.stories.turning_points import choose_steps
 from swarmtui.console.stories.update_steps import follow_update
 from swarmtui.console.stories.write_steps import APPEND_ENTRIES, STORED, write_steps
+from swarmtui.explain.causal_order import is_same_event
 from swarmtui.explain.entries import truncations_in
 from swarmtui.explain.event_fields import is_spec_change, new_availability
 from swarmtui.explain.explanation import join_names
@@ -103,7 +104,7 @@ def _story_of_write(kind: Kind, subject: str, steps: Sequence[Step], entry: Entr
 def own_story(own: OwnChange, reports: Reports) -> Story:
     """Return the story of what a command of this console did. Raises NoStory."""
     event = own.fault or own.win
-    if event is not None and event not in reports.events:
+    if event is not None and not any(is_same_event(event, known) for known in reports.events):
         raise NoStory(f"“{own.text}” is older than the events that the console keeps")
     if own.fault is not None:
         return fault_story(own.fault, reports, own.earlier_write)
@@ -211,7 +212,7 @@ def _change_story(change: Event, entry: EntryFacts | None, reports: Reports) -> 
     elif (update := follow_update(change, reports)) is not None:
         kind = update.kind
         action = update.action or action
-        subject = update.subject or subject
+        subject = update.subject or action
         reason = update.reason
         scene = Scene(generation=update.generation)
         task = update.task

@@ -7,7 +7,6 @@ as a refusal, or among the votes that elected it.
 
 from __future__ import annotations
 
-import math
 from collections import Counter, defaultdict
 from collections.abc import Collection, Hashable, Iterable, Iterator, Mapping, Sequence
 
@@ -15,6 +14,7 @@ import attrs
 
 from swarmtui.console.model.exchange import Arrow, Delivery, Exchange, event_at, merged, messages
 from swarmtui.explain.campaigns import without_earlier_attempts
+from swarmtui.explain.causal_order import in_causal_order
 from swarmtui.explain.elections import describe_reason
 from swarmtui.explain.event_fields import (
     GRANTS,
@@ -61,11 +61,11 @@ def elections_in(events: Iterable[Event]) -> dict[int, list[Event]]:
     An answer that a fault dropped gets the field `dropped`.
     """
     relevant = (event for event in events if event.kind in (EventKind.ELECTION, EventKind.FAULT))
-    by_time = sorted(relevant, key=lambda event: event.time)
-    faults = [event for event in by_time if event.kind == EventKind.FAULT]
+    ordered = in_causal_order(relevant)
+    faults = [event for event in ordered if event.kind == EventKind.FAULT]
     terms: defaultdict[int, list[Event]] = defaultdict(list)
     pre_vote_terms: dict[str, int] = {}  # the term of each node's latest pre-vote
-    for event in by_time:
+    for event in ordered:
         if event.kind != EventKind.ELECTION:
             continue
         step = election_step(event)
@@ -128,7 +128,6 @@ def election_exchanges(events: Sequence[Event], voters: Sequence[str] = ()) -> I
     voters = [name for event in events for name in voters_at_win(event)] or voters
     if not began_with_closed_port(events):
         events = [event for event in events if not notices_closed_port(event)]
-    events = _leader_first(events)
     for item in _with_vote_answers(events):
         if isinstance(item, VoteAnswer):
             yield from ((item.report.time, row) for row in _answer_rows(item))
@@ -219,17 +218,6 @@ def fold_pre_votes(timed_rows: Iterable[tuple[float, Exchange]]) -> list[tuple[f
         detail = first.detail if repeats == 1 else f"{first.detail} ×{repeats}".lstrip()
         folded.append((time, attrs.evolve(merged(rows), detail=detail)))
     return folded
-
-
-def _leader_first(events: Sequence[Event]) -> list[Event]:
-    """Put the leader's win before its followers' reports, which can have earlier timestamps."""
-    heard_times = (event.time for event in events if reason_code(event) == ReasonCode.LEADER_HEARD)
-    first_heard_at = min(heard_times, default=math.inf)
-    retimed = []
-    for event in events:
-        is_win = election_step(event) == RaftRole.LEADER
-        retimed.append(attrs.evolve(event, time=min(event.time, first_heard_at)) if is_win else event)
-    return sorted(retimed, key=lambda event: (event.time, reason_code(event) == ReasonCode.LEADER_HEARD))
 
 
 def _answer_rows(answer: VoteAnswer) -> list[Exchange]:

@@ -27,6 +27,7 @@ from swarmtui.console.stories.story import Phase, Scene, Step
 from swarmtui.console.stories.vote_counts import with_late_votes, with_vote_count
 from swarmtui.console.stories.write_steps import share
 from swarmtui.explain.campaigns import pre_vote_asker, without_earlier_attempts
+from swarmtui.explain.causal_order import in_causal_order
 from swarmtui.explain.elections import describe_reason
 from swarmtui.explain.event_fields import (
     GRANTS,
@@ -96,7 +97,7 @@ def undecided_term(events: Iterable[Event]) -> int:
 
 def summarise_election(events: Iterable[Event], term: int = 0) -> ElectionSummary | None:
     """Summarise the election for `term`, by default the last one. Return None if it had no winner."""
-    ordered = sorted(events, key=lambda event: event.time)
+    ordered = in_causal_order(events)
     wins = [event for event in ordered if new_role(event) == RaftRole.LEADER]
     if term:
         wins = [win for win in wins if win.term <= term]

@@ -119,14 +119,18 @@ def _detection(task: NewTask, since: float, reports: Reports) -> list[Step]:
 def waiting_for_replacement(node_ids: Collection[str], reports: Reports) -> list[Step]:
     """Return a step that says what the tasks on these nodes wait for, if any do."""
     facts = attrs.evolve(reports.snapshot.facts, events=reports.events)
-    names_by_reason: dict[str, list[str]] = {}
+    # The events can be ahead of the records.
+    replaced_ids = {task.replacement.object for task in new_tasks(reports) if task.replacement}
+    reasons: dict[str, str] = {}  # by the task's name
     for task in facts.tasks.values():
+        if task.id in replaced_ids:
+            continue
         is_wanted = task.desired_state <= TaskState.RUNNING and not task.status.state.is_terminal
         if task.node_id in node_ids and task.slot and is_wanted and (why := why_not_replaced(task, facts)):
-            names_by_reason.setdefault(why, []).append(task.name)
-    if not names_by_reason:
+            reasons[task.name] = why
+    if not reasons:
         return []
-    text = "; ".join(f"{_tasks_are(names)} not replaced yet: {why}" for why, names in names_by_reason.items())
+    text = f"{_tasks_are(reasons)} not replaced yet: {'; '.join(dict.fromkeys(reasons.values()))}"
     return [Step(Phase.WAITING, text, facts.now, is_timed=False)]
 
 

@@ -2,18 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Sequence
 
 import attrs
 
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
 from swarmtui.console.model.log_cache import LogCache
 from swarmtui.console.model.observations import MarkSeen
+from swarmtui.explain.causal_order import in_causal_order
 from swarmtui.objects.events import Event
-
-
-def _by_time(events: Iterable[Event]) -> list[Event]:
-    return sorted(events, key=lambda event: event.time)
 
 
 @attrs.frozen
@@ -22,7 +19,7 @@ class Reports:
 
     snapshot: ClusterSnapshot
     log: LogCache
-    events: list[Event] = attrs.field(converter=_by_time)
+    events: list[Event] = attrs.field(converter=in_causal_order)
     marks_since: Callable[[int, int], Sequence[MarkSeen]] = lambda term, index: ()
 
     def leader_of(self, term: int) -> str:

@@ -8,10 +8,11 @@ import attrs
 
 from swarmtui.console.stories.story import Step
 from swarmtui.explain.elections import votes_for_winner
-from swarmtui.explain.event_fields import recipient, winning_votes
+from swarmtui.explain.event_fields import recipient, voters_at_win, winning_votes
 from swarmtui.explain.explanation import join_names
 from swarmtui.objects.events import Event
-from swarmtui.objects.events.data import EventName, RaftRole, event_name, new_role
+from swarmtui.objects.events.data import EventName, RaftRole, ReasonCode, event_name, new_role, reason_code
+from swarmtui.objects.membership import majority
 
 
 def with_vote_count(step: Step, events: Sequence[Event], told: Sequence[Event], win: Event) -> Step:
@@ -27,10 +28,13 @@ def with_vote_count(step: Step, events: Sequence[Event], told: Sequence[Event], 
     count = "1 vote" if len(arrived) == 1 else f"{len(arrived)} votes"
     notes = {win.node: (count, "strong"), **step.scene.notes}
     text = step.text
+    why = step.why
+    if any(_is_candidacy_of(win, event) for event in events) and _lacks_pre_votes(told, win):
+        why = f"A majority had agreed, but not all of them have reported that. {why}"
     if late := _voters_for(win, events) - counted:
         subject = f"the vote of {join_names(late)} has" if len(late) == 1 else f"the votes of {join_names(late)} have"
         text += f"; {subject} not arrived yet"
-    return attrs.evolve(step, text=text, scene=attrs.evolve(step.scene, notes=notes))
+    return attrs.evolve(step, text=text, why=why, scene=attrs.evolve(step.scene, notes=notes))
 
 
 def with_late_votes(won: Step, win: Event, events: Sequence[Event]) -> Step:
@@ -41,6 +45,15 @@ def with_late_votes(won: Step, win: Event, events: Sequence[Event]) -> Step:
     notes = {**won.scene.notes, **dict.fromkeys(late, ("late vote", "quiet"))}
     text = f"{won.text}; {join_names(late)} voted too late"
     return attrs.evolve(won, text=text, scene=attrs.evolve(won.scene, notes=notes))
+
+
+def _lacks_pre_votes(told: Sequence[Event], win: Event) -> bool:
+    """Whether the steps show too few pre-votes for the winner, as when a voter has only just been started."""
+    if reason_code(win) == ReasonCode.TRANSFER_ASKED:
+        return False
+    grants = (event for event in told if event_name(event) == EventName.PRE_VOTE_GRANTED)
+    agreeing = {win.node, *(grant.node for grant in grants if recipient(grant) == win.node)}
+    return len(agreeing) < majority(len(voters_at_win(win)))
 
 
 def _is_candidacy_of(win: Event, event: Event) -> bool:

@@ -47,8 +47,8 @@ def test_a_request_is_drawn_before_the_new_term_that_it_causes():
 def test_a_leader_is_drawn_before_a_follower_that_reported_it_sooner():
     heard = attrs.evolve(became("n4", Role.FOLLOWER, Why("leader-heard", leader="n5")), time=1.006)
     won = attrs.evolve(became("n5", Role.LEADER), time=1.007)
-    rows = [(time, row.text) for time, row in election_exchanges([heard, won])]
-    assert rows == [(1.006, "n5 becomes leader"), (1.006, "n4 hears from leader n5")]
+    rows = [row.text for _, row in election_exchanges(elections_in([heard, won])[7])]
+    assert rows == ["n5 becomes leader", "n4 hears from leader n5"]
 
 
 def test_a_closed_port_is_drawn_only_if_it_started_the_election():

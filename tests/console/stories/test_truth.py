@@ -18,7 +18,9 @@ from swarmtui.console.stories.catalogue import NoStory, election_story, entry_st
 from swarmtui.console.stories.entry_facts import entries_at
 from swarmtui.console.stories.reports import Reports
 from swarmtui.console.stories.story import Phase, Story, StoryFrame
+from swarmtui.explain.causal_order import in_causal_order
 from swarmtui.explain.faults import is_fault_or_repair
+from tests.console.support.late_stamps import check_election_order, slot_order, with_late_stamps
 from tests.console.support.story_console import CRASHES, StoryConsole, story_console
 from tests.console.support.story_truth import Wiretap, check_story
 from tests.console.support.story_turns import TurningPoints, check_cards
@@ -91,6 +93,15 @@ def all_stories(reports: Reports, first_index: int) -> list[Story]:
     return stories
 
 
+def check_late_stamps(stories: list[Story], late: Reports, first_index: int) -> None:
+    """Check that causes come first in the stories of the `late` reports. `stories` are those of the true times."""
+    assert in_causal_order(late.events) == late.events
+    late_stories = all_stories(late, first_index)
+    for story, late_story in zip(stories, late_stories, strict=True):
+        check_election_order(late_story, late)
+        assert slot_order(late_story) == slot_order(story), late_story
+
+
 def random_commands(world: World, managers: int, dice: random.Random) -> list[str]:
     one, other = dice.sample([f"n{number + 1}" for number in range(managers)], 2)
     leader = world.leader or one
@@ -157,6 +168,7 @@ def check_seed(seed: int, commands=random_commands, waits_s=(0.05, 1, 3, 8)) -> 
     """Return how many steps of each phase were checked."""
     dice = random.Random(seed)
     managers = dice.choice((3, 5))
+    stamp_dice = random.Random(seed)
     checked = Counter()
 
     async def scenario(world: World) -> None:
@@ -178,6 +190,7 @@ def check_seed(seed: int, commands=random_commands, waits_s=(0.05, 1, 3, 8)) -> 
                         check_cards(story, console.timeline)
                         drawn.append(story)
                     checked.update(step.phase for step in story.steps)
+                check_late_stamps(stories, with_late_stamps(reports, stamp_dice), first_index)
 
     with pytest.MonkeyPatch.context() as monkeypatch:
         tap = Wiretap(monkeypatch)

@@ -1,0 +1,76 @@
+"""Stamps each node's events late, as a busy machine does, and checks that no step acts on a message before it came."""
+
+from __future__ import annotations
+
+import random
+import re
+from collections import defaultdict
+
+import attrs
+
+from swarmtui.console.stories.reports import Reports
+from swarmtui.console.stories.story import Phase, Story
+from swarmtui.objects.events import Event
+
+DELAY_MAX_S = 0.05  # of each node, and again of each event
+
+
+def with_late_stamps(reports: Reports, dice: random.Random) -> Reports:
+    """Return the reports with later times, which keep the order of each node's own events."""
+    delays = {node.name: dice.uniform(0, DELAY_MAX_S) for node in reports.snapshot.nodes}
+    latest = defaultdict(float)
+    events: list[Event] = []
+    for event in reports.events:
+        if event.node in delays:
+            delay = delays[event.node] + dice.choice((0, dice.uniform(0, DELAY_MAX_S)))
+            latest[event.node] = max(event.time + delay, latest[event.node] + 1e-5)
+            event = attrs.evolve(event, time=latest[event.node])
+        events.append(event)
+    return attrs.evolve(reports, events=events)
+
+
+def names_in(text: str) -> set[str]:
+    return set(re.findall(r"\bn\d\b", text))
+
+
+def _reporters(text: str, reports: Reports, term: int = 0) -> set[str]:
+    return {event.node for event in reports.events if event.text == text and term in (0, event.term)}
+
+
+def check_election_order(story: Story, reports: Reports) -> None:
+    """Check that a win follows its votes, and the winner's term a majority of pre-votes.
+
+    Only what has been reported can be told: the events of a node that has just been started may be missing.
+    """
+    win = next((step for step in story.steps if step.phase is Phase.WIN and not story.leader), None)
+    if win is None:
+        return
+    winner, term, counted = re.match(r"(n\d) won term (\d+) with the votes of ([^;]*)", win.text).groups()
+    voter_count = int(re.search(r"of (\d) votes", win.why)[1])
+    reported_pre_votes = _reporters(f"pre-vote granted to {winner} for term {term}", reports)
+    reported_votes = _reporters(f"vote granted to {winner}", reports, int(term))
+    agreeing = {winner}
+    voted = set()
+    for step in story.steps[: story.steps.index(win)]:
+        action = re.search(r" (would vote for|started term|voted for) ?(\w*)", step.text)
+        if action is None:
+            continue
+        actors = names_in(step.text[: action.start()])
+        match action.groups():
+            case "would vote for", candidate if candidate == winner:
+                agreeing |= actors
+            case "started term", started if winner in actors and started == term:
+                if len(agreeing) <= voter_count / 2 and "transferred" not in step.text:
+                    assert reported_pre_votes <= agreeing, story
+                    assert "not all of them have reported" in step.why, story
+                voted = {winner}
+            case "voted for", candidate if candidate == winner and voted:
+                voted |= actors
+    assert names_in(counted) & reported_votes <= voted, story
+
+
+def slot_order(story: Story) -> list[Phase]:
+    """Return whether an update's first slot stopped or started first."""
+    if story.task is None or not story.task.is_update:
+        return []
+    return list(dict.fromkeys(step.phase for step in story.steps if step.phase in (Phase.STOP, Phase.RUN)))
