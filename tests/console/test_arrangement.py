@@ -80,7 +80,7 @@ def test_the_panes_fill_every_height_at_the_widths_where_the_layout_changes() ->
     check_layouts((40, 115, 116, 160, 250))
 
 
-@pytest.mark.soak
+@pytest.mark.release
 @pytest.mark.timeout(600)
 def test_the_panes_fill_every_size() -> None:
     check_layouts(WIDTHS)

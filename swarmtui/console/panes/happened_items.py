@@ -57,27 +57,29 @@ def list_items(
     """Return the present state, and then the `earlier` banners, which are newest first."""
     snapshot = view.snapshot
     earlier = [past for past in earlier if not _has_fault_row(past, snapshot)]
-    links_in_history: set[int] = set()
     if outage := _outage(view):
         present = [outage.item(Rank.HEADLINE, width)]
     else:
         faults = [fault for fault in snapshot.faults if traits_of(fault.kind).is_harmful]
         if banner is not None:  # without one, each fault that lasts has a row
             reported = {fault_id for listed in (banner, *earlier) for fault_id in listed.faults}
-            links_in_history = {fault.id for fault in faults if _is_of_one_link(fault)}
             faults = [fault for fault in faults if _needs_row(fault, reported)]
-            links_in_history -= {fault.id for fault in faults}
         if banner is not None and _has_fault_row(banner, snapshot):
             banner = None
         problem = next(_problems(snapshot, banner, facts, selection), None)
         present = _present_items(view, banner, problem, faults, width)
-    history = []
-    for past in earlier:
-        # No card shows a faulty link, so its banner ranks like the fault's own row.
-        rank = Rank.OTHER_FAULTS if links_in_history.intersection(past.faults) else Rank.HISTORY
-        draw = partial(banner_rows, past, view, width, is_over=True)
-        history.append(Item(rank, Rank.HISTORY_DETAILS, draw, wants_gap=not history))
-    return [*present, *history]
+    return [*present, *_history_items(view, earlier, width)]
+
+
+def _history_items(view: View, earlier: Sequence[Banner], width: int) -> list[Item]:
+    """Return the earlier banners. No card shows a faulty link, so its banner ranks as a fault while that lasts."""
+    link_faults = {fault.id for fault in view.snapshot.faults if _is_of_one_link(fault)}
+    items: list[Item] = []
+    for banner in earlier:
+        rank = Rank.OTHER_FAULTS if link_faults.intersection(banner.faults) else Rank.HISTORY
+        draw = partial(banner_rows, banner, view, width, is_over=True)
+        items.append(Item(rank, Rank.HISTORY_DETAILS, draw, wants_gap=not items))
+    return items
 
 
 def hint_items(hint: Line, width: int) -> list[Item]:
