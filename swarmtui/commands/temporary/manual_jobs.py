@@ -10,6 +10,7 @@ import attrs
 from swarmtui.commands.temporary.isolation import shared_volumes
 from swarmtui.objects.specs import ReplicatedMode
 from swarmtui.project.cluster_file import ClusterFile
+from swarmtui.project.compose.ports import port_conflicts
 from swarmtui.project.compose.secrets import ValueSource, sources_used_by
 from swarmtui.project.selection import without_manual_jobs
 
@@ -17,7 +18,11 @@ from swarmtui.project.selection import without_manual_jobs
 def with_idle_manual_jobs(file: ClusterFile, allowed_volumes: Collection[str]) -> ClusterFile:
     """Give the manual jobs no replicas, and leave out those that would keep the cluster from starting."""
     manual_jobs = [name for name in file.services if name in file.jobs and file.jobs[name].is_manual]
-    kept = [name for name in manual_jobs if _can_be_stored(file, name, allowed_volumes)]
+    stored = dict(without_manual_jobs(file).services)
+    for name in manual_jobs:
+        if _can_be_stored(file, name, allowed_volumes) and not port_conflicts({**stored, name: file.services[name]}):
+            stored[name] = file.services[name]
+    kept = [name for name in manual_jobs if name in stored]
     file = without_manual_jobs(file, kept)
     idle_jobs = {name: attrs.evolve(file.services[name], mode=ReplicatedMode(0)) for name in kept}
     return attrs.evolve(file, services={**file.services, **idle_jobs})

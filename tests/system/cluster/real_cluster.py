@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import signal
 import subprocess
 import sys
@@ -26,6 +27,7 @@ from tests.support.forked import forks
 from tests.support.waiting import wait_for
 
 T = TypeVar("T")
+TASK_OUTPUT = re.compile(r"^last output of .*\n(  .*\n)*", re.MULTILINE)  # as a failed `up` quotes it
 ROOT = Path(__file__).parents[3]
 RESTLESS = Path(__file__).with_name("restless")
 PATIENCE_S = 30.0  # a timeout that is generous for slow machines
@@ -111,7 +113,7 @@ class RealCluster:
                 check=False,
             )
         result = Run(done.args, done.returncode, done.stdout, done.stderr)
-        assert "Traceback" not in done.stderr, done.stderr
+        assert "Traceback" not in TASK_OUTPUT.sub("", done.stderr), done.stderr
         if expect is not None:
             assert done.returncode == expect, (words, done.returncode, done.stdout, done.stderr)
         return result

@@ -35,6 +35,7 @@ jobs:
   # These cannot run here, which matters to no other command.
   deploy: {{command: "true", env_file: .env.production, triggers: {{manual: true}}}}
   sign: {{command: "true", secrets: [key], triggers: {{manual: true}}}}
+  debug: {{command: "true", ports: ["{port}:auto"], triggers: {{manual: true}}}}
   restore: {{image: shop, volumes: ["archive:/archive"], triggers: {{manual: true}}}}
 secrets: {{key: {{file: production.key}}}}
 volumes: {{archive: {{external: true}}}}
