@@ -73,13 +73,20 @@ def _write(root: Path, port: int, name: str, line: bytes) -> bool:
         pipe = os.open(link, os.O_WRONLY | os.O_NONBLOCK)
     except OSError as error:
         if error.errno == errno.ENXIO:
-            _delete(link)
-            _delete(root / name)
+            _delete_dead_pipe(link, root / name)
         return False
     with suppress(OSError):
         os.write(pipe, line)
     os.close(pipe)
     return True
+
+
+def _delete_dead_pipe(link: str, path: Path) -> None:
+    """The next host of a killed one's cluster has a new pipe at the same `path`, which must stay."""
+    with suppress(OSError):
+        if os.path.samefile(link, path):
+            os.unlink(path)
+    _delete(link)
 
 
 def _delete(path: str | Path) -> None:

@@ -53,6 +53,18 @@ def test_the_pipe_of_a_killed_watcher_is_deleted():
     assert files() == []
 
 
+def test_the_link_of_a_killed_watcher_is_deleted_without_its_successors_pipe():
+    killed = PortWatcher("shop")
+    killed.watch([5432])
+    os.close(killed._pipe)
+    with closing(PortWatcher("shop")) as watcher:
+        watcher.watch([8000])
+        assert find_watchers(watchers_root(), 5432) == []
+        watcher.watch([8000, 5432])
+        assert find_watchers(watchers_root(), 5432) == ["shop"]
+    assert files() == []
+
+
 def test_a_watcher_without_a_state_directory_is_told_nothing(monkeypatch):
     monkeypatch.setenv("XDG_STATE_HOME", os.devnull)
     with closing(PortWatcher("homeless")) as watcher:
