@@ -23,6 +23,7 @@ from swarmtui.objects.moved_ports.table import (
     PortChange,
     PortTable,
     reachable_host_names,
+    settings_kept_by_address,
     task_variables,
     uses_host_network,
 )
@@ -48,6 +49,7 @@ class Reason(Enum):
     UNKNOWN_FORM = auto()  # as in `-p 5432`
     CANNOT_CHANGE = auto()  # it is built into an image, or a container may mean itself
     UNKNOWN_SCHEME = auto()  # a URL of this machine has no port
+    OTHER_ADDRESS = auto()  # DB_ADDRESS does not look like this machine, but may be another name for it
 
 
 class Setting(Struct, frozen=True):
@@ -90,6 +92,10 @@ def find_unmoved(
             for change in changes:
                 if change.old == port and (reason := caller.why_unmoved(host, change, setting)):
                     yield Unmoved(spec.name, setting.name, setting.source, reason, change)
+    for change in changes:
+        for name in settings_kept_by_address(task, variables, change):
+            source = Source.VARIABLE if name in variables else Source.COMMAND
+            yield Unmoved(spec.name, name, source, Reason.OTHER_ADDRESS, change)
 
 
 def describe_unmoved(found: Iterable[Unmoved]) -> dict[str, int]:
@@ -199,6 +205,8 @@ def _warning(change: PortChange | None, reason: Reason, settings: str, services:
     problem = f"{change.service} has a new port instead of {change.old}, but {names} still {verb} {change.old}"
     if reason is Reason.UNKNOWN_FORM:
         advice = f"if it means that port, write it as HOST:{change.old}, or read it from a variable such as DB_PORT"
+    elif reason is Reason.OTHER_ADDRESS:
+        advice = "if it means that port, set the variable with its address, such as DB_ADDRESS, to localhost"
     else:
         result = f"a client on this machine that uses it does not reach this checkout's {change.service}"
         advice = f"it cannot be changed there, so {result}"

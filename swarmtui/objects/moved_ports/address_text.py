@@ -85,6 +85,16 @@ def with_ports_replaced_in_command(new_ports: NewPorts, variables: Mapping[str, 
     return "".join(_with_assignments_replaced(new_ports, line_variables, part) for part in parts)
 
 
+def is_kept_by_address(new_ports: NewPorts, variables: Mapping[str, str], word: str) -> bool:
+    """Whether a DB_PORT in a variable or a word of a command keeps its number only because of DB_ADDRESS or DB_ADDR."""
+    other_variables = {name: value for name, value in variables.items() if not name.endswith(ADDRESS_SUFFIXES)}
+    other_words = _ASSIGNMENT.sub(lambda match: "" if match[1].endswith(ADDRESS_SUFFIXES) else match[0], word)
+    if (other_variables, other_words) == (variables, word):
+        return False
+    is_kept = with_ports_replaced_in_command(new_ports, variables, word) == word
+    return is_kept and with_ports_replaced_in_command(new_ports, other_variables, other_words) != other_words
+
+
 def assignments_in(line: str) -> dict[str, str]:
     """Return the variables that a shell's line sets, as in `DB_HOST=localhost serve`."""
     return {name: value.strip("'\"") for name, value in _ASSIGNMENT.findall(line)}

@@ -19,6 +19,7 @@ from swarmtui.objects.moved_ports.address_text import (
     LOCAL_HOSTS,
     NewPorts,
     addresses_in,
+    is_kept_by_address,
     leading_assignments,
     with_ports_replaced,
     with_ports_replaced_in_command,
@@ -117,6 +118,14 @@ def settings_with_local_ports(spec: ServiceSpec, inherited: Mapping[str, str]) -
         for host, port in addresses_in(text, variables):
             if host in local_hosts and 0 < port <= PORT_MAX:
                 yield port, setting
+
+
+def settings_kept_by_address(task: TaskSpec, variables: Mapping[str, str], change: PortChange) -> Iterator[str]:
+    """Name the settings whose DB_PORT would have got the new port, if DB_ADDRESS did not seem to be another machine."""
+    is_kept = partial(is_kept_by_address, _new_ports(task, [change]), _all_variables(task, variables))
+    yield from (name for name, value in variables.items() if name.endswith("PORT") and is_kept(f"{name}={value}"))
+    if any(map(is_kept, (*task.container_spec.command, *task.container_spec.args))):
+        yield "the command"
 
 
 def task_variables(task: TaskSpec, inherited: Mapping[str, str]) -> dict[str, str]:
