@@ -10,6 +10,7 @@ import contextlib
 import platform
 import time
 from collections.abc import AsyncIterator, Mapping, Sequence
+from functools import partial
 from pathlib import Path
 
 import attrs
@@ -17,10 +18,12 @@ import psutil
 import trio
 
 from swarmtui.agent.assignment_fence import AssignmentFence, DamagedState
+from swarmtui.agent.host_link import HostLink
 from swarmtui.agent.launcher.cgroups import enforcement_methods
 from swarmtui.agent.launcher.client import LauncherLink, LauncherLost, LauncherRefused
 from swarmtui.agent.leader_session import LeaderSession
-from swarmtui.agent.port_drain import PortDrain
+from swarmtui.agent.port_drain import drain_ports
+from swarmtui.agent.port_wait import PortWait
 from swarmtui.agent.reports import StatusReports
 from swarmtui.agent.session import SessionConnector, SessionLost
 from swarmtui.agent.status_reporter import MESSAGES
@@ -103,7 +106,7 @@ class Agent:
         self._is_stopping = False
         self._runner_ended = Notifier()
         self._nursery: trio.Nursery | None = None
-        self._port_drain: PortDrain  # set by `run`
+        self._host: HostLink  # set by `run`
         if launcher is not None:
             launcher.on_output_lost = self._on_output_lost
         self._leader_session = LeaderSession(
@@ -214,7 +217,7 @@ class Agent:
         await self._recover()
         async with trio.open_nursery() as nursery:
             self._nursery = nursery
-            self._port_drain = PortDrain(self._directory, nursery)
+            self._host = HostLink(self._directory, nursery)
             if self._launcher is not None:
                 await nursery.start(self._launcher.run, self._on_launcher_lost)
             nursery.start_soon(self._write_fence_on_change)
@@ -326,8 +329,11 @@ class Agent:
         except DamagedState as error:  # The disk is full. Reconnecting makes the leader resend the assignment.
             raise SessionLost(str(error)) from None
         self._addresses = assignment.addresses
+        guarded_ids = set(assignment.guarded)
         for task in assignment.tasks:
             self._apply_task(task)
+            if runner := self._runners.get(task.id):
+                runner.set_guarded(task.id in guarded_ids)
         for task_id in assignment.removed:
             self._drop_task(task_id)
         if assignment.complete:
@@ -369,8 +375,9 @@ class Agent:
             self._warn_once,
             lambda: self.connected,
             self._secrets,
-            self._port_drain.drain,
+            partial(drain_ports, self._host),
             self._claims,
+            PortWait(task, self._host),
         )
         self._runners[task.id] = runner
         self._nursery.start_soon(self._run_task, runner)

@@ -9,8 +9,8 @@ The desired state only advances: READY prepares the task, RUNNING starts it, and
 stop, the task gets time to finish its requests (`port_drain`), and leaves its service's names. It gets its stop
 signal only once.
 
-A task stays READY while its predecessor still uses its data (`volume_wait`), and STARTING until it is healthy
-(`health_watcher`).
+A task stays READY while another program holds the port of a dependency (`port_wait`), or its predecessor still uses
+its data (`volume_wait`). It stays STARTING until it is healthy (`health_watcher`).
 """
 
 from __future__ import annotations
@@ -24,6 +24,7 @@ import attrs
 import trio
 
 from swarmtui.agent.health_watcher import HealthWatcher
+from swarmtui.agent.port_wait import PortWait
 from swarmtui.agent.status_reporter import MESSAGES, StatusReporter
 from swarmtui.agent.task.executor import Executor, Exit, TaskAction, TaskFailed, TaskRejected, Workload
 from swarmtui.agent.task.volume_claims import VolumeClaims
@@ -42,7 +43,7 @@ class TaskRunner:
     """Runs one task from its assignment to its exit.
 
     `report` queues a status for the leader, `persist` saves one to disk, and `warn` logs a warning. `addresses` returns
-    the current addresses of the published services. `drain` is `PortDrain.drain`.
+    the current addresses of the published services. `drain` is `drain_ports`.
     """
 
     def __init__(
@@ -57,6 +58,7 @@ class TaskRunner:
         secrets: TaskSecrets | None = None,
         drain: Callable[[Task], Awaitable[bool]] | None = None,
         claims: VolumeClaims | None = None,
+        port_wait: PortWait | None = None,
     ) -> None:
         self.task = task
         self._desired_state = task.desired_state
@@ -68,6 +70,7 @@ class TaskRunner:
         self._secrets = secrets
         self._drain = drain
         self._claims = claims
+        self._port_wait = port_wait
         self._workload: Workload | None = None
         self._nursery: trio.Nursery | None = None
         self._is_stopping = False
@@ -122,12 +125,8 @@ class TaskRunner:
         workload: Workload | None = None
         rejection: TaskRejected | None = None
 
-        async def cancel_on_shutdown(scope: trio.CancelScope) -> None:
-            await self._wait_until(self._should_stop)
-            scope.cancel()
-
         async with trio.open_nursery() as nursery:
-            nursery.start_soon(cancel_on_shutdown, nursery.cancel_scope)
+            nursery.start_soon(self._cancel_on_shutdown, nursery.cancel_scope)
             try:
                 if self._secrets is not None:
                     await self._secrets.install(self.task)
@@ -140,14 +139,25 @@ class TaskRunner:
         return workload
 
     async def _wait_as_ready(self, workload: Workload) -> None:
-        """Stay READY until the leader wants the task running and its volumes are free, or it should shut down."""
+        """Stay READY until the leader wants the task running and nothing is in its way, or it should shut down."""
         for note in workload.notes:
             self._warn(self.task, note)
         self._status.note(image_id=workload.image_id)
         self._status.set_state(TaskState.READY, port=workload.port, ports=workload.ports)
-        await self._wait_until(lambda: self._desired_state >= TaskState.RUNNING)
+        if self._desired_state is TaskState.READY:
+            await self._wait_for_ports()  # so that a taken port is named while the dependency is still starting
+            await self._wait_until(lambda: self._desired_state >= TaskState.RUNNING)
+        await self._wait_for_ports()
         if self._claims is not None:
             await wait_for_volumes(self._claims, self.task, workload.volumes, self._status, self._should_stop)
+
+    async def _wait_for_ports(self) -> None:
+        if self._port_wait is None or not self._port_wait.is_needed:
+            return
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(self._cancel_on_shutdown, nursery.cancel_scope)
+            await self._port_wait.wait(self._status, is_released=self._desired_state is TaskState.RUNNING)
+            nursery.cancel_scope.cancel()
 
     async def _start(self, workload: Workload) -> int:
         """Start the program, and return its process ID."""
@@ -182,6 +192,11 @@ class TaskRunner:
             self._desired_state = desired
             self._changed.notify()
 
+    def set_guarded(self, is_guarded: bool) -> None:
+        """Say whether the task has a dependency whose port the host must hold before the task starts."""
+        if self._port_wait is not None:
+            self._port_wait.is_guarded = is_guarded
+
     def stop_with_node(self) -> None:
         """Stop the task because its node is stopping. Report that first, since the leader still expects it to run."""
         if TaskState.STARTING <= self.status.state <= TaskState.RUNNING and not self.status.error:
@@ -194,6 +209,10 @@ class TaskRunner:
     async def _wait_until(self, condition: Callable[[], bool]) -> None:
         while not condition():
             await self._changed.wait()
+
+    async def _cancel_on_shutdown(self, scope: trio.CancelScope) -> None:
+        await self._wait_until(self._should_stop)
+        scope.cancel()
 
     async def _stop_when_requested(self, workload: Workload) -> None:
         await self._wait_until(self._should_stop)

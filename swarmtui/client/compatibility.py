@@ -38,6 +38,7 @@ OPTIONAL = frozenset(
         "Service.image_id",
         "Service.previous_image_id",
         "Service.restarted",
+        "Service.stopped_by_name",  # older agents check no ports
         "Service.unused_image_id",
         "Service.update_status",
         "ListRecords.omit_values",  # only saves time

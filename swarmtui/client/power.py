@@ -9,9 +9,12 @@ import time
 from functools import partial
 from typing import Protocol
 
+import attrs
+
 from swarmtui.client.changes import ChangeCalls, change_service
 from swarmtui.client.compatibility import OLDER_CLUSTER
 from swarmtui.client.errors import Refused
+from swarmtui.client.port_waits import replace_waiting_tasks
 from swarmtui.client.power_plan import (
     Restart,
     RestartTask,
@@ -27,6 +30,7 @@ from swarmtui.client.routing.host import HostClient
 from swarmtui.client.targets import Names, ServiceTarget, TaskTarget, live_tasks, node_names
 from swarmtui.client.tasks import TaskCalls, end_stopped_task, send_signal, wait_until_ended
 from swarmtui.health.convergence import compute_convergence
+from swarmtui.objects.dependencies import dependency_graph, waits_for_port, with_all_dependencies
 from swarmtui.objects.matching import with_slots_revived
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.specs import ServiceSpec
@@ -51,8 +55,8 @@ async def carry_out(cluster: PowerCalls, names: Names, step: Step, spec: Service
     A start or restart also switches to `spec`, unless the service has been changed in the meantime.
     """
     match step:
-        case Stop(service):
-            return await stop_service(cluster, service)
+        case Stop(service, by_name):
+            return await stop_service(cluster, service, by_name=by_name)
         case Start() | Revive():
             return await start_service(cluster, cluster, names, step, spec)
         case Restart(service):
@@ -93,13 +97,24 @@ async def start_service(
 
     The service switches to `spec`, if given, unless its spec has been changed since the step was planned.
     """
-    if isinstance(step, Revive):
+    if isinstance(step, Start):
+        written: Service | None = await _start_with_dependencies(cluster, step, spec)
+    else:
         for task in step.stopped_tasks:
             await end_stopped_task(nodes, cluster, task, node_names(names))
-        return await revive_exited_replicas(cluster, step.service)
+        written = await revive_exited_replicas(cluster, step.service)
+    if any(map(waits_for_port, names.tasks)):
+        graph = dependency_graph(service.spec for service in names.services)
+        await replace_waiting_tasks(cluster, with_all_dependencies(step.service.name, graph))
+    return written
 
+
+async def _start_with_dependencies(cluster: ChangeCalls, step: Start, spec: ServiceSpec | None) -> Service:
     def start_if_stopped(current: Service) -> Service:
-        return apply_start(current) if current.stopped else current
+        if not current.stopped:
+            return current
+        # The user has not named this dependency now, and may still be running another server in its place.
+        return attrs.evolve(apply_start(current), stopped_by_name=current.stopped_by_name)
 
     def start(current: Service) -> Service:
         new_spec = spec if current.spec == step.service.spec else None
@@ -110,8 +125,8 @@ async def start_service(
     return await change_service(cluster, step.service, start)
 
 
-async def stop_service(cluster: ChangeCalls, service: Service) -> Service:
-    return await change_service(cluster, service, apply_stop)
+async def stop_service(cluster: ChangeCalls, service: Service, *, by_name: bool = False) -> Service:
+    return await change_service(cluster, service, partial(apply_stop, by_name=by_name))
 
 
 async def restart_service(cluster: ChangeCalls, service: Service, spec: ServiceSpec | None) -> Service:

@@ -16,7 +16,7 @@ from swarmtui.client.targets import Names, ServiceTarget, TaskTarget, current_ta
 from swarmtui.health.convergence import compute_convergence
 from swarmtui.health.obstacles import Obstacle, ObstacleRecords, find_obstacle
 from swarmtui.health.troubles import paused_update_advice
-from swarmtui.objects.dependencies import starting_order
+from swarmtui.objects.dependencies import starting_order, waits_for_port
 from swarmtui.objects.jobs import has_finished
 from swarmtui.objects.matching import is_paused_halfway
 from swarmtui.objects.records import Service, Task
@@ -28,9 +28,10 @@ from swarmtui.wire.host_calls import PowerAction
 
 @attrs.frozen
 class Stop:
-    """Stop a service's tasks until it is started again."""
+    """Stop a service's tasks until it is started again. `by_name` is False if the whole project is being stopped."""
 
     service: Service
+    by_name: bool = True
 
 
 @attrs.frozen
@@ -203,6 +204,8 @@ def why_no_task_runs(names: Names, target: ServiceTarget | TaskTarget, now: floa
     name = target.service.name if isinstance(target, ServiceTarget) else target.task.service_name
     if isinstance(target, TaskTarget) and target.task.status.state.is_terminal:
         return f"{target.name} is not running; start exited replicas with: swarmtui start {name}"
+    if isinstance(target, TaskTarget) and waits_for_port(target.task):
+        return f"{target.name} {target.task.status.error}; see: swarmtui status"
     service = next((service for service in names.services if service.name == name), None)
     obstacle = None if service is None else find_obstacle(service, names, now)
     if obstacle:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable, Mapping, Sequence
+from functools import partial
 
 import attrs
 
@@ -181,7 +182,8 @@ class Services:
 
     async def stop(self, service: str) -> None:
         """Stop the service's tasks until `start` is called, and wait until they have ended. The service is kept."""
-        stopped = await change_service(self._state, await self.inspect(service), apply_stop)
+        record = await self.inspect(service)
+        stopped = await change_service(self._state, record, partial(apply_stop, by_name=True))
         names = await self._state.names()
         await wait_until_ended(self._state, live_tasks(names, ServiceTarget(stopped)), with_grace=True)
 

@@ -85,7 +85,11 @@ def output_tasks(targets: Sequence[KeyTarget], snapshot: ClusterSnapshot) -> lis
             return target.name == task.service
         return target == EVERYTHING or target.name == task.node
 
-    started = (task for task in snapshot.tasks if task.node and task.state >= TaskState.STARTING)
+    def has_started(task: TaskRow) -> bool:
+        has_only_waited = task.state is TaskState.SHUTDOWN and not task.pid and task.exit_code is None
+        return task.state >= TaskState.STARTING and not (has_only_waited and snapshot.capabilities.is_local)
+
+    started = (task for task in snapshot.tasks if task.node and has_started(task))
     matching = (task for task in started if any(matches(target, task) for target in targets))
     return sorted(matching, key=lambda task: task.past)
 

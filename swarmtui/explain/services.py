@@ -11,6 +11,7 @@ from swarmtui.explain.explanation import Explanation
 from swarmtui.explain.facts import Facts
 from swarmtui.objects.constraints import node_attribute
 from swarmtui.objects.counting import count_replicas, down_nodes
+from swarmtui.objects.dependencies import waits_for_port
 from swarmtui.objects.events.data import Assignment
 from swarmtui.objects.health import is_paused
 from swarmtui.objects.jobs import describe_job, run_progress
@@ -70,7 +71,8 @@ def explain_service(service: Service, facts: Facts) -> Explanation:
         task for task in service_tasks if is_active(task) and TaskState.PENDING < task.status.state < TaskState.RUNNING
     ]
     if starting:
-        answer.append(f"{facts.task_name(starting[0])} has a node but is not running yet.")
+        why = starting[0].status.error if waits_for_port(starting[0]) else "has a node but is not running yet"
+        answer.append(f"{facts.task_name(starting[0])} {why}.")
     if not facts.leader:
         answer.append("There is no leader, so nothing is placed or replaced now.")
     update = describe_failing_update(service, slots, running < desired)

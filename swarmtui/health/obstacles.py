@@ -44,12 +44,18 @@ def find_obstacle(service: Service, view: ObstacleRecords, now: float) -> Obstac
 
 
 def is_coming_up(service: Service, view: ObstacleRecords, now: float) -> bool:
-    """Whether some of the service's tasks are not ready yet, and only need more time."""
+    """Whether some of the service's tasks are not ready yet, and may only need more time.
+
+    A wait for a port counts, because the port may be free by now.
+    """
     service_tasks = [task for task in view.tasks if task.service_id == service.id]
     desired_tasks = (task for task in service_tasks if task.desired_state <= TaskState.RUNNING)
     if not any(task.status.state < TaskState.RUNNING for task in desired_tasks):
         return False
-    return not (judge_service(service, service_tasks, view.nodes).trouble(now) or find_obstacle(service, view, now))
+    trouble = judge_service(service, service_tasks, view.nodes).trouble(now)
+    if trouble is None and (obstacle := find_obstacle(service, view, now)):
+        trouble = obstacle.trouble
+    return trouble is None or trouble.kind is TroubleKind.WAITING
 
 
 def diagnose_unmet(service: Service, lookup: RecordLookup, nodes: Sequence[Node]) -> Trouble | None:

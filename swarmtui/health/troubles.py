@@ -12,6 +12,7 @@ from collections.abc import Iterable, Sequence
 from msgspec import Struct
 
 from swarmtui.health.convergence import Convergence
+from swarmtui.health.port_waits import find_waiting_task, waiting_advice
 from swarmtui.objects import older_wording
 from swarmtui.objects.addresses import SERVER_NAME, slot_ports
 from swarmtui.objects.causes import why_unhealthy
@@ -19,7 +20,7 @@ from swarmtui.objects.health import is_paused, is_unhealthy
 from swarmtui.objects.records import Service, Task, UpdateStatus
 from swarmtui.objects.slots.account import SlotAccount
 from swarmtui.objects.slots.crash_loops import end_advice, failure_hint, find_crash_loop, list_exits
-from swarmtui.objects.states import RestartCondition
+from swarmtui.objects.states import RestartCondition, TaskCause
 from swarmtui.objects.updates import Phase, current_update, is_automatic_rollback, phase_of
 
 
@@ -31,6 +32,7 @@ class TroubleKind(enum.Enum):
     NOT_STARTING = "not starting"
     UNREACHABLE = "unreachable"
     UNHEALTHY = "unhealthy"
+    WAITING = "waiting"
     STUCK = "stuck"
     STALLED = "update stalled"
     FAILED = "failed"
@@ -59,6 +61,7 @@ class Trouble(Struct, frozen=True):
     see: str
     wording: Wording = Wording.WHOLE
     port: int = 0  # the port of its tasks that does not answer, if that is the problem
+    awaited: str = ""  # the dependency whose port another program holds, if that is the problem
 
     @property
     def text(self) -> str:
@@ -82,6 +85,10 @@ def diagnose_service(service: Service, tasks: Sequence[Task], convergence: Conve
     update = unfinished_update(service, convergence)
     if update is not None and update.state.is_paused:
         return paused_update_trouble(service, update.message, convergence)
+    if waiting := find_waiting_task(convergence.accounts):
+        awaited = waiting.status.detail if waiting.status.cause == TaskCause.AWAITS_PORT else ""
+        advice = waiting_advice(service, waiting)
+        return Trouble(name, TroubleKind.WAITING, waiting.status.error, advice, Wording.DID, awaited=awaited)
     loop = find_crash_loop(convergence.accounts, now) if convergence.wanted else None
     if loop is not None and loop.last.failed:
         kind = TroubleKind.CRASHING if loop.last.ran else TroubleKind.NOT_STARTING

@@ -13,6 +13,7 @@ from swarmtui.host.faults import InvalidFault
 from swarmtui.host.journal import stream_journal
 from swarmtui.host.node_control import NodeControl
 from swarmtui.host.node_registry import NodeRegistry
+from swarmtui.host.ports.dependency_check import DependencyCheck
 from swarmtui.host.ports.published import PublishedPorts
 from swarmtui.host.provision.node_directories import NodeChangeRefused
 from swarmtui.host.supervisor import PowerRefused
@@ -32,6 +33,7 @@ class HostForAnswers(Protocol):
     task_timers: TaskTimers
     node_registry: NodeRegistry
     ports: PublishedPorts
+    dependency_check: DependencyCheck
     events: EventRing
     layout: Layout
 
@@ -91,6 +93,8 @@ class CallHandlers:
                 return self._run_operation(lambda: self._host.node_registry.change_address(call))
             case host_calls.DrainTask():
                 return self._drain(identity.node_id, call.task_id)
+            case host_calls.CheckPorts():
+                return self._host.dependency_check.answer(call)
             case host_calls.ShutDown():
                 return self._shut_down()
             case _:

@@ -46,6 +46,7 @@ from swarmtui.host.node_control import NodeControl
 from swarmtui.host.node_registry import NodeRegistry
 from swarmtui.host.pinned_images import PinnedImages
 from swarmtui.host.ports.bridge import BridgePorts
+from swarmtui.host.ports.dependency_check import DependencyCheck
 from swarmtui.host.ports.listening.watch import ListenerWatch
 from swarmtui.host.ports.published import PublishedPorts
 from swarmtui.host.ports.targets import is_usable
@@ -136,6 +137,7 @@ class Host:
             self._listeners,
             self._wrong_servers.on_change,
         )
+        self.dependency_check = DependencyCheck(lambda: self._feed.newest_view, self.ports)
         self._frozen = FrozenWatch(directory, manifest.id, lambda: self._feed.newest_view, self._is_node_usable)
         self._bridge = BridgePorts(
             directory,
@@ -177,6 +179,7 @@ class Host:
         )
         self._startup = Startup(
             self.layout.directory,
+            lambda: self.manifest,
             managers,
             self._feed,
             lambda: self._records_changed.upcoming,

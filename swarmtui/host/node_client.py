@@ -5,7 +5,7 @@ A handshake costs only milliseconds and calls are rare, so only the record watch
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Iterable
+from collections.abc import Awaitable, Callable, Iterable, Sequence
 from contextlib import suppress
 from functools import partial
 from typing import TypeVar
@@ -15,7 +15,7 @@ import trio
 from swarmtui.host.supervisor import NodeCallFailed
 from swarmtui.objects.manifest import NodeEntry
 from swarmtui.objects.operations import Transaction
-from swarmtui.objects.records import Cluster, Service
+from swarmtui.objects.records import AnyRecord, Cluster, Service
 from swarmtui.util.exception_groups import open_unwrapping_nursery
 from swarmtui.wire import node_calls
 from swarmtui.wire.calls import Answer, Call
@@ -77,10 +77,13 @@ class NodeClient:
 
     async def read_services(self, managers: Iterable[NodeEntry]) -> list[Service] | None:
         """Return the services from a linearizable read, or None if no manager can make one."""
-        answer = await self._request_from_working_manager(managers, _read_call(Service.TABLE), CALL_TIMEOUT_S)
-        if not isinstance(answer, node_calls.Records) or answer.refused:
-            return None
-        return [record for record in answer.records if isinstance(record, Service)]
+        records = await self.read(managers, Service.TABLE)
+        return None if records is None else [record for record in records if isinstance(record, Service)]
+
+    async def read(self, managers: Iterable[NodeEntry], *tables: str) -> Sequence[AnyRecord] | None:
+        """Return the tables' records from a linearizable read, or None if no manager can make one."""
+        answer = await self._request_from_working_manager(managers, _read_call(*tables), CALL_TIMEOUT_S)
+        return answer.records if isinstance(answer, node_calls.Records) and not answer.refused else None
 
     async def _request_from_working_manager(
         self, managers: Iterable[NodeEntry], call: Call, timeout_s: float
@@ -141,8 +144,8 @@ class NodeClient:
         return result
 
 
-def _read_call(table: str) -> Call:
-    return node_calls.ListRecords((table,), node_calls.Consistency.LINEARIZABLE, timeout_s=CALL_TIMEOUT_S)
+def _read_call(*tables: str) -> Call:
+    return node_calls.ListRecords(tables, node_calls.Consistency.LINEARIZABLE, timeout_s=CALL_TIMEOUT_S)
 
 
 def _raise_if_refused(answer: Answer) -> None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 
 import attrs
 
@@ -10,7 +10,7 @@ from swarmtui.host.node_client import NodeClient
 from swarmtui.host.node_registry import NodeRegistry
 from swarmtui.objects.manifest import NodeEntry
 from swarmtui.objects.operations import Transaction
-from swarmtui.objects.records import Service
+from swarmtui.objects.records import AnyRecord
 
 COMMIT_TIMEOUT_S = 1.0  # for one attempt to commit a transaction
 
@@ -23,9 +23,9 @@ class RunningManagers:
     _node_client: NodeClient
     _is_node_running: Callable[[str], bool]
 
-    async def read_services(self) -> list[Service] | None:
-        """Return the services from a linearizable read, or None if no manager can make one."""
-        return await self._node_client.read_services(self._managers())
+    async def read(self, *tables: str) -> Sequence[AnyRecord] | None:
+        """Return the tables' records from a linearizable read, or None if no manager can make one."""
+        return await self._node_client.read(self._managers(), *tables)
 
     async def propose_in_order(self, transactions: Iterable[Transaction]) -> bool:
         """Propose the transactions one after another. Stop and return False at the first that is not committed."""

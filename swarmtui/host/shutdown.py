@@ -42,7 +42,9 @@ async def run_concurrently(functions: Iterable[Callable[[], Awaitable[object]]])
 
 def without_stop(service: Service, tasks: Iterable[Task]) -> Service:
     """Return a stopped service as the cluster's next start should find it. One that had finished stays finished."""
-    return attrs.evolve(service, run_state=RunState.RUNNING) if has_finished(service, tasks) else apply_start(service)
+    if has_finished(service, tasks):
+        return attrs.evolve(service, run_state=RunState.RUNNING, stopped_by_name=False)
+    return apply_start(service)
 
 
 def _transactions_to_clear_stops(view: ManagerView) -> list[Transaction]:

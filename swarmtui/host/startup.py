@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from pathlib import Path
+from time import time as wall_time
 
 import attrs
 import trio
 
+from swarmtui.agent.task.directory import TaskDirectory
+from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.markers.left_out import (
     are_holds_pending,
     set_holds_pending,
@@ -16,7 +19,12 @@ from swarmtui.datadir.markers.left_out import (
 )
 from swarmtui.host.feed import Feed
 from swarmtui.host.running_managers import RunningManagers
-from swarmtui.objects.operations import Transaction, Update
+from swarmtui.objects.manifest import Manifest
+from swarmtui.objects.operations import Require, Transaction, Update
+from swarmtui.objects.records import AnyRecord, Cluster, Service, Task
+from swarmtui.objects.slots.lifecycle import is_runnable
+from swarmtui.objects.states import TaskState
+from swarmtui.objects.withdrawal import transactions_to_withdraw
 
 CLEAR_RETRY_S = 0.2
 HOLD_RETRY_S = 0.03  # short, because no task starts until then
@@ -27,6 +35,7 @@ class Startup:
     """`next_change` returns an event that is set when the records change. The work ends once `shutdown` is set."""
 
     _directory: Path
+    _manifest: Callable[[], Manifest]
     _managers: RunningManagers
     _feed: Feed
     _next_change: Callable[[], trio.Event]
@@ -42,16 +51,46 @@ class Startup:
         The services that `up` did not select are stopped, and the others are held. The nodes register only once this is
         done (`markers.left_out`).
         """
-        directory = self._directory
-        while are_holds_pending(directory) and not self._shutdown.is_set():
-            # The feed cannot be used here: until there is a leader, it may show only a part of the log.
-            services = await self._managers.read_services()
-            if services is not None and await self._managers.propose_in_order(
-                transactions_to_hold(directory, services)
-            ):
-                set_holds_pending(directory, False)
+        while are_holds_pending(self._directory) and not self._shutdown.is_set():
+            if await self._try_to_hold():
+                set_holds_pending(self._directory, False)
                 return
             await trio.sleep(HOLD_RETRY_S)
+
+    async def _try_to_hold(self) -> bool:
+        """Hold the services, and withdraw the tasks that have yet to start. Return whether all of that is committed.
+
+        A hold only keeps the leader from creating and releasing tasks. Those of the previous run would still start.
+        """
+        # The feed cannot be used here: until there is a leader, it may show only a part of the log.
+        records = await self._managers.read(Cluster.TABLE, Service.TABLE, Task.TABLE)
+        if records is None:
+            return False
+        services = [record for record in records if isinstance(record, Service)]
+        if not await self._managers.propose_in_order(transactions_to_hold(self._directory, services)):
+            return False
+        cluster = next((record for record in records if isinstance(record, Cluster)), None)
+        if services and cluster is not None and not cluster.shutting_down:  # The leader was at work until the hold.
+            records = await self._read_tasks_after_hold(cluster)
+            if records is None:
+                return False
+        tasks = [record for record in records if isinstance(record, Task) and self._may_still_start(record)]
+        return await self._managers.propose_in_order(transactions_to_withdraw(tasks, wall_time()))
+
+    async def _read_tasks_after_hold(self, cluster: Cluster) -> Sequence[AnyRecord] | None:
+        """First commit a write that changes nothing. It follows what the leader proposed before it applied the hold."""
+        barrier = Transaction((Require(Cluster.TABLE, cluster.id, version=cluster.version),))
+        if not await self._managers.propose_in_order([barrier]):
+            return None
+        return await self._managers.read(Task.TABLE)
+
+    def _may_still_start(self, task: Task) -> bool:
+        """A node saves a task's status before it starts it, and reports the result even if the store knew nothing."""
+        if not is_runnable(task) or task.status.state >= TaskState.STARTING:
+            return False
+        layout = Layout(self._directory)
+        nodes = (layout.node(node.name) for node in self._manifest().nodes if node.id == task.node_id)
+        return all(TaskDirectory(node.tasks, task.id).load_status() is None for node in nodes)
 
     async def _clear_shutdown_flag(self) -> None:
         """Clear the `shutting_down` flag that the last `down` set, as soon as there is a leader."""

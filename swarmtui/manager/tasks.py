@@ -14,7 +14,7 @@ from swarmtui.objects.secret_references import without_values
 from swarmtui.objects.slots.exits import failure_streak, first_failure_after
 from swarmtui.objects.slots.lifecycle import creation_order, ended_by_itself, has_ended
 from swarmtui.objects.slots.restart_rule import is_attempt
-from swarmtui.objects.states import TaskState
+from swarmtui.objects.states import TaskCause, TaskState
 from swarmtui.objects.templates import labels_for_templates
 from swarmtui.objects.updates import is_rolling_back
 from swarmtui.objects.versions import version_label
@@ -138,7 +138,7 @@ def why_ended(task: Task) -> str:
     if status.state is TaskState.COMPLETE:
         return "completed"
     if status.state is TaskState.SHUTDOWN:
-        return "its node was stopped"
+        return "it had not started yet" if status.cause == TaskCause.WITHDRAWN else "its node was stopped"
     return status.error or status.state.word.lower()
 
 

@@ -41,6 +41,8 @@ CONDITION_TEXTS: Mapping[Condition, str] = {
     Condition.COMPLETED: "to complete",
 }
 
+PORT_WAIT_CAUSES = (TaskCause.AWAITS_PORT, TaskCause.AWAITS_COMMAND)
+
 
 class RecordLookup(Struct, frozen=True):
     """Lookups of services by name, tasks by service ID and nodes by ID, and the current wall-clock time."""
@@ -150,7 +152,7 @@ def why_not_running(task: Task, lookup: RecordLookup) -> str:
     """Return what a task is waiting for, such as `waits for db to be healthy`, or "" if there is nothing to report."""
     if awaited := awaited_by(task, lookup):
         return f"waits for {awaited}"
-    if waits_for_volume(task):
+    if is_kept_ready(task):
         return task.status.error
     if task.desired_state is TaskState.RUNNING and _reports_progress(task):
         return task.status.message
@@ -159,6 +161,8 @@ def why_not_running(task: Task, lookup: RecordLookup) -> str:
 
 def awaited_by(task: Task, lookup: RecordLookup) -> str:
     """Return the dependencies or the old task that hold a task back, such as `db to be healthy`, or ""."""
+    if waits_for_port(task):  # its error says more than its dependencies' conditions
+        return ""
     if task.desired_state is TaskState.READY and task.status.state <= TaskState.READY:
         service = lookup.service(task.service_name)
         return _list_conditions(unmet_dependencies(service.awaited, lookup)) if service is not None else ""
@@ -177,7 +181,17 @@ def _reports_progress(task: Task) -> bool:
 
 def waits_for_volume(task: Task) -> bool:
     """Whether the task is waiting for an older task to release a volume. The task's error has the details."""
-    return task.status.state is TaskState.READY and task.desired_state is TaskState.RUNNING and bool(task.status.error)
+    return is_kept_ready(task) and task.status.cause not in (*PORT_WAIT_CAUSES, TaskCause.AWAITS_HOST)
+
+
+def waits_for_port(task: Task) -> bool:
+    """Whether the task is waiting because another program has held the port of a dependency (`port_waits`)."""
+    return is_kept_ready(task) and task.status.cause in PORT_WAIT_CAUSES
+
+
+def is_kept_ready(task: Task) -> bool:
+    """Whether the task's node keeps it from starting. The task's error says why."""
+    return task.status.state is TaskState.READY and task.desired_state <= TaskState.RUNNING and bool(task.status.error)
 
 
 def _last_attempts(tasks: Iterable[Task]) -> Iterable[Task]:
@@ -234,6 +248,14 @@ def names_to_complete(services: Iterable[Service]) -> set[str]:
 def dependency_graph(specs: Iterable[ServiceSpec]) -> dict[str, tuple[str, ...]]:
     """Map each service's name to the names of the services that it depends on."""
     return {spec.name: tuple(dependency.service for dependency in spec.depends_on) for spec in specs}
+
+
+def with_all_dependencies(name: str, depends_on: Mapping[str, Iterable[str]]) -> list[str]:
+    """Return the name, and those of the services that it depends on, even indirectly."""
+    names = [name]
+    for dependent in names:  # The list grows during the loop.
+        names += [other for other in depends_on.get(dependent, ()) if other not in names]
+    return names
 
 
 def services_inheriting_mounts(owner: Service, services: Collection[Service]) -> set[str]:

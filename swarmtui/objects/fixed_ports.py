@@ -7,6 +7,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
+from swarmtui.objects.records import Service
 from swarmtui.objects.specs import PortConfig, ReplicatedJobMode, ReplicatedMode, ServiceSpec
 from swarmtui.objects.states import PublishMode
 
@@ -82,6 +85,12 @@ def why_limited_to_one_task(spec: ServiceSpec) -> str:
     if port.address:
         return f'{problem}; use "{port.published_port}:{port.target_port}" without an address'
     return f"{problem}; publish an unprivileged port"
+
+
+def ports_of_engine(services: Iterable[Service]) -> set[int]:
+    """Return the ports on which the container engine listens for these services. Its process is in no cluster."""
+    configs = (config for service in services if not service.stopped for config in service.spec.endpoint_spec.ports)
+    return {config.published_port for config in configs if config.publish_mode is PublishMode.HOST}
 
 
 def is_forwarded(config: PortConfig) -> bool:

@@ -83,6 +83,9 @@ class Service(_Object):
     # For projects that `up` runs, as Compose does.
     file_spec: ServiceSpec | None = None  # the spec last applied from the file; any difference is a manual change
     skipped_dependencies: tuple[str, ...] = ()  # those that `up --no-deps` left out; until the next `up` or `stop`
+    # Whether `stop` has named it, so that its dependents may use another server on its port. That still holds after the
+    # start of a dependent has started it too, until `start` names it or an `up` runs it.
+    stopped_by_name: bool = False
     image_id: str = ""  # the pinned image of `spec` (`objects.image_pins`)
     previous_image_id: str = ""  # the pinned image of `previous_spec`
     unused_image_id: str = ""  # `image_id`, if that is a built image from which no container has been created yet

@@ -160,10 +160,14 @@ class TaskCause(enum.StrEnum):
     PULLING = "pulling"  # the image, and how much of it has arrived
     AWAITS_HEALTH = "awaits-health"  # the last failure of its health check
     AWAITS_VOLUME = "awaits-volume"  # the task that still uses the volume
+    AWAITS_PORT = "awaits-port"  # the dependency whose port another program holds
+    AWAITS_COMMAND = "awaits-command"  # the dependency whose port it has waited for; only `up` or `start` ends the wait
+    AWAITS_HOST = "awaits-host"  # the host has not said whether it holds the ports of the dependencies
     CHECK_FAILED = "check-failed"  # while it still runs: the last failure of its health check
     OUTAGE = "outage"  # the outside reason for which it is unhealthy, such as an unreachable engine
     NOT_STARTED = "not-started"  # it failed before its program ran
     EXITED = "exited"  # with a code other than 0: the signal, the exceeded limit or the last line of stderr
     NODE_STOPPING = "node-stopping"  # it still runs, but its node is about to stop it
     NODE_RESTARTED = "node-restarted"
+    WITHDRAWN = "withdrawn"  # it was shut down before it started, so that a new task takes its place
     EVICTED = "evicted"  # the leader rejected it, because it does not fit its node any more

@@ -324,11 +324,13 @@ def apply_start(service: Service, spec: ServiceSpec | None = None, *, is_restart
     """
     if is_restart or not (service.stopped and service.schedule):
         service = apply_restart(service, spec)
-    return attrs.evolve(service, run_state=RunState.RUNNING)
+    return attrs.evolve(service, run_state=RunState.RUNNING, stopped_by_name=False)
 
 
-def apply_stop(service: Service) -> Service:
-    return attrs.evolve(with_pending_status(service), run_state=RunState.STOPPED, skipped_dependencies=())
+def apply_stop(service: Service, *, by_name: bool = False) -> Service:
+    """Apply `stop`. `by_name` is False if the whole project is being stopped."""
+    service = with_pending_status(service)
+    return attrs.evolve(service, run_state=RunState.STOPPED, skipped_dependencies=(), stopped_by_name=by_name)
 
 
 def with_hold(service: Service) -> Service:

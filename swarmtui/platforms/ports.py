@@ -14,14 +14,30 @@ from swarmtui.platforms.ip_addresses import covers
 CONNECT_TIMEOUT_S = 0.05  # a local port accepts or refuses at once
 
 
-def check_before_bind(host: str, port: int) -> None:
+def check_before_bind(host: str, port: int, *, was_taken: bool = False) -> None:
     """Raise EADDRINUSE for a conflict that `bind` would not report.
 
     With SO_REUSEADDR, macOS lets a socket bind 127.0.0.1 beside another program's listener on 0.0.0.0, and the new
     socket takes over that program's local traffic. Linux refuses such a bind.
+
+    Only a connection finds that listener for certain. If the port `was_taken` at the last attempt, a failing bind is
+    enough, so that retries do not fill the program's log.
     """
-    if sys.platform != "linux" and port and _accepts_connections(host, port):
-        raise OSError(errno.EADDRINUSE, os.strerror(errno.EADDRINUSE))
+    if sys.platform != "linux" and port:
+        is_still_taken = was_taken and any(_is_bound(address, port) for address in (host, "0.0.0.0", "::"))
+        if is_still_taken or _accepts_connections(host, port):
+            raise OSError(errno.EADDRINUSE, os.strerror(errno.EADDRINUSE))
+
+
+def _is_bound(host: str, port: int) -> bool:
+    """Whether a socket has this address, not counting closed ones. Its program notices nothing."""
+    try:
+        with socket.socket(socket.AF_INET6 if ":" in host else socket.AF_INET) as probe:
+            probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+            probe.bind((host, port))
+    except OSError as error:
+        return error.errno == errno.EADDRINUSE
+    return False
 
 
 def bind_error(host: str, port: int, protocol: str = "tcp") -> int:

@@ -80,6 +80,7 @@ Call = (
     | host_calls.Heal
     | host_calls.Undo
     | host_calls.DrainTask
+    | host_calls.CheckPorts
     | host_calls.ShutDown
 )
 Answer = (
@@ -100,9 +101,11 @@ Answer = (
     | host_calls.JournalPiece
     | host_calls.FaultReports
     | host_calls.ConnectionCounts
+    | host_calls.PortsChecked
 )
 
 _READ: tuple[type, ...] = (GetStatus, ListRecords, GetKey, GetKeys, Attest, LogRange, Observe, WatchRecords, TaskOutput)
+_OF_AGENTS: tuple[type, ...] = (host_calls.DrainTask, host_calls.CheckPorts)
 ALLOWED: Mapping[PeerRole, tuple[type, ...]] = {
     PeerRole.ADMIN: (
         *_READ,
@@ -136,8 +139,8 @@ ALLOWED: Mapping[PeerRole, tuple[type, ...]] = {
     ),
     PeerRole.OBSERVER: (*_READ, host_calls.GetHost, host_calls.ReadJournal, host_calls.WatchConnections),
     PeerRole.HOST: (*_READ, SetLinkFaults, SignalTask, StopNode, Propose, ReadRole),
-    PeerRole.MANAGER: (Propose, ListRecords, GetKey, GetKeys, Attest, host_calls.DrainTask),
-    PeerRole.WORKER: (host_calls.DrainTask,),
+    PeerRole.MANAGER: (Propose, ListRecords, GetKey, GetKeys, Attest, *_OF_AGENTS),
+    PeerRole.WORKER: _OF_AGENTS,
     PeerRole.TASK: (GetStatus, GetKey, GetKeys, Attest, ListRecords, WatchRecords, Propose),
 }
 """The calls that each role may make. `responder` checks this table first, and `rights` restricts tasks further.

@@ -18,6 +18,7 @@ from swarmtui.wire.node_calls import LinkFault, RecordsChanged
 TASK_POLL_WAIT_S = 0.1  # how long the host's report waits for a new poll of the tasks
 CONNECTION_DRAIN_S = 2.0  # how long a node waits for the answer to DrainTask
 LEAVE_LIMIT_S = 8.0  # how long a container may then take to give up its service's DNS names
+PORT_CHECK_S = 4.0  # how long the host may take to answer CheckPorts
 
 PowerAction = Literal["kill", "stop", "start", "restart", "pause", "resume"]
 
@@ -152,6 +153,7 @@ class PublishedPort:
     bind_errno: int = 0  # the system's error number, if the host cannot listen
     is_killed: bool = False  # whether it is closed because a task was killed and no other is ready
     refusing_port: int = 0  # the task's own port, if `trouble` says that it turns callers away
+    is_held_on_ipv6: bool = False  # whether a program listens on it at ::1, beside the host at 127.0.0.1
 
     @property
     def is_taken(self) -> bool:
@@ -405,6 +407,23 @@ class DrainTask(Struct, frozen=True):
     """
 
     task_id: str
+
+
+class CheckPorts(Struct, frozen=True):
+    """Ask whether the ports of its dependencies let a process start. Answered by PortsChecked."""
+
+    task_id: str
+    is_released: bool = False  # whether the leader has told the task to start
+    awaited: str = ""  # the dependency whose port the task has already had to wait for
+
+
+class PortsChecked(Struct, frozen=True):
+    """The answer to CheckPorts. With neither `may_start` nor a `dependency`, the host cannot tell yet."""
+
+    may_start: bool = False
+    dependency: str = ""  # the one for which the task must wait
+    reason: str = ""
+    needs_command: bool = False  # whether only `up` or `start` ends the wait
 
 
 class ShutDown(Struct, frozen=True):

@@ -7,7 +7,8 @@ from pathlib import Path
 import pytest
 import trio
 
-from swarmtui.agent.port_drain import PortDrain
+from swarmtui.agent.host_link import HostLink
+from swarmtui.agent.port_drain import drain_ports
 from swarmtui.agent.task.executor import TaskAction
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import PortConfig
@@ -79,7 +80,7 @@ async def test_a_kill_ends_the_drain(autojump_clock) -> None:
 
 async def test_draining_returns_at_once_without_a_host(autojump_clock, tmp_path: Path) -> None:
     async with trio.open_nursery() as nursery:
-        await PortDrain(tmp_path / "nodes/n1", nursery).drain(make_task("t1", ports=(PortConfig(8080),)))
+        await drain_ports(HostLink(tmp_path / "nodes/n1", nursery), make_task("t1", ports=(PortConfig(8080),)))
     assert trio.current_time() == 0
 
 

@@ -38,6 +38,11 @@ def describe_process(process: psutil.Process) -> str:
     return f"{process.name()}, process {process.pid}, in {process.cwd()}"
 
 
+def name_process(process: psutil.Process) -> str:
+    """Like `describe_process`, but short enough for a task's row. Raises one of UNREADABLE."""
+    return f"{process.name()} (pid {process.pid})"
+
+
 def cluster_of_process(pid: int) -> Path | None:
     """Return the `.swarmtui/` of the cluster whose host is this process or one of its ancestors."""
     with suppress(*UNREADABLE):

@@ -3,18 +3,18 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Awaitable, Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Collection, Iterable, Sequence
 
 from msgspec import Struct
 from msgspec.structs import replace
 
 from swarmtui.agent.task.volumes import make_volumes
 from swarmtui.client.changes import change_service
+from swarmtui.client.port_waits import replace_waiting_tasks
 from swarmtui.client.tasks import end_stopped_task
 from swarmtui.commands.apply.dropped_mounts import with_dropped_mounts
 from swarmtui.commands.apply.facts import read_facts, read_snapshot
-from swarmtui.commands.apply.held_back import describe_hold_back, hold_back_advice
-from swarmtui.commands.apply.inputs import ApplyRequest, NewValue, OldTask, Verb
+from swarmtui.commands.apply.inputs import ApplyRequest, NewValue, OldTask
 from swarmtui.commands.apply.notes import describe_remaining_differences, describe_write
 from swarmtui.commands.apply.plan import plan_apply
 from swarmtui.commands.apply.port_moves import PortMove
@@ -39,6 +39,7 @@ from swarmtui.commands.services.removal import remove_in_order, remove_services
 from swarmtui.commands.waiting.stop_start import release_held_services, stops_in_time, wait_until_stopped
 from swarmtui.datadir.markers.left_out import mark_left_out
 from swarmtui.datadir.markers.recreate import record_container_token
+from swarmtui.objects.dependencies import waits_for_port
 from swarmtui.objects.operations import Create, Transaction, Update
 from swarmtui.project.compose.secrets import ValueSource
 from swarmtui.util.errors import ExpectedError
@@ -85,30 +86,17 @@ async def apply_project(
         decision.name: decision.reason for decision in plan.decisions if decision.action is Action.REJECT
     }
     await roll_out_values(context, list(facts.wanted_specs.values()), writer.changed_values, rejection_reasons)
+    if any(map(waits_for_port, tables.tasks)):
+        await replace_waiting_tasks(context.cluster, facts.wanted_specs.keys() - rejection_reasons.keys())
     if plan.releases_holds:
         await release_held_services(context)
     for text in describe_remaining_differences(request, facts, plan.decisions):
         context.out.show(Note(text))
     reasons = writer.refusal_reasons | rejection_reasons
-    for text in (*facts.value_errors, *_describe_rejections(request, reasons, plan.decisions)):
+    for text in (*facts.value_errors, *(f"{name}: {reason}" for name, reason in reasons.items())):
         context.out.show(Failure(text))
     held_back = [decision.name for decision in plan.decisions if decision.is_held_back]
     return Rejections(rejection_reasons.keys(), len(facts.value_errors) + len(reasons), held_back)
-
-
-def _describe_rejections(
-    request: ApplyRequest, reasons: Mapping[str, str], decisions: Sequence[ServiceDecision]
-) -> Iterator[str]:
-    """Yield an error for each rejected object. The services that one program holds back share an error."""
-    foreign_ports = {decision.name: decision.foreign_port for decision in decisions if decision.foreign_port}
-    for name, reason in reasons.items():
-        if name not in foreign_ports:
-            yield f"{name}: {reason}"
-    for foreign in dict.fromkeys(foreign_ports.values()):
-        names = [name for name, other in foreign_ports.items() if other == foreign]
-        problem = describe_hold_back(foreign, names)
-        # `run` ends with advice of its own.
-        yield problem if request.verb is Verb.RUN else f"{problem}; {hold_back_advice('up', names)}"
 
 
 class _PlanAgain(Exception):

@@ -17,13 +17,19 @@ from swarmtui.commands.images.newer_images import newer_images
 from swarmtui.commands.ports.foreign_ports import find_foreign_ports
 from swarmtui.commands.ports.ranges import plan_ports
 from swarmtui.commands.ports.taken_ports import dependencies_among, find_taken_ports
+from swarmtui.commands.query.targets import has_process
 from swarmtui.commands.query.views import TableSnapshot, fetch
 from swarmtui.commands.resources.secrets import collect_rejection, non_external_sources, plan_value
+from swarmtui.datadir.host_info import running_host
 from swarmtui.datadir.markers.left_out import removed_services
+from swarmtui.objects.dependencies import dependency_graph, with_all_dependencies
 from swarmtui.objects.image_pins import built_image
 from swarmtui.objects.records import Service
 from swarmtui.objects.secret_references import KINDS, service_references
 from swarmtui.project.cluster_file import ClusterFile
+from swarmtui.version import rank
+
+FIRST_RELEASE_THAT_CHECKS_PORTS = "0.17.0"
 
 
 async def read_snapshot(context: Context, file: ClusterFile) -> TableSnapshot:
@@ -52,10 +58,28 @@ async def _with_held_ports(context: Context, request: ApplyRequest, facts: Apply
     """Add the ports of the processes' dependencies that another program or cluster holds."""
     processes = [spec for spec in facts.wanted_specs.values() if not spec.task_template.is_container]
     dependencies = dependencies_among(facts.wanted_specs, processes)
-    facts = replace(facts, foreign_ports=await find_foreign_ports(context, dependencies, facts.tables.services))
-    if not request.was_running:  # `up` has looked for other clusters before it started this one
-        return facts
-    return replace(facts, taken_ports=await find_taken_ports(context, dependencies, context.cluster.directory))
+    if dependencies and request.was_running:  # otherwise `up` has looked for other clusters before it started this one
+        host = running_host(context.cluster.directory)
+        facts = replace(
+            facts,
+            taken_ports=await find_taken_ports(context, dependencies, context.cluster.directory),
+            running_processes=_running_processes(facts.tables),
+            checks_ports=host is None or rank(host.version) >= rank(FIRST_RELEASE_THAT_CHECKS_PORTS),
+        )
+    if facts.checks_ports:  # The nodes wait for a holder to exit, so the command need not, unless the plan needs it.
+        running = [spec for spec in processes if spec.name in facts.running_processes]
+        needed_names = {spec.name for spec in dependencies_among(facts.wanted_specs, running)}
+        needed_names.update(service.name for service in facts.tables.services if service.stopped_by_name)
+        graph = dependency_graph(facts.wanted_specs.values())
+        needed_names = {other for name in needed_names for other in with_all_dependencies(name, graph)}
+        dependencies = [spec for spec in dependencies if spec.name in needed_names]
+    return replace(facts, foreign_ports=await find_foreign_ports(context, dependencies, facts.tables.services))
+
+
+def _running_processes(tables: TableSnapshot) -> set[str]:
+    held_ids = {service.id for service in tables.services if service.held}  # their tasks are of the previous run
+    started = (task for task in tables.tasks if has_process(task) and task.service_id not in held_ids)
+    return {task.service_name for task in started if not task.spec.is_container}
 
 
 async def read_file_facts(context: Context, file: ClusterFile, tables: TableSnapshot) -> ApplyFacts:

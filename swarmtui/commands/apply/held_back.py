@@ -1,23 +1,28 @@
-"""Finds the processes that would start on the wrong database, because something else holds their dependency's port.
+"""Finds the changes that `up` does not apply, because something else holds the port of a dependency.
 
-A container reaches its dependency through their network, and so needs no published port.
-The rule depends on the holder:
+The nodes keep a process from starting while another program holds a forwarded port (`objects.port_waits`). That leaves
+three cases to the command:
 
-another cluster    `up` refuses to start a stopped cluster (`commands.ports.facts`). On a running one, it holds back the
-                   new processes that depend on the service, and the service too if it is new.
-another program    `up` holds back every process that requires the service and would get a task, and whatever requires
-                   such a process. The service is applied, so that the user can stop it and use that program instead.
+another cluster holds the port    The new processes that depend on the service are held back, and so is the service if
+                                  it is new. This also covers a port that a program or the engine binds itself. `up`
+                                  refuses to start a stopped cluster then (`commands.ports.facts`).
+a process runs already            Its update is held back, because it would stop tasks whose successors cannot start.
+the cluster runs an old release   Its nodes check nothing, so the command is refused.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 
+from swarmtui.commands.apply.inputs import ApplyFacts
 from swarmtui.commands.apply.steps import Action, ServiceDecision
+from swarmtui.commands.framework.refusal import CommandRefusal, RefusalReason
 from swarmtui.commands.ports.foreign_ports import ForeignPort
 from swarmtui.commands.ports.taken_ports import TakenPort, dependents_of
-from swarmtui.objects.specs import ServiceSpec, replicas_of
-from swarmtui.parsing.tables import join_names
+from swarmtui.health.port_waits import taken_port_choices
+from swarmtui.objects.port_waits import guarded_dependencies, index_by_name
+from swarmtui.objects.records import Service
+from swarmtui.objects.run_state import RunState
 
 
 def held_back_by_clusters(decisions: Sequence[ServiceDecision], taken_ports: Sequence[TakenPort]) -> Mapping[str, str]:
@@ -45,60 +50,48 @@ def _runs_stored_service_again(decision: ServiceDecision) -> bool:
     return decision.action is Action.UPDATE and bool(decision.stored and decision.stored.left_out)
 
 
-def held_back_by_programs(
-    decisions: Sequence[ServiceDecision], foreign_ports: Sequence[ForeignPort], staying_stopped: Collection[str]
-) -> Mapping[str, ForeignPort]:
-    """Return the port for which each service is held back, by name.
+def held_back_updates(
+    decisions: Sequence[ServiceDecision], facts: ApplyFacts, staying_stopped: Collection[str]
+) -> Mapping[str, str]:
+    """Return why each service with a running process keeps its tasks, by name."""
+    reasons = {}
+    for name, taken in _find_waiting(decisions, [*facts.foreign_ports, *facts.taken_ports], staying_stopped):
+        if name in facts.running_processes:
+            advice = taken_port_choices(taken.service, [name])
+            reasons[name] = f"not applied, so that its tasks keep running: {taken}; {advice}"
+    return reasons
 
-    `staying_stopped` names the services that the user has stopped, and that this command does not start. The user may
-    be running such a service by hand, or one without replicas, so its port holds nothing back.
+
+def refusal_for_older_cluster(
+    decisions: Sequence[ServiceDecision], facts: ApplyFacts, staying_stopped: Collection[str]
+) -> CommandRefusal | None:
+    waiting = {} if facts.checks_ports else dict(_find_waiting(decisions, facts.foreign_ports, staying_stopped))
+    for name, foreign in waiting.items():
+        problem = f"{foreign}, and this cluster's older swarmtui would start {name} on that server"
+        on_purpose = f"to use that server on purpose, run: swarmtui up --no-deps {' '.join(waiting)}"
+        return CommandRefusal(RefusalReason.PORT_TAKEN, f"{problem}; free the port and repeat this; or, {on_purpose}")
+    return None
+
+
+def _find_waiting(
+    decisions: Sequence[ServiceDecision], ports: Sequence[ForeignPort | TakenPort], staying_stopped: Collection[str]
+) -> Iterator[tuple[str, ForeignPort | TakenPort]]:
+    """Yield the name of each service that gets a task which would have to wait, with one of the `ports` as the cause.
+
+    `staying_stopped` names the services that the user has stopped, and that this command does not start.
     """
-    active = {
-        decision.name: decision
-        for decision in decisions
-        if decision.name not in staying_stopped and replicas_of(decision.spec.mode) != 0
-    }
-    specs = [decision.file for decision in decisions]
-    held_back: dict[str, ForeignPort] = {}
-    for foreign in foreign_ports:
-        if foreign.service not in active:
+    if not ports:
+        return
+    services = [_service_afterwards(decision, decision.name in staying_stopped) for decision in decisions]
+    find = index_by_name(services)
+    for decision, service in zip(decisions, services, strict=True):
+        if decision.action in (Action.LEAVE, Action.REJECT) or service.wants_none:
             continue
-        for name in names_that_need_port(foreign.service, specs):
-            if name in active and _gets_tasks(active[name]):
-                held_back.setdefault(name, foreign)
-    return held_back
+        guarded_names = {dependency.name for dependency in guarded_dependencies(service, find)}
+        if taken := next((port for port in ports if port.service in guarded_names), None):
+            yield service.name, taken
 
 
-def _gets_tasks(decision: ServiceDecision) -> bool:
-    """Whether the service may get a new task. A held one does when it is released, whatever the decision is."""
-    if decision.stored is not None and decision.stored.held:
-        return True
-    return decision.action not in (Action.LEAVE, Action.REJECT)
-
-
-def names_that_need_port(dependency: str, specs: Collection[ServiceSpec]) -> list[str]:
-    """Name the processes that require `dependency`, and the services that require one of those, even indirectly."""
-    processes = (spec for spec in specs if not spec.task_template.is_container)
-    names = _names_requiring(dependency, processes)
-    for name in names:  # The list grows during the loop.
-        names += [other for other in _names_requiring(name, specs) if other not in names]
-    return names
-
-
-def _names_requiring(name: str, specs: Iterable[ServiceSpec]) -> list[str]:
-    return [
-        spec.name
-        for spec in specs
-        if any(dependency.service == name and dependency.required for dependency in spec.depends_on)
-    ]
-
-
-def describe_hold_back(foreign: ForeignPort, names: Sequence[str]) -> str:
-    verb = "is" if len(names) == 1 else "are"
-    return f"{join_names(names)} {verb} held back, because {foreign}"
-
-
-def hold_back_advice(command: str, names: Sequence[str]) -> str:
-    """`command` is "up" or "run". What was held back does not start by itself when the port becomes free."""
-    on_purpose = f"swarmtui {command} --no-deps {' '.join(names)}"
-    return f"free the port and repeat this command; or, to use that server on purpose, run: {on_purpose}"
+def _service_afterwards(decision: ServiceDecision, is_stopped: bool) -> Service:
+    run_state = RunState.STOPPED if is_stopped else RunState.RUNNING
+    return Service(id="", spec=decision.spec, skipped_dependencies=decision.skipped, run_state=run_state)

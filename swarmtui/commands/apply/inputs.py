@@ -111,4 +111,6 @@ class ApplyFacts(Struct, frozen=True, kw_only=True):
     orphan_ports: Sequence[OrphanPort] = ()
     port_notes: Sequence[str] = ()
     taken_ports: Sequence[TakenPort] = ()  # of the processes' dependencies; another cluster holds them
-    foreign_ports: Sequence[ForeignPort] = ()  # of the same dependencies; another program holds them
+    foreign_ports: Sequence[ForeignPort] = ()  # another program holds them; only those that `held_back` needs
+    running_processes: Collection[str] = ()  # the names of the services that run a process
+    checks_ports: bool = True  # whether the cluster's release keeps a process from starting on the wrong server

@@ -3,7 +3,7 @@
 Each service that the command selects gets the first action that applies:
 
     REJECT      it lacks a secret, cannot become what the file says, or the store has refused it;
-                or it would start on the database of another cluster or program (`held_back`)
+                or something else holds the port of one of its dependencies, in the cases of `held_back`
     CREATE      the cluster does not have it
     UPDATE      its entry in the file has changed, or the value of one of its secrets or configs has
     RUN_AGAIN   it has finished or failed for good, an earlier `up` left it out, or it is stopped and is to start;
@@ -32,7 +32,7 @@ import attrs
 from msgspec.structs import replace
 
 from swarmtui.commands.apply.file_specs import find_orphans, merge_with_file, reset_to_file, without_file_labels
-from swarmtui.commands.apply.held_back import held_back_by_clusters, held_back_by_programs
+from swarmtui.commands.apply.held_back import held_back_by_clusters, held_back_updates, refusal_for_older_cluster
 from swarmtui.commands.apply.inputs import ApplyFacts, ApplyRequest, Verb
 from swarmtui.commands.apply.port_moves import find_port_moves, published_ports
 from swarmtui.commands.apply.records import needs_write
@@ -76,6 +76,8 @@ def plan_apply(
     if refusal := _refusal(facts, [*removed_orphans, *facts.orphans_at_start], is_prepared):
         return refusal
     decisions = decide_services(request, facts)
+    if refusal := refusal_for_older_cluster(decisions, facts, _staying_stopped(request, facts)):
+        return refusal
     preparation = [] if is_prepared else _preparation(request, facts, removed_orphans)
     steps: list[Step] = [MarkerFile.PROJECT, *facts.new_values, MarkerFile.SERVICES]
     # What is held back must not start in its old version either, when the holds are released.
@@ -100,22 +102,24 @@ def decide_services(request: ApplyRequest, facts: ApplyFacts) -> list[ServiceDec
     decisions = [
         _decide(request, facts, facts.wanted_specs[name], verdicts.get(name), name in to_start) for name in names
     ]
+    return _reject_dependents(_hold_back(decisions, facts, _staying_stopped(request, facts)))
+
+
+def _staying_stopped(request: ApplyRequest, facts: ApplyFacts) -> set[str]:
+    """Name the services that the user has stopped, and that this command does not start."""
     stopped = {service.name for service in facts.tables.services if service.run_state is RunState.STOPPED}
-    return _reject_dependents(_hold_back(decisions, facts, staying_stopped=stopped - to_start))
+    return stopped - {service.name for service in _stopped_services_to_start(request, facts)}
 
 
 def _hold_back(
     decisions: Sequence[ServiceDecision], facts: ApplyFacts, staying_stopped: Collection[str]
 ) -> list[ServiceDecision]:
-    """Reject the services that would start on another database than the project's."""
-    foreign_ports = held_back_by_programs(decisions, facts.foreign_ports, staying_stopped)
-    reasons = {name: str(foreign) for name, foreign in foreign_ports.items()}
+    reasons = {**held_back_updates(decisions, facts, staying_stopped)}
     reasons |= held_back_by_clusters(decisions, facts.taken_ports)
     result = []
     for decision in decisions:
         if decision.name in reasons:
-            rejection = _rejection(decision.file, decision.stored, reasons[decision.name])
-            decision = replace(rejection, is_held_back=True, foreign_port=foreign_ports.get(decision.name))
+            decision = replace(_rejection(decision.file, decision.stored, reasons[decision.name]), is_held_back=True)
         result.append(decision)
     return result
 
@@ -162,18 +166,18 @@ def _stopped_services_to_start(request: ApplyRequest, facts: ApplyFacts) -> list
         are_all_stopped = all(service.stopped for service in selected)
     else:  # Only a power cut preserves the user's stops. A service that was left out starts with the cluster anyway.
         are_all_stopped = not request.is_restore and len(stopped) == len(selected)
-    starts_all = request.is_compose and are_all_stopped and not _follows_hold_back(stopped, facts)
+    starts_all = request.is_compose and are_all_stopped and not _asks_for_other_server(stopped, facts)
     return stopped if request.verb is Verb.UP and (request.names_services or starts_all) else []
 
 
-def _follows_hold_back(stopped: Collection[Service], facts: ApplyFacts) -> bool:
+def _asks_for_other_server(stopped: Collection[Service], facts: ApplyFacts) -> bool:
     """Whether the user has stopped only services whose port another program holds, and others have yet to start.
 
-    After a hold-back, `stop db` may stop the only service that runs. That asks to use the other program instead.
+    After `up db`, `stop db` stops the only service that runs. That is no stop of the whole project.
     """
-    stopped_names = {service.name for service in stopped}
-    replaced_names = {foreign.service for foreign in facts.foreign_ports}
-    return stopped_names <= replaced_names and stopped_names != set(facts.wanted_specs)
+    taken_names = {foreign.service for foreign in facts.foreign_ports}
+    are_replaced = all(service.stopped_by_name and service.name in taken_names for service in stopped)
+    return are_replaced and len(stopped) < len(facts.wanted_specs)
 
 
 def _decide(

@@ -43,6 +43,8 @@ def operation_for(decision: ServiceDecision) -> Create | Update:
         service = Service(id=new_id(), spec=spec, file_spec=decision.file, skipped_dependencies=decision.skipped)
         return Create(_with_built_image(service, decision))
     service = attrs.evolve(stored, file_spec=decision.file, skipped_dependencies=decision.skipped)
+    if service.run_state is not RunState.STOPPED:
+        service = attrs.evolve(service, stopped_by_name=False)
     return Update(_with_built_image(_changed(service, spec, decision.run_again), decision), version=stored.version)
 
 

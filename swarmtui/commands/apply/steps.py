@@ -9,7 +9,6 @@ from msgspec import Struct
 
 from swarmtui.commands.apply.inputs import NewValue, OldTask
 from swarmtui.commands.apply.port_moves import PortMove
-from swarmtui.commands.ports.foreign_ports import ForeignPort
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.renewal import NO_RENEWAL, Renewal
 from swarmtui.objects.specs import ServiceSpec
@@ -49,7 +48,6 @@ class ServiceDecision(Struct, frozen=True, kw_only=True):
     overridden: tuple[str, ...] = ()  # the keys of the manual changes that end
     skipped: tuple[str, ...] = ()  # the dependencies that it does not wait for
     is_held_back: bool = False  # it is rejected because a dependency's port is taken
-    foreign_port: ForeignPort | None = None  # that port, unless a cluster holds it
 
     @property
     def name(self) -> str:

@@ -9,12 +9,12 @@ import trio
 from msgspec import Struct
 
 from swarmtui.commands.framework.command import Context
-from swarmtui.commands.waiting.polling import POLL_S, PORT_TAKEN_TIMEOUT_S
-from swarmtui.objects.fixed_ports import fixed_target_port, is_forwarded
+from swarmtui.commands.waiting.polling import POLL_S
+from swarmtui.objects.fixed_ports import fixed_target_port, is_forwarded, ports_of_engine
+from swarmtui.objects.port_waits import PORT_TAKEN_TIMEOUT_S
 from swarmtui.objects.records import Service
 from swarmtui.objects.run_state import RunState
 from swarmtui.objects.specs import ServiceSpec
-from swarmtui.objects.states import PublishMode
 from swarmtui.util import loopback
 from swarmtui.util.errors import ExpectedError
 
@@ -34,7 +34,7 @@ async def find_foreign_ports(
     context: Context, specs: Iterable[ServiceSpec], stored: Collection[Service]
 ) -> list[ForeignPort]:
     """Return those forwarded ports of the `specs` that such a program holds. `stored` are the cluster's services."""
-    own_ports = _published_by_engine(stored)
+    own_ports = ports_of_engine(stored)
     stopped_names = {service.name for service in stored if service.run_state is RunState.STOPPED}
     foreign_ports = []
     for spec in specs:
@@ -61,12 +61,6 @@ async def find_foreign_bound_ports(context: Context, failed: Iterable[ServiceSpe
 def _foreign_port(context: Context, spec: ServiceSpec, port: int) -> ForeignPort:
     holder = context.machine.describe_port_holder(port, loopback.IPV4)
     return ForeignPort(spec.name, port, holder or "another program")
-
-
-def _published_by_engine(services: Iterable[Service]) -> set[int]:
-    """Return the ports on which the container engine listens for these services. Its process is in no cluster."""
-    configs = (config for service in services if not service.stopped for config in service.spec.endpoint_spec.ports)
-    return {config.published_port for config in configs if config.publish_mode is PublishMode.HOST}
 
 
 async def _stays_foreign(context: Context, port: int, timeout_s: float) -> bool:

@@ -11,8 +11,11 @@ from swarmtui.commands.ports.choose import declared_ports
 from swarmtui.commands.ports.foreign_ports import find_foreign_bound_ports
 from swarmtui.commands.ports.taken_ports import dependents_of, find_taken_ports, free_ports_advice, other_cluster_at
 from swarmtui.commands.query.listings import format_number_range
+from swarmtui.commands.query.targets import has_process
+from swarmtui.commands.query.views import TableSnapshot, fetch
 from swarmtui.objects.addresses import LOOPBACK, join_address, slot_ports
 from swarmtui.objects.moved_ports.table import PortTable
+from swarmtui.objects.port_waits import guarded_dependencies, index_by_name
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.parsing.tables import join_names
 from swarmtui.wire.host_calls import HostReport
@@ -44,9 +47,12 @@ async def explain_taken_ports(
     failed = [spec for name, spec in project.services.items() if name in failed_names]
     if not failed or project.selection is None:
         return
-    started = (spec for name, spec in project.services.items() if name not in held_back)
+    tables = await fetch(context, "service", "task")
+    report = await context.cluster.host.report()
+    unstarted = {*held_back, *_kept_from_starting(tables, report)}
+    started = (spec for name, spec in project.services.items() if name not in unstarted)
     processes = [spec for spec in started if not spec.task_template.is_container]
-    for text in _describe_misled_processes(processes, failed, await context.cluster.host.report()):
+    for text in _describe_misled_processes(processes, failed, report):
         context.out.show(Note(text))
     for foreign in await find_foreign_bound_ports(context, failed):
         if dependents := dependents_of(foreign.service, processes):
@@ -67,10 +73,21 @@ async def taken_port_advice(context: Context, project: LoadedProject, services: 
     return ""
 
 
+def _kept_from_starting(tables: TableSnapshot, report: HostReport) -> Iterator[str]:
+    """Name the services that have no process, and that get none while the ports are taken."""
+    taken_names = {port.service for port in report.published if port.is_taken}
+    running_ids = {task.service_id for task in tables.tasks if has_process(task)}
+    find = index_by_name(tables.services)
+    for service in tables.services:
+        is_guarded = any(dependency.name in taken_names for dependency in guarded_dependencies(service, find))
+        if is_guarded and service.id not in running_ids:
+            yield service.name
+
+
 def _describe_misled_processes(
     processes: Collection[ServiceSpec], failed: Collection[ServiceSpec], report: HostReport
 ) -> Iterator[str]:
-    """These were not held back, because they were running already or their dependency is optional."""
+    """These did not wait, because they were running already or their dependency is optional."""
     failed_names = {spec.name for spec in failed}
     for port in report.published:
         dependents = dependents_of(port.service, processes)

@@ -11,7 +11,7 @@ from swarmtui.health.convergence import Convergence
 from swarmtui.health.slot_progress import SlotMark
 from swarmtui.health.troubles import Trouble, explain_delay
 from swarmtui.objects.causes import cause_of, detail_of
-from swarmtui.objects.dependencies import RecordLookup, awaited_by, waits_for_volume, why_not_running
+from swarmtui.objects.dependencies import RecordLookup, awaited_by, is_kept_ready, why_not_running
 from swarmtui.objects.health import enabled_health_check
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.states import TaskCause, TaskState
@@ -105,7 +105,7 @@ def service_line(
     if waiting_task := next((task for task in tasks if why_not_running(task, lookup)), None):
         awaited = awaited_by(waiting_task, lookup)
         wait_reason = "" if _is_making_plain_progress(waiting_task) else why_not_running(waiting_task, lookup)
-    if wait_reason and all(task.desired_state is TaskState.READY or waits_for_volume(task) for task in wanted_tasks):
+    if wait_reason and all(task.desired_state is TaskState.READY or is_kept_ready(task) for task in wanted_tasks):
         return ProgressLine(name, SlotMark.WAITING, "waiting", f"for {awaited}" if awaited else wait_reason)
     state = "updating" if convergence.outdated else "starting"
     return ProgressLine(name, SlotMark.MOVING, state, "; ".join(filter(None, (count, wait_reason))))

@@ -15,6 +15,7 @@ from swarmtui.commands.loading.loaded_project import LoadedProject
 from swarmtui.datadir.host_info import is_same_directory
 from swarmtui.datadir.port_watchers import PortWatcher, run_watcher_name
 from swarmtui.health.wrong_server import describe_wrong_connection
+from swarmtui.host.ports.holder_cache import HolderCache
 from swarmtui.host.ports.wrong_server.lost_ports import LostPort
 from swarmtui.host.ports.wrong_server.scan import ConnectionScan
 from swarmtui.objects.addresses import LOOPBACK
@@ -40,6 +41,7 @@ class ConnectionWatch:
         self._service = service
         self._unreported = dict(lost_ports)
         self._scan = ConnectionScan()
+        self._holders = HolderCache()
         self._watcher = PortWatcher(run_watcher_name(os.getpid()))
         self._watcher.watch(lost_ports)
 
@@ -60,7 +62,7 @@ class ConnectionWatch:
 
     def _warn(self, address: Address) -> None:
         port = address[1]
-        holder = self._scan.describe_holder(address, self._is_own_listener) if port in self._unreported else ""
+        holder = self._holders.describe(address, self._is_own_listener) if port in self._unreported else ""
         if not holder:
             return
         lost = self._unreported.pop(port)

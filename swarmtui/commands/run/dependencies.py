@@ -17,7 +17,6 @@ import trio
 
 from swarmtui.commands.apply.facts import read_file_facts, read_snapshot
 from swarmtui.commands.apply.file_specs import is_written_from_file
-from swarmtui.commands.apply.held_back import describe_hold_back, hold_back_advice, names_that_need_port
 from swarmtui.commands.apply.inputs import ApplyRequest, Verb
 from swarmtui.commands.apply.plan import decide_services
 from swarmtui.commands.apply.steps import Action, ServiceDecision
@@ -42,6 +41,7 @@ from swarmtui.health.obstacles import diagnose_unmet
 from swarmtui.health.troubles import stopped_container_trouble
 from swarmtui.health.verdict import judge_service
 from swarmtui.objects.dependencies import describe_waiting, make_lookup, unmet_dependencies
+from swarmtui.objects.port_waits import called_dependencies, index_by_name
 from swarmtui.objects.records import Service
 from swarmtui.objects.run_state import RunState
 from swarmtui.objects.specs import Dependency
@@ -200,11 +200,13 @@ class _Dependencies:
                     context.out.show(Note(last_note))
 
     async def refuse_foreign_ports(self) -> None:
-        """Raise CommandFailed if the command would use another program that holds a dependency's port."""
-        specs = self._services.values()
-        names = self._all_dependency_names(self._direct_dependencies)
-        publishing = (name for name in names if self._services[name].endpoint_spec.ports)
-        needed_names = {name for name in publishing if self._name in names_that_need_port(name, specs)}
+        """Raise CommandFailed if the command would use another program that holds a dependency's port.
+
+        Its program is no task, so no node checks that.
+        """
+        find = index_by_name(Service(id="", spec=spec) for spec in self._services.values())
+        called = called_dependencies(Service(id="", spec=self._services[self._name]), find)
+        needed_names = {service.name for service in called if service.spec.endpoint_spec.ports}
         if not needed_names or not self._context.machine.is_running(self._directory):
             return
         async with self._context.machine.connect(self._directory) as cluster:
@@ -218,8 +220,12 @@ class _Dependencies:
             )
             foreign_ports += await find_foreign_bound_ports(context, failed)
         if foreign_ports:
-            problem = describe_hold_back(foreign_ports[0], [self._name])
-            raise CommandFailed(f"{problem}; {hold_back_advice('run', [self._name])}")
+            foreign = foreign_ports[0]
+            alone = f"swarmtui run --no-deps {self._name}"
+            stop = f"while the project is up: swarmtui stop {foreign.service} && swarmtui up"
+            on_purpose = f"to use that server on purpose, run: {alone}, or {stop}"
+            advice = f"free the port and repeat this command; or, {on_purpose}"
+            raise CommandFailed(f"{self._name} is held back, because {foreign}; {advice}")
 
     async def _failure(self, problem: str) -> CommandFailed:
         """If another cluster holds a dependency's port, --no-deps would run the command on that cluster's data."""

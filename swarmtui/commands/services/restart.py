@@ -11,15 +11,19 @@ from swarmtui.client.changes import change_service
 from swarmtui.client.power_plan import KeptDown, refuse_if_kept_down, refuse_unsafe_restart
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.effects import TargetView
+from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line
-from swarmtui.commands.query.targets import as_command_errors, find_service
+from swarmtui.commands.ports.foreign_ports import find_foreign_ports
+from swarmtui.commands.query.targets import as_command_errors, find_service, has_process
 from swarmtui.commands.query.views import fetch
 from swarmtui.commands.resources.piped_env import refresh_piped_env
 from swarmtui.commands.waiting.dependencies import wait_for_one_shots
 from swarmtui.commands.waiting.ending import AwaitedService
 from swarmtui.commands.waiting.services import wait_for_changed_services, wait_for_services
+from swarmtui.health.obstacles import ObstacleRecords
 from swarmtui.objects.compose_containers import is_compose_container
 from swarmtui.objects.dependencies import dependency_graph, starting_order, topological_groups
+from swarmtui.objects.port_waits import guarded_dependencies, index_by_name
 from swarmtui.objects.records import Service
 from swarmtui.objects.secret_references import service_references
 from swarmtui.objects.specs import ServiceSpec
@@ -51,6 +55,18 @@ async def spec_for_restart(context: Context, service: Service) -> ServiceSpec:
     return await upload_changed_files(context, service)
 
 
+async def refuse_if_port_is_taken(context: Context, service_id: str, view: ObstacleRecords) -> None:
+    """Raise CommandFailed if a restart would stop running tasks, and the new ones would wait for a port."""
+    find = index_by_name(view.services)
+    is_running = any(task.service_id == service_id and has_process(task) for task in view.tasks)
+    for service in view.services:
+        if service.id == service_id and is_running:
+            dependencies = [dependency.spec for dependency in guarded_dependencies(service, find)]
+            for foreign in await find_foreign_ports(context, dependencies, view.services):
+                advice = f"free the port; or, to use that server on purpose, first run: swarmtui stop {foreign.service}"
+                raise CommandFailed(f"cannot restart {service.name}: it would stay down, because {foreign}; {advice}")
+
+
 class Restarts:
     """The restarts of one command.
 
@@ -76,9 +92,10 @@ class Restarts:
             except KeptDown:
                 self._postponed[service.name] = service
                 return
-        await self._write(service)
+        await self._write(service, view)
 
-    async def _write(self, service: Service) -> None:
+    async def _write(self, service: Service, view: ObstacleRecords) -> None:
+        await refuse_if_port_is_taken(self._context, service.id, view)
         spec = await spec_for_restart(self._context, service)
         self._written.append(await power.restart_service(self._context.cluster, service, spec))
         self._restarted_names.add(service.name)
@@ -96,7 +113,7 @@ class Restarts:
                 if service.name in group and service.spec == self._postponed[service.name].spec:
                     with as_command_errors():
                         refuse_if_kept_down(tables, service, self._context.wall())
-                    await self._write(service)
+                    await self._write(service, tables)
             awaited += await self._wait_for_written()
         return awaited
 

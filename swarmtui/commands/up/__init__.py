@@ -31,8 +31,8 @@ The steps of an `up`:
    kept, or restarted if it is of an older release.
 6. The agents do not register while the marker `hold-services` exists: they would report their lost tasks, and the
    leader would replace those at once. Once there is a leader, the host (`host/startup.py`) stops the services that were
-   left out. It holds the others, and deletes `hold-services`. The agents now register, and report the tasks that they
-   have lost.
+   left out. It holds the others, withdraws the tasks that have yet to start, and deletes `hold-services`. The agents
+   now register, and report the tasks that they have lost.
 7. If the last `down` has set the cluster's `shutting_down` flag in the store, the host clears it.
    `commands/waiting/startup.py` waits for this and the previous step.
 8. `commands/apply/plan.py` reads one snapshot of the store, and decides what happens to each service, or refuses. If

@@ -57,7 +57,7 @@ from swarmtui.commands.query.targets import (
 from swarmtui.commands.query.views import fetch, fetch_view
 from swarmtui.commands.selection.project import select_files_of
 from swarmtui.commands.services.finished_services import services_to_skip
-from swarmtui.commands.services.restart import Restarts, spec_for_restart
+from swarmtui.commands.services.restart import Restarts, refuse_if_port_is_taken, spec_for_restart
 from swarmtui.commands.verbs.faults import FOR
 from swarmtui.commands.waiting.all_services import for_all_services, in_dependency_order
 from swarmtui.commands.waiting.ending import AwaitedService, end_wait
@@ -198,6 +198,10 @@ class _PowerRun:
             if isinstance(step, Start) and step.stopped_dependencies:
                 # This command may have started those dependencies since it fetched the view. So plan with a new one.
                 step = plan_power(await _fetch_full_view(context), target, action, context.wall(), self._skipped)
+            if isinstance(step, Stop):
+                step = Stop(step.service, by_name=self._is_named(step.service))
+            if isinstance(step, RestartTask):
+                await refuse_if_port_is_taken(context, step.task.service_id, view)
             spec = None
             if isinstance(step, Start):
                 for dependency in step.stopped_dependencies:
@@ -206,6 +210,10 @@ class _PowerRun:
             written = await carry_out(context.cluster, view, with_time_limit(step, view, self._for_s), spec)
         started = await _wait_for_effect(context, view, target, step, written)
         self._awaited.extend(started)
+
+    def _is_named(self, service: Service) -> bool:
+        """A list of IDs does not count, because that is how `kill` and scripts stop all services."""
+        return service.name in self._words or f"service/{service.name}" in self._words
 
     def _refuse_timeout(self, name: str, kind: TargetKind) -> None:
         if self._timeout_s is not None:

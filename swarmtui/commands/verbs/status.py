@@ -20,7 +20,7 @@ from swarmtui.health.polled_facts import polled_facts
 from swarmtui.health.problems import find_problems
 from swarmtui.health.verdict import ServiceVerdict
 from swarmtui.objects.causes import cause_of
-from swarmtui.objects.dependencies import make_lookup, why_not_running
+from swarmtui.objects.dependencies import make_lookup, waits_for_port, why_not_running
 from swarmtui.objects.health import is_unhealthy
 from swarmtui.objects.states import TaskCause
 from swarmtui.version import FIRST_RELEASE, __version__, rank
@@ -61,7 +61,7 @@ def _describe_waiting_services(
     lookup = make_lookup(tables.services, tables.tasks, tables.nodes, now)
     waits = {verdict.convergence.no_node_note for verdict in verdicts} - {""}
     for task in tables.tasks:
-        if is_unhealthy(task):  # its service's problem says so
+        if is_unhealthy(task) or waits_for_port(task):  # its service's problem says so
             continue
         if why := why_not_running(task, lookup):
             verb = "is " if cause_of(task.status) == TaskCause.AWAITS_HEALTH else ""

@@ -24,12 +24,13 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Failure, Note, ProgressLine
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.progress.starting import UpProgress, nodes_line, service_line, trouble_line
-from swarmtui.commands.query.port_notes import pending_ports
+from swarmtui.commands.query.port_notes import describe_ipv6_holders, pending_ports
 from swarmtui.commands.waiting.cluster_poll import ClusterPoll, complete_poll, poll_cluster
 from swarmtui.commands.waiting.dependencies import is_any_service_running, unfinished_one_shots
 from swarmtui.commands.waiting.env_notes import outdated_env_notes
 from swarmtui.commands.waiting.jobs import next_run_text
-from swarmtui.commands.waiting.polling import PORT_TAKEN_TIMEOUT_S, NewExits, Poller, ReadyTimer
+from swarmtui.commands.waiting.polling import NewExits, Poller, ReadyTimer
+from swarmtui.commands.waiting.port_waits import PortWaits, is_about_to_wait, waiting_failures
 from swarmtui.commands.waiting.ports import PortFindings, PortWait, starting_webs, wait_until_started
 from swarmtui.commands.waiting.startup import OFF, explain_lost_node, fail_if_cluster_stopped, is_retryable
 from swarmtui.commands.waiting.stop_start import start_lost_services
@@ -49,6 +50,7 @@ from swarmtui.objects.health import (
     is_stable,
 )
 from swarmtui.objects.jobs import job_status_of
+from swarmtui.objects.port_waits import PORT_TAKEN_TIMEOUT_S
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.slots.crash_loops import list_exits, recent_crash_loop
 from swarmtui.objects.slots.exits import TaskExit
@@ -72,8 +74,9 @@ class HealthOutcome(Struct, frozen=True):
 
     @property
     def failures(self) -> tuple[Failure, ...]:
-        of_services = (Failure(str(trouble), trouble.text) for trouble in self.troubles)
-        return (*map(Failure, self.lost_nodes.values()), *of_services)
+        others = (trouble for trouble in self.troubles if not trouble.awaited)
+        of_services = (Failure(str(trouble), trouble.text) for trouble in others)
+        return (*map(Failure, self.lost_nodes.values()), *of_services, *waiting_failures(self.troubles))
 
 
 class _ServiceState(Struct, frozen=True):
@@ -146,12 +149,14 @@ class HealthWait:
     _ports: PortFindings = attrs.field(factory=PortFindings, init=False)  # of the last poll that looked at them
     # When each trouble with a published port was first seen, keyed by its text.
     _port_trouble_since: dict[str, float] = attrs.field(factory=dict, init=False)
+    _dependency_ports: PortWaits = attrs.field(init=False)
     _new_exits: NewExits = attrs.field(init=False)
     _restarted_services: set[str] = attrs.field(factory=set, init=False)  # by name
 
     def __attrs_post_init__(self) -> None:
         self._poller = Poller(allows_slow_starts=self._options.allows_slow_starts)
         self._port_wait = PortWait(self._context)
+        self._dependency_ports = PortWaits(self._began_at)
         self._new_exits = NewExits(self._began_at)
 
     async def wait(self, *, has_written: bool = True) -> HealthOutcome:
@@ -177,7 +182,10 @@ class HealthWait:
         """For each service that is in trouble because its port is taken, say which process holds the port.
 
         The host finds that out when it publishes the port. A program that binds the port itself says so in its output.
+        A holder at ::1 alone causes no trouble, but is named too.
         """
+        for text in describe_ipv6_holders(self._context, seen.report, self._is_selected):
+            self._context.out.show(Note(text))
         troubled = {trouble.service for trouble in troubles}
         crashed = (trouble for trouble in troubles if trouble.kind is not TroubleKind.UNREACHABLE)
         lacking_port = {trouble.service for trouble in crashed if PROGRAM_FINDS_PORT_TAKEN in trouble.text.lower()}
@@ -202,7 +210,7 @@ class HealthWait:
             return None
         self._record_progress(seen)
         troubles = self._find_troubles(seen)
-        if fatal := (*self._fatal_troubles(troubles, seen.states), *_stopped_one_shot_troubles(seen)):
+        if fatal := (*self._fatal_troubles(troubles, seen), *_stopped_one_shot_troubles(seen)):
             return self._end_early(seen, fatal)
         if reasons := await self._reasons_to_wait(seen, troubles):
             self.reasons = [*reasons, *seen.lost_nodes.values()]
@@ -298,14 +306,21 @@ class HealthWait:
         troubles += self._lasting_port_troubles(unbound_port_troubles(seen.report, seen.poll.tables.services))
         return worst_first([trouble for trouble in troubles if trouble is not None])
 
-    def _fatal_troubles(self, troubles: Sequence[Trouble], states: Sequence[_ServiceState]) -> Iterator[Trouble]:
-        """Yield the troubles that end the wait at once. A port that cannot be published is always one."""
+    def _fatal_troubles(self, troubles: Sequence[Trouble], seen: _Observation) -> Iterator[Trouble]:
+        """Yield the troubles that end the wait at once.
+
+        A port that cannot be published is one, once it is known which processes wait for it.
+        """
+        states = seen.states
+        are_waits_known = not self._dependency_ports.may_resume(seen.tasks)
+        are_waits_known &= not any(is_about_to_wait(state.service, seen.lookup, seen.report) for state in states)
         by_name = {state.service.name: state for state in states}
         exit_times = {task_exit.task_id: task_exit.at for state in states for task_exit in state.exits}
         new_exit_ids = self._new_exits.observe(exit_times)
         for trouble in troubles:
-            if trouble.kind is TroubleKind.UNREACHABLE:
-                yield trouble
+            if trouble.kind in (TroubleKind.UNREACHABLE, TroubleKind.WAITING):
+                if are_waits_known:
+                    yield trouble
                 continue
             state = by_name[trouble.service]
             has_new_exit = any(task_exit.task_id in new_exit_ids for task_exit in state.exits)

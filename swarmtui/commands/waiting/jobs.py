@@ -9,6 +9,7 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note, WaitProgress
 from swarmtui.commands.query.views import TableSnapshot, fetch
 from swarmtui.commands.waiting.polling import STALL_TIMEOUT_S, STUCK_S, Poller
+from swarmtui.commands.waiting.port_waits import PortWaits
 from swarmtui.health.slot_progress import SlotMark, SlotProgress
 from swarmtui.objects.dependencies import make_lookup, why_not_running
 from swarmtui.objects.jobs import JobRun, is_run_requested, job_status_of, run_progress
@@ -26,6 +27,7 @@ async def wait_for_job(context: Context, service: Service, *, quiet: bool) -> No
     meanwhile.
     """
     poller = Poller()
+    port_waits = PortWaits(context.wall())
     was_stopped = service.stopped
     async for _ in poller:
         service, tables = await _fetch_job(context, service)
@@ -53,6 +55,8 @@ async def wait_for_job(context: Context, service: Service, *, quiet: bool) -> No
         _raise_if_failed(service, run, tables, context.wall(), done)
         if done:
             return
+        lookup = make_lookup(tables.services, tables.tasks, tables.nodes, context.wall())
+        port_waits.fail_if_waiting(service, lookup, tables.nodes)
         poller.observe(run.active, tables.stale, run.completed, run.failed)
         is_working = not tables.stale and any(task.status.state >= TaskState.STARTING for task in run.active)
         if not is_working and poller.has_stalled(STUCK_S if run.scheduling_errors else STALL_TIMEOUT_S):

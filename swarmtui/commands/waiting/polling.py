@@ -20,7 +20,6 @@ from swarmtui.objects.slots.outcomes import AttemptOutcome, task_outcome
 from swarmtui.objects.specs import HealthConfig
 from swarmtui.objects.states import TaskState
 
-PORT_TAKEN_TIMEOUT_S = 1.5  # the port's holder may be exiting, and the host retries every second
 POLL_S = 0.1
 BACKOFF = 1.2  # the factor by which the pause grows, up to POLL_S
 STUCK_S = 5.0  # how long to wait for tasks that no node can run

@@ -4,6 +4,8 @@ published, state     listening on the published ports, and the state of each
 forwarding           forwarding their connections to tasks (`targets`: which tasks)
 connection_counter   what became of those connections
 holder               whether a port that is taken will soon be free
+holder_cache         which program has such a port
+dependency_check     whether a process may start, by the ports of its dependencies
 unhealthy_callers    connections between tasks that need each other to become healthy
 bridge               connections from containers to processes
 listening/           what each task listens on, according to the kernel

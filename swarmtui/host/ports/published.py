@@ -29,12 +29,14 @@ from swarmtui.host.ports.state import PortState
 from swarmtui.host.ports.targets import PortTarget, killed_tasks, started_tasks
 from swarmtui.objects.events import EventKind
 from swarmtui.objects.events.data import PortNotice
-from swarmtui.objects.fixed_ports import is_forwarded
+from swarmtui.objects.fixed_ports import is_forwarded, ports_of_engine
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.specs import PortConfig
 from swarmtui.objects.states import PublishMode
+from swarmtui.platforms.ip_addresses import covers
+from swarmtui.platforms.listeners import linux_listeners
 from swarmtui.platforms.ports import check_before_bind
-from swarmtui.util import descriptors
+from swarmtui.util import descriptors, loopback
 from swarmtui.util.notifier import Notifier
 from swarmtui.wire.calls import PeerRole
 from swarmtui.wire.connection_slots import slot_limit_for
@@ -79,6 +81,7 @@ class PublishedPorts:
         self._power = power
         self._events = events
         self._changed = Notifier()
+        self.progress = Notifier()  # notified after each attempt to bind a port, and when the records change
         self._published: dict[int, PortState] = {}
         self._refused: dict[int, PublishedPort] = {}  # the ports that cannot be forwarded, such as UDP ones
         spare = descriptors.connection_budget() - slot_limit_for(PeerRole.HOST)
@@ -91,15 +94,30 @@ class PublishedPorts:
     # ---------------------------------------------------------------------------------------------------------- queries
 
     def report(self) -> tuple[PublishedPort, ...]:
-        listened = {port: self._port_report(published) for port, published in self._published.items()}
+        on_ipv6 = self._held_on_ipv6()
+        listened = {port: self._port_report(published, port in on_ipv6) for port, published in self._published.items()}
         return tuple(port for _, port in sorted({**self._refused, **listened}.items()))
 
     def taken_ports(self) -> list[tuple[int, str]]:
         """Return the ports on which another program listens, each with its service's name."""
-        taken = (published for published in self._published.values() if published.bind_errno == errno.EADDRINUSE)
-        return [(published.port, published.service.name) for published in taken]
+        taken = {port for port, published in self._published.items() if published.bind_errno == errno.EADDRINUSE}
+        return [(port, self._published[port].service.name) for port in sorted(taken | self._held_on_ipv6())]
 
-    def _port_report(self, published: PortState) -> PublishedPort:
+    def _held_on_ipv6(self) -> set[int]:
+        """Return the host's ports on which a program listens at ::1, where `localhost` leads first. Linux only.
+
+        That may be one of the project's programs, but it is not the container engine for one of its services.
+        """
+        ports = {port for port, published in self._published.items() if published.is_listening}
+        if not ports:
+            return set()
+        held = {listener.port for listener in linux_listeners() if covers(listener.address, loopback.IPV6)}
+        return (ports & held) - ports_of_engine(self._view().services.values())
+
+    def state_of(self, port: int) -> PortState | None:
+        return self._published.get(port)
+
+    def _port_report(self, published: PortState, is_held_on_ipv6: bool) -> PublishedPort:
         targets = self._forwarder.usable_targets(published)
         trouble = published.wait_reason if published.is_listening else published.listen_error
         refusing = None if trouble else self._find_refusing_port(targets)
@@ -110,8 +128,9 @@ class PublishedPorts:
             published.is_listening,
             refusing.reason if refusing else trouble,
             published.bind_errno,
-            is_killed=self._is_closed(published),
+            is_killed=self.is_closed(published),
             refusing_port=refusing.port if refusing else 0,
+            is_held_on_ipv6=is_held_on_ipv6,
         )
 
     def _find_refusing_port(self, targets: list[PortTarget]) -> _RefusingPort | None:
@@ -124,7 +143,7 @@ class PublishedPorts:
                 return _RefusingPort(silent.port, reason)
         return None
 
-    def _is_closed(self, published: PortState) -> bool:
+    def is_closed(self, published: PortState) -> bool:
         """Whether the port should be closed after a kill, so that the kernel refuses new connections.
 
         It stays open during a cut, because a caller that is cut off must get no answer, not even a refusal.
@@ -141,6 +160,7 @@ class PublishedPorts:
         """React to a change of services, tasks or a node's power state, closing connections to nodes that are down."""
         self._listeners.on_change()
         self._changed.notify()
+        self.progress.notify()
         self._proxy.wake()
         self._note_kills()
         self._forwarder.on_change()
@@ -227,12 +247,12 @@ class PublishedPorts:
             while True:
                 async with trio.open_nursery() as accepting:
                     accepting.start_soon(self._accept, published, connections)
-                    while not self._is_closed(published):
+                    while not self.is_closed(published):
                         await self._proxy.changed.wait()
                     accepting.cancel_scope.cancel()
                 published.is_listening = False
                 self.counter.set_closed(published.port, is_closed=True)
-                while self._is_closed(published):
+                while self.is_closed(published):
                     with trio.move_on_at(self._forwarder.reopens_at(published)):
                         await self._proxy.changed.wait()
 
@@ -285,7 +305,7 @@ class PublishedPorts:
         port = published.port
         while True:
             try:
-                check_before_bind(ADDRESS, port)
+                check_before_bind(ADDRESS, port, was_taken=published.bind_errno == errno.EADDRINUSE)
                 (listener,) = await trio.open_tcp_listeners(port, host=ADDRESS)
             except OSError as error:
                 if error.errno == errno.EADDRINUSE and await is_held_by_leaving_task(port, self._view()):
@@ -296,6 +316,7 @@ class PublishedPorts:
                     text = f"{name}: cannot listen on port {port}: {problem}"
                     self._events.emit(EventKind.HOST, text, about=published.service.id, data=PortNotice(port=port))
                 published.listen_error = problem
+                published.failed_at = trio.current_time()
                 self._set_bind_errno(published, error.errno or 0)
                 await trio.sleep(LISTEN_RETRY_S)
                 continue
@@ -313,13 +334,14 @@ class PublishedPorts:
         if number != published.bind_errno:
             published.bind_errno = number
             self._on_taken_changed()
+        self.progress.notify()
 
     # --------------------------------------------------------------------------------------------------- connections
 
     async def forward_from_bridge(self, connection: ProxiedConnection, port: int) -> bool:
         """Forward a container's connection to a published port's tasks. Return False if the port is not served here."""
         published = self._published.get(port)
-        if published is None or not (published.is_listening or self._is_closed(published)):
+        if published is None or not (published.is_listening or self.is_closed(published)):
             return False
         await self._forwarder.forward(connection, published)
         return True

@@ -22,6 +22,7 @@ class PortState(Struct):
     is_listening: bool = False
     listen_error: str = ""  # why the host cannot listen on it
     bind_errno: int = 0  # the errno of `listen_error`
+    failed_at: float = float("-inf")  # when binding last failed, on trio's clock
     wait_reason: str = ""  # why new connections have to wait
     why_turning_away: str = ""  # as last told in an event
     killed_task: Task | None = None  # a task that was killed since the port last reached one

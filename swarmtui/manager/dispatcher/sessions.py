@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Mapping
+from functools import partial
 
 import attrs
 
@@ -17,6 +18,7 @@ from swarmtui.manager.leadership import SessionKey
 from swarmtui.manager.tasks import was_assigned
 from swarmtui.objects.addresses import published_addresses
 from swarmtui.objects.dispatch import Assignment, Register
+from swarmtui.objects.port_waits import guarded_dependencies
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.states import NodeRole
 from swarmtui.store import Store
@@ -83,7 +85,17 @@ class DispatcherSession:
         *,
         complete: bool,
     ) -> Assignment:
-        return Assignment(self.key.session, term, store.index, complete, tasks, removed, addresses(store), managers)
+        session = self.key.session
+        guarded = _guarded_task_ids(store, tasks)
+        return Assignment(session, term, store.index, complete, tasks, removed, addresses(store), managers, (), guarded)
+
+
+def _guarded_task_ids(store: Store, tasks: tuple[Task, ...]) -> tuple[str, ...]:
+    """Return the tasks that have a dependency with a forwarded port. The others can start without the host."""
+    services = filter(None, (store.get(Service, service_id) for service_id in {task.service_id for task in tasks}))
+    find = partial(store.by_name, Service)
+    guarded_ids = {service.id for service in services if guarded_dependencies(service, find)}
+    return tuple(task.id for task in tasks if task.service_id in guarded_ids)
 
 
 def addresses(store: Store) -> Mapping[str, str]:

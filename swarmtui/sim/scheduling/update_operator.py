@@ -5,7 +5,7 @@ It deploys good and bad versions under every restart policy, and interrupts the 
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 
 import attrs
 
@@ -111,6 +111,7 @@ class UpdateOperator:
         return updates.with_spec(service, attrs.evolve(service.spec, mode=self._random_replicas()))
 
     def _random_lifecycle_command(self, service: Service) -> Service:
+        commands: list[Callable[[Service], Service]]
         commands = [apply_restart, apply_restart, apply_start, apply_stop, apply_resume]
         command = self.rng.choice([*commands, _with_labeled_forced_update, _scaled_to_zero])
         self.cluster.counts[f"orders {command.__name__.lstrip('_')}"] += 1

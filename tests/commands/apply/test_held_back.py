@@ -7,7 +7,8 @@ from pathlib import Path
 import attrs
 import pytest
 
-from swarmtui.commands.apply.steps import Action, LeaveOut
+from swarmtui.commands.apply.steps import Action
+from swarmtui.commands.framework.refusal import CommandRefusal
 from swarmtui.commands.ports.foreign_ports import ForeignPort
 from swarmtui.commands.ports.taken_ports import TakenPort
 from swarmtui.objects.records import Service
@@ -68,50 +69,47 @@ def held_back_names(decisions) -> set[str]:
     return {decision.name for decision in decisions if decision.is_held_back}
 
 
+CHANGED = read("services: {db: {image: x}, migrate: {command: y, depends_on: [db]}}").services["migrate"]
+
+
+@pytest.mark.parametrize("holder", [FOREIGN, {"taken_ports": [TAKEN]}])
 @pytest.mark.parametrize(
-    ("selected", "states", "held_back"),
+    ("states", "processes", "options", "held_back"),
     [
-        ("db migrate docs", {}, "migrate"),
-        ("db report api front docs", {}, ""),  # an optional dependency, and a container with its caller
-        ("db migrate web proxy", {}, "migrate web proxy"),
-        ("db migrate web docs", {"held": "db migrate web docs"}, "migrate web"),
-        ("db migrate", {"running": "db", "left_out": "migrate"}, "migrate"),
-        ("db migrate", {"left_out": "db migrate"}, "migrate"),
-        ("db migrate", {"running": "db migrate"}, ""),  # it was started with --no-deps
-        ("db migrate docs", {"running": "db docs", "stopped": "migrate"}, ""),
-        ("db migrate docs", {"running": "docs", "stopped": "db"}, ""),
-        ("db migrate", {"stopped": "db"}, ""),  # `stop db` after a hold-back
-        ("db migrate", {"stopped": "db", "left_out": "migrate"}, ""),
-        ("db migrate", {"stopped": "db migrate"}, "migrate"),  # `up` after `stop` starts db too
-        ("db migrate docs", {"stopped": "db docs"}, "migrate"),
+        ({"running": "db migrate"}, "migrate", {}, "migrate"),
+        ({"running": "db migrate"}, "", {}, ""),  # its new task waits, and no other is lost
+        ({"running": "migrate", "stopped": "db"}, "migrate", {}, ""),
+        ({"running": "migrate", "stopped": "db"}, "migrate", {"names_services": True}, "migrate"),  # db starts too
     ],
 )
-def test_another_program_holds_back_what_requires_the_dependency_and_would_start(selected, states, held_back) -> None:
-    wanted = [SERVICES[name] for name in selected.split()]
-    decisions = plan(wanted, stored_services(**states), facts=FOREIGN, is_compose=True).decisions
+def test_a_running_process_keeps_its_old_version(holder, states, processes, options, held_back) -> None:
+    facts = holder | {"running_processes": processes.split()}
+    decisions = plan([SERVICES["db"], CHANGED], stored_services(**states), facts=facts, **options).decisions
     assert held_back_names(decisions) == set(held_back.split())
 
 
-def test_a_new_version_of_a_running_process_is_held_back_and_the_old_one_is_left_alone() -> None:
-    changed = read("services: {db: {image: x}, migrate: {command: y, depends_on: [db]}}").services["migrate"]
-    result = plan([SERVICES["db"], changed], stored_services(running="db migrate"), facts=FOREIGN)
-    assert held_back_names(result.decisions) == {"migrate"}
-    assert not [step for step in result.steps if isinstance(step, LeaveOut)]
-
-
-def test_at_a_cold_start_the_old_version_is_left_out_before_the_holds_are_released() -> None:
-    wanted = [SERVICES[name] for name in ("db", "migrate", "docs")]
-    result = plan(wanted, stored_services(held="db migrate docs"), facts=FOREIGN, was_running=False)
-    assert [step.service.name for step in result.steps if isinstance(step, LeaveOut)] == ["migrate"]
-    assert result.releases_holds
-
-
-def test_naming_a_dependent_starts_the_stopped_dependency_and_so_holds_it_back() -> None:
-    wanted = [SERVICES["db"], SERVICES["migrate"]]
-    decisions = plan(wanted, stored_services(stopped="db"), facts=FOREIGN, names_services=True).decisions
-    assert held_back_names(decisions) == {"migrate"}
+@pytest.mark.parametrize(
+    ("selected", "states", "refused"),
+    [
+        ("db migrate docs", {}, "migrate"),
+        ("db report api front docs", {}, ""),  # an optional dependency, and a container with its caller
+        ("db migrate web proxy", {}, "migrate web"),
+        ("db migrate", {"running": "db", "left_out": "migrate"}, "migrate"),
+        ("db migrate", {"running": "db migrate"}, ""),  # it was started with --no-deps
+        ("db migrate docs", {"running": "db docs", "stopped": "migrate"}, ""),
+        ("db migrate docs", {"running": "docs", "stopped": "db"}, ""),
+        ("db migrate", {"stopped": "db migrate"}, "migrate"),  # `up` after `stop` starts db too
+    ],
+)
+def test_an_older_cluster_is_refused_if_a_process_would_start_on_the_other_program(selected, states, refused) -> None:
+    wanted = [SERVICES[name] for name in selected.split()]
+    result = plan(wanted, stored_services(**states), facts=FOREIGN | {"checks_ports": False}, is_compose=True)
+    assert isinstance(result, CommandRefusal) == bool(refused)
+    if refused:
+        assert str(result.error).endswith(f"swarmtui up --no-deps {refused}")
+    assert not held_back_names(plan(wanted, stored_services(**states), facts=FOREIGN, is_compose=True).decisions)
 
 
 def test_a_dependency_without_replicas_holds_nothing_back() -> None:
     unused = attrs.evolve(SERVICES["db"], mode=ReplicatedMode(0))
-    assert not held_back_names(plan([unused, SERVICES["migrate"]], facts=FOREIGN).decisions)
+    assert not held_back_names(plan([unused, SERVICES["migrate"]], facts=FOREIGN | {"checks_ports": False}).decisions)

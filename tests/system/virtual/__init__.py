@@ -21,5 +21,6 @@ a test must force its situation.
     faults/     checks progress under generated faults; `python -m tests.system.virtual` runs it
     scenarios/  commands and their effects, as text; see `test_scenarios`
 
-Containers, published ports, task output, the console, `pace`, disk faults and full send buffers are not simulated.
+Every simulation fails if a task starts while its service is held. Containers, connections to published ports, task
+output, the console, `pace`, disk faults and full send buffers are not simulated.
 """

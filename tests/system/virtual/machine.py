@@ -57,7 +57,7 @@ class VirtualNode:
         self._world = world
         self._directory = directory
         self._environment = environment
-        self._launcher = VirtualLauncher(world, directory.name)
+        self._launcher = VirtualLauncher(world, directory)
         self.node: RunningNode | None = None  # until it has started
         self.pipe = PowerPipe()
         self.process = world.start_process(directory.name, self._main)
@@ -170,4 +170,5 @@ class VirtualMachine(ThisMachine):
         return self._world.network.is_listening(f"127.0.0.1:{port}")
 
     def is_port_taken(self, port: int) -> bool:
-        return self._world.network.is_listening(f"127.0.0.1:{port}")
+        network = self._world.network
+        return port in network.foreign_servers or network.is_listening(f"127.0.0.1:{port}")

@@ -133,6 +133,7 @@ class Network:
 
     def __init__(self) -> None:
         self._listeners: dict[str, MemoryListener] = {}
+        self.foreign_servers: dict[int, str] = {}  # the names of programs outside all clusters, by their ports
         self._free_ports = itertools.count(FIRST_FREE_PORT)
 
     @asynccontextmanager

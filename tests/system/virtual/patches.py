@@ -6,6 +6,7 @@ Only `_patch_scheduler` and `install_run_queue` use trio's internals.
 from __future__ import annotations
 
 import contextlib
+import errno
 import fcntl
 import importlib
 import os
@@ -18,6 +19,7 @@ from collections import defaultdict, deque
 from collections.abc import Callable, Iterator, Mapping
 from functools import cache, partial
 from pathlib import Path
+from types import SimpleNamespace
 
 import psutil
 import pytest
@@ -33,14 +35,16 @@ from swarmtui.host.network import bypasses
 from swarmtui.host.node_control import NodeControl
 from swarmtui.host.served_directory import ServedDirectory
 from swarmtui.platforms import files, ports, processes, sock_diag
+from swarmtui.platforms import listeners as platform_listeners
 from swarmtui.storage.files import RealFile
 from swarmtui.stretched_clock import NODE_CLOCK, NodeClock
 from swarmtui.wire import certificates, listener
 from swarmtui.wire.dial import DIALLER
 from swarmtui.wire.faults import LinkFaults
-from tests.system.virtual.processes import CURRENT
+from tests.system.virtual.processes import CURRENT, FIRST_PID
 
 EPOCH = 1_800_000_000.0  # the wall clock at the start of every simulation
+FOREIGN_PID = FIRST_PID - 2
 NOT_SIMULATED = ("swarmtui.console", "swarmtui.lab", "swarmtui.sim", "swarmtui.demo.", "swarmtui.pytest_plugin")
 
 
@@ -123,7 +127,20 @@ def _patch_published_ports(patch: pytest.MonkeyPatch) -> None:
     """Let the host listen on any free port, because another test or program may hold the published one."""
     open_listeners = trio.open_tcp_listeners
     patch.setattr(trio, "open_tcp_listeners", lambda port, *, host: open_listeners(0, host=host))
-    _replace(patch, ports, "check_before_bind", lambda *_: None)
+    _replace(patch, ports, "check_before_bind", _check_before_bind)
+    _replace(patch, platform_listeners, "find_listener", _find_foreign_server)
+
+
+def _check_before_bind(host: str, port: int, **_) -> None:
+    if port in DIALLER.get().foreign_servers:
+        raise OSError(errno.EADDRINUSE, os.strerror(errno.EADDRINUSE))
+
+
+def _find_foreign_server(port: int, host: str = "") -> SimpleNamespace | None:
+    name = DIALLER.get().foreign_servers.get(port)
+    if name is None:
+        return None
+    return SimpleNamespace(pid=FOREIGN_PID, name=lambda: name, cmdline=lambda: [name], cwd=lambda: "/")
 
 
 def _patch_scans(patch: pytest.MonkeyPatch) -> None:

@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING
 import trio
 
 from swarmtui.agent.launcher.client import Child, LauncherRefused, ProcessExit
+from swarmtui.objects.records import Service
 from tests.system.virtual.processes import Process
 
 if TYPE_CHECKING:
@@ -76,9 +77,10 @@ PROGRAMS: Mapping[str, Program] = {"sleep": _sleep, "true": partial(_exit_with, 
 class VirtualLauncher:
     """Stands in for `agent.launcher.client.LauncherLink`."""
 
-    def __init__(self, world: World, node: str) -> None:
+    def __init__(self, world: World, node_directory: Path) -> None:
         self._world = world
-        self._node = node
+        self._node = node_directory.name
+        self._cluster_directory = node_directory.parent.parent
         self.children: dict[str, TaskProcess] = {}
 
     async def run(self, on_lost, *, task_status=trio.TASK_STATUS_IGNORED) -> None:
@@ -92,10 +94,18 @@ class VirtualLauncher:
         task = self.children[task_id] = TaskProcess(self._world, self._node, argv, env, cwd)
         if output:  # a health check has none
             self._world.tasks.append(task)
+            self._check_is_not_held(task)
         child = Child()
         child.pid = task.process.pid
         task.process.at_exit[self] = partial(self._report_exit, task_id, child)
         return child
+
+    def _check_is_not_held(self, task: TaskProcess) -> None:
+        """Fail the simulation if a task starts before `up` has applied the file."""
+        stores = [node.store for node in self._world.hosts[self._cluster_directory].nodes.values() if node.store]
+        service = max(stores, key=lambda store: store.index).by_name(Service, task.service) if stores else None
+        if service is not None and service.held:
+            self._world.fail(AssertionError(f"a task of {task.service} started while its service was held"))
 
     def _report_exit(self, task_id: str, child: Child) -> None:
         task = self.children.pop(task_id)

@@ -1,7 +1,7 @@
 """Finds the tasks that connect to a port of one of the project's services, and reach another server there.
 
-lost_ports   the ports at which that can happen: those that have moved, and those that are taken
-scan         the open connections to them, and the programs that listen there
+lost_ports   the ports at which that can happen: those that have moved, and those that are taken, if only at ::1
+scan         the open connections to them
 watch        follows both for the host's report
 
 A closed socket has no owner, so a scan misses short connections. If another cluster forwards the port, that one
@@ -12,5 +12,6 @@ These connections are not noticed either:
 - one from a container or from another user's process, because its owner cannot be seen;
 - one to a port that the file does not have, because no service is known to be meant;
 - without moved ports, one to a service that was not started, because the user may be running it by hand;
+- on macOS, one to a server that has the port only at ::1;
 - on macOS, one of `run` to a port that is taken but has not moved, because reading the connections is slow there.
 """

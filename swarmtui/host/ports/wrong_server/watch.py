@@ -21,6 +21,7 @@ from swarmtui.host.events import EventRing
 from swarmtui.host.feed import ManagerView
 from swarmtui.host.network.task_index import NoTask, TaskIndex, get_place
 from swarmtui.host.poller import RECENT_S, Poller
+from swarmtui.host.ports.holder_cache import HolderCache
 from swarmtui.host.ports.listening.watch import POLL_INTERVAL_S, PORTABLE_POLL_INTERVAL_S, TASK_BATCH_S
 from swarmtui.host.ports.wrong_server.lost_ports import LostPort, find_lost_ports, is_given_up, ports_of_failed_tasks
 from swarmtui.host.ports.wrong_server.scan import ConnectionScan
@@ -67,7 +68,7 @@ class WrongServerWatch:
         cluster_id: str,
         view: Callable[[], ManagerView],
         node_pids: Callable[[], Collection[int]],
-        taken_ports: Callable[[], Iterable[tuple[int, str]]],
+        taken_ports: Callable[[], Collection[tuple[int, str]]],
         events: EventRing,
     ) -> None:
         self._directory = directory
@@ -79,6 +80,7 @@ class WrongServerWatch:
         self._changed = Notifier()
         self._poller = Poller()
         self._scan = ConnectionScan()
+        self._holders = HolderCache()
         self._scanned_at = -math.inf
         self._watcher = PortWatcher(cluster_id)
         self._lost_ports: dict[int, LostPort] = {}
@@ -169,7 +171,7 @@ class WrongServerWatch:
     async def _record(self, task_id: str, address: Address, index: TaskIndex) -> None:
         """Record a connection, unless it is a right one. The first of a service to a port gets an event."""
         port = address[1]
-        holder = await run_in_thread(self._scan.describe_holder, address, partial(_is_own_listener, index))
+        holder = await run_in_thread(self._holders.describe, address, partial(_is_own_listener, index))
         task = self._view().tasks.get(task_id)
         lost = self._lost_ports.get(port)
         if not holder or task is None or lost is None or self._is_intended(task, lost):
@@ -207,7 +209,7 @@ class WrongServerWatch:
 
     async def refresh(self) -> None:
         """Bring the report up to date."""
-        if self._lost_ports or self._sightings:
+        if self._lost_ports or self._sightings or self._taken_ports():  # no event tells of a new listener at ::1
             self._update_lost_ports()
             await self._poller.request().wait()
 

@@ -10,10 +10,12 @@ from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
 
+import psutil
 import pytest
 
 from swarmtui.platforms.ports import has_listener
-from tests.support.ports import free_port
+from tests.support.ports import free_port, needs_ipv6
+from tests.support.tiers import linux_only
 from tests.support.waiting import wait_for
 from tests.system.cluster.real_cluster import RealCluster, ended
 
@@ -56,8 +58,8 @@ def count_callers(server: socket.socket) -> int:
 
 def assert_holds_back(real: RealCluster, port: int) -> None:
     result = real.run("up", "-d", "--format", "json", expect=1)
-    assert f"migrate and web are held back, because port {port} of db is taken by " in result.stderr
-    assert f"process {os.getpid()}" in result.stderr
+    holder = f"{psutil.Process().name()} (pid {os.getpid()})"
+    assert f"migrate waits for db: port {port} is taken by {holder}" in result.stderr
     assert "swarmtui up --no-deps migrate web" in result.stderr
     assert "may have used" not in result.stderr
     assert result.json[-1]["Healthy"] is False
@@ -82,8 +84,9 @@ def test_the_migration_runs_on_the_other_server_only_on_request(real: RealCluste
         real.run("down")
         assert_holds_back(real, port)  # the stored services do not start either
         assert count_callers(server) == 0
-        assert "not started by up: migrate, web" in real.run("status").stdout
-        assert "web is stopped, because up did not start it." in real.run("explain", "web").stdout
+        assert "migrate waits for db" in real.run("status").stdout
+        assert "waits for db" in real.run("explain", "web").stdout
+        assert "migrate waits for db" in real.run("start", "migrate", expect=1).stderr
 
         real.run("stop", "db")
         real.run("up", "-d")
@@ -100,6 +103,43 @@ services:
     with socket.create_server(("127.0.0.2", port)):
         real.run("up", "-d")
     assert real.running("web")
+
+
+@linux_only("only it lists the listeners of all programs")
+@needs_ipv6
+def test_a_server_on_ipv6_alone_is_named_unless_it_is_the_projects(real: RealCluster, port: int) -> None:
+    (real.directory / "serve.py").write_text(f"""
+import socket, time
+server = socket.create_server(("::1", {port}), family=socket.AF_INET6)
+time.sleep(300)
+""")
+    (real.directory / "call.py").write_text(f"""
+import socket, time
+db = socket.create_connection(("::1", {port}))
+time.sleep(300)
+""")
+    (real.directory / "compose.yaml").write_text(f"""
+services:
+  db: {{command: sleep 300, ports: ["{port}:auto"], healthcheck: {{test: "true"}}}}
+  own: {{command: python -S serve.py, profiles: [own]}}
+  web: {{command: python -S call.py, depends_on: [db], profiles: [web]}}
+""")
+
+    def wrong_server_notes() -> list[str]:
+        (status,) = real.run("status", "--format", "json").json
+        return [note["text"] for note in status["notes"] if "wrong server" in note["text"]]
+
+    real.run("up", "-d", "own")
+    wait_for(lambda: has_listener(port, ["::1"]), "the project's own listener")
+    assert "[::1]" not in real.run("up", "-d", "web").stderr
+    assert not wrong_server_notes()
+
+    real.run("stop", "web", "own")
+    with socket.create_server(("::1", port), family=socket.AF_INET6):
+        said = real.run("up", "-d", "web").stderr
+        assert f"warning: port {port} of db is taken at [::1] by " in said
+        (note,) = wait_for(wrong_server_notes, "a note on the connection")
+        assert f"process {os.getpid()}" in note
 
 
 def test_the_clusters_own_listener_at_another_address_does_not_hide_the_holder(real: RealCluster, port: int) -> None:
@@ -119,8 +159,8 @@ def test_the_clusters_own_listener_at_another_address_does_not_hide_the_holder(r
             said = real.run("up", "-d", expect=1).stderr
         finally:
             holder.kill()
-    assert f"migrate and web are held back, because port {port} of db is taken by " in said
-    assert f"process {holder.pid}" in said
+    assert f"migrate waits for db: port {port} is taken by " in said
+    assert f"(pid {holder.pid})" in said
 
 
 def test_the_holder_of_a_port_that_db_binds_itself_is_named_once_db_has_failed(real: RealCluster, port: int) -> None:

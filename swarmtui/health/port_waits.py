@@ -1,0 +1,33 @@
+"""Describes the processes that wait because another program has held the port of a dependency."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+
+from swarmtui.objects.dependencies import waits_for_port
+from swarmtui.objects.file_labels import is_from_project
+from swarmtui.objects.records import Service, Task
+from swarmtui.objects.slots.account import SlotAccount
+from swarmtui.objects.states import TaskCause
+
+
+def find_waiting_task(slots: Iterable[SlotAccount]) -> Task | None:
+    """Return a task of the current version that waits for a port, or for the command that follows such a wait."""
+    return next((task for slot in slots for task in slot.attempts if waits_for_port(task)), None)
+
+
+def waiting_advice(service: Service, task: Task) -> str:
+    start = f"swarmtui start {service.name}"
+    if task.status.cause == TaskCause.AWAITS_COMMAND:
+        return f"run: {start}"
+    dependency = task.status.detail
+    if is_from_project(service):
+        return taken_port_choices(dependency, [service.name])
+    on_purpose = f"swarmtui stop {dependency} && {start}"
+    return f"free the port and run: {start}; or, to use that server on purpose, run: {on_purpose}"
+
+
+def taken_port_choices(dependency: str, names: Sequence[str]) -> str:
+    """Say how to start the project's services with these names, on their dependency or on the holder of its port."""
+    on_purpose = f"swarmtui up --no-deps {' '.join(names)}, or: swarmtui stop {dependency} && swarmtui up"
+    return f"free the port and run: swarmtui up; or, to use that server on purpose, run: {on_purpose}"
