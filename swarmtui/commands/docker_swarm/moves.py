@@ -24,7 +24,7 @@ def constraint_change_warnings(
 
     `in_use` holds the IDs of the nodes on which the service has tasks.
     """
-    volumes = _local_volumes(old) & _local_volumes(new)
+    volumes = local_volumes(old) & local_volumes(new)
     before = {node.id for node in nodes if meets_placement(node, old.placement)}
     after = {node.id for node in nodes if meets_placement(node, new.placement)}
     used_names = {node.id: node.name for node in nodes if node.id in in_use}
@@ -47,7 +47,7 @@ def replacement_warning(
     Docker places it like any new task, without regard to its volumes. `data_node_ids` are the nodes that may have the
     data. Nodes that the new constraints exclude are left to `constraint_change_warnings`.
     """
-    volumes = _local_volumes(old) & _local_volumes(new)
+    volumes = local_volumes(old) & local_volumes(new)
     data_nodes = [node for node in nodes if node.id in data_node_ids]
     allowed = [node for node in nodes if meets_placement(node, new.placement)]
     if not volumes or not data_nodes or any(node not in allowed for node in data_nodes):
@@ -88,7 +88,7 @@ def node_change_warnings(changed: Collection[Node], view: TargetView) -> Iterato
         spec = service.spec.task_template
         in_use = _nodes_in_use(service, view)
         used_nodes = [node for node in changed if node.id in in_use]
-        volumes = _local_volumes(spec)
+        volumes = local_volumes(spec)
         if unfit := [node.name for node in used_nodes if not meets_placement(node, spec.placement)]:
             yield f"this stops the tasks of {service.name} on {_join(unfit)}, because of its placement constraints"
         drained = [node.name for node in used_nodes if node.spec.availability is Availability.DRAIN]
@@ -126,7 +126,7 @@ def _nodes_in_use(service: Service, view: TargetView) -> set[str]:
     return {task.node_id for task in tasks if task.desired_state <= TaskState.RUNNING}
 
 
-def _local_volumes(spec: TaskSpec) -> set[str]:
+def local_volumes(spec: TaskSpec) -> set[str]:
     """Return the named volumes that exist separately on each node. Another driver, or driver options, may share one."""
     volumes = (mount for mount in spec.container_spec.mounts if mount.type is MountType.VOLUME and mount.source)
     return {mount.source for mount in volumes if mount.driver in ("", "local") and not mount.driver_opts}

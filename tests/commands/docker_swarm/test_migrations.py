@@ -99,6 +99,14 @@ def test_after_a_rollback_the_services_that_kept_the_release_are_named(state, mi
     assert advice.endswith("swarmtui service rollback web") is is_offered
 
 
+def test_a_service_with_a_local_volume_is_named_but_gets_no_rollback():
+    mount = {"Type": "volume", "Source": "data", "Target": "/data"}
+    database = updated("completed", ContainerSpec={"Mounts": [mount]})
+    trouble = Trouble("migrate", TroubleKind.FAILED, "it has failed", "see: swarmtui logs migrate")
+    advice = with_new_release(trouble, {"web"}, [verdict(database, [task("new")])], {"migrate"}).see
+    assert advice == "web already has the new release; see: swarmtui logs migrate"
+
+
 def test_a_migration_that_fits_on_no_node_gets_no_rollback():
     service = updated("updating", RestartPolicy=ON_FAILURE)
     tasks = [OLD_RUN, task("new", "pending", node="", error="no suitable node")]

@@ -170,6 +170,13 @@ def test_an_unhealthy_database_holds_back_the_migration(shop, action):
     assert shop.lines("served")[-1] == "2 on 2"
 
 
+def test_a_dependency_that_exits_instead_of_being_healthy_fails_the_deploy(shop):
+    shop.write({"db": box("true", RETRIED), "web": box(depends_on={"db": HEALTHY})})
+    result, errors = shop.result(expect=1)
+    assert (result["Headline"], result["NotUpdated"]) == ("app_db EXITED", ["app_web"])
+    assert "it has exited, so it cannot be healthy" in errors
+
+
 def test_service_started_waits_for_a_start_but_not_for_health(shop):
     def write(image):
         cache = box(healthcheck=check("test -e /db/up") | {"start_period": "5m"}, volumes=[f"{shop.database}:/db"])

@@ -9,6 +9,7 @@ from msgspec.structs import replace
 
 from swarmtui.commands.docker_swarm.deploy.diff import Deployed, ServiceDiff
 from swarmtui.commands.docker_swarm.deploy.plan import DeployPlan
+from swarmtui.commands.docker_swarm.moves import local_volumes
 from swarmtui.docker_swarm.replacement import Replacement
 from swarmtui.health.swarm_advice import KEEP_MIGRATION_ADVICE
 from swarmtui.health.swarm_rollback import judge_rollback
@@ -102,7 +103,11 @@ def is_rolled_back(service: Service) -> bool:
 
 
 def _may_roll_back(verdict: ServiceVerdict) -> bool:
-    return not verdict.service.is_job and judge_rollback(verdict.service, verdict.tasks, verdict.nodes).is_advised
+    """Whether to suggest its rollback. That of a database could start it on another node, or too old for its data."""
+    service = verdict.service
+    if service.is_job or local_volumes(service.spec.task_template):
+        return False
+    return judge_rollback(service, verdict.tasks, verdict.nodes).is_advised
 
 
 def _has_new_tasks(verdict: ServiceVerdict) -> bool:
