@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from pathlib import Path
 
 import attrs
 from msgspec.structs import replace
@@ -32,6 +33,12 @@ from swarmtui.version import rank
 FIRST_RELEASE_THAT_CHECKS_PORTS = "0.17.0"
 
 
+def cluster_checks_ports(directory: Path) -> bool:
+    """Whether the cluster's release checks ports before each start, and stores which services `stop` has named."""
+    host = running_host(directory)
+    return host is None or rank(host.version) >= rank(FIRST_RELEASE_THAT_CHECKS_PORTS)
+
+
 async def read_snapshot(context: Context, file: ClusterFile) -> TableSnapshot:
     values = KINDS if file.sources else ()  # configs can be large
     return await fetch(context, "service", "task", "node", "cluster", *values, consistent=True)
@@ -59,12 +66,11 @@ async def _with_held_ports(context: Context, request: ApplyRequest, facts: Apply
     processes = [spec for spec in facts.wanted_specs.values() if not spec.task_template.is_container]
     dependencies = dependencies_among(facts.wanted_specs, processes)
     if dependencies and request.was_running:  # otherwise `up` has looked for other clusters before it started this one
-        host = running_host(context.cluster.directory)
         facts = replace(
             facts,
             taken_ports=await find_taken_ports(context, dependencies, context.cluster.directory),
             running_processes=_running_processes(facts.tables),
-            checks_ports=host is None or rank(host.version) >= rank(FIRST_RELEASE_THAT_CHECKS_PORTS),
+            checks_ports=cluster_checks_ports(context.cluster.directory),
         )
     if facts.checks_ports:  # The nodes wait for a holder to exit, so the command need not, unless the plan needs it.
         running = [spec for spec in processes if spec.name in facts.running_processes]

@@ -15,7 +15,7 @@ from pathlib import Path
 import attrs
 import trio
 
-from swarmtui.commands.apply.facts import read_file_facts, read_snapshot
+from swarmtui.commands.apply.facts import cluster_checks_ports, read_file_facts, read_snapshot
 from swarmtui.commands.apply.file_specs import is_written_from_file
 from swarmtui.commands.apply.inputs import ApplyRequest, Verb
 from swarmtui.commands.apply.plan import decide_services
@@ -213,7 +213,7 @@ class _Dependencies:
             context = attrs.evolve(self._context, connected_cluster=cluster)
             tables = await fetch(context, "service", "task", "node")
             stored = [verdict for verdict in tables.verdicts() if verdict.service.name in needed_names]
-            needed = [verdict for verdict in stored if not verdict.service.wants_none]
+            needed = [verdict for verdict in stored if not self._may_be_replaced(verdict.service)]
             failed = [verdict.service.spec for verdict in needed if verdict.trouble(context.wall())]
             foreign_ports = await find_foreign_ports(
                 context, [verdict.service.spec for verdict in needed], tables.services
@@ -226,6 +226,12 @@ class _Dependencies:
             on_purpose = f"to use that server on purpose, run: {alone}, or {stop}"
             advice = f"free the port and repeat this command; or, {on_purpose}"
             raise CommandFailed(f"{self._name} is held back, because {foreign}; {advice}")
+
+    def _may_be_replaced(self, dependency: Service) -> bool:
+        """Whether the user has asked for another server in its place. A `stop` of the whole project does not."""
+        if dependency.run_state is RunState.STOPPED and cluster_checks_ports(self._directory):
+            return dependency.stopped_by_name
+        return dependency.wants_none
 
     async def _failure(self, problem: str) -> CommandFailed:
         """If another cluster holds a dependency's port, --no-deps would run the command on that cluster's data."""

@@ -94,6 +94,20 @@ def test_the_migration_runs_on_the_other_server_only_on_request(real: RealCluste
         real.wait_running("web", 1)
 
 
+def test_run_uses_the_other_server_only_after_a_stop_that_names_db(real: RealCluster, port: int) -> None:
+    real.run("up", "-d", "db")
+    real.run("stop")
+    real.run("run", "migrate", "true")  # nothing holds the port yet
+    with socket.create_server(("127.0.0.1", port)) as server:
+        said = real.run("run", "migrate", expect=1).stderr
+        assert f"migrate is held back, because port {port} of db is taken by " in said
+        assert count_callers(server) == 0
+
+        real.run("stop", "db")
+        real.run("run", "migrate")
+        assert count_callers(server) == 1
+
+
 def test_a_server_on_the_same_port_of_another_address_holds_nothing_back(real: RealCluster, port: int) -> None:
     (real.directory / "compose.yaml").write_text(f"""
 services:
