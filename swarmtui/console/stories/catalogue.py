@@ -321,15 +321,17 @@ def fault_story(fault: Event, reports: Reports, own_write: EntryKey | None = Non
     if repair := _repair_story(fault, reports, own_write):
         return repair
     wins = (event for event in reports.events if new_role(event) == RaftRole.LEADER)
+    faults = same_command(fault, reports.events)
+    outage = _outage_of(faults, reports)
     for win in wins:
+        if outage is not None and outage.interrupts(win):
+            continue
         election = summarise_election(reports.events, win.term) if win.time > fault.time - CAUSE_DISTANCE_S else None
         if election is not None and fault in election.faults:
             return _takeover(election, reports)
         if win.time > fault.time:
             break
-    faults = same_command(fault, reports.events)
-    outage = _outage_of(faults, reports)
-    task, sequel = after_faults(faults, reports, outage=outage)
+    task, sequel = after_faults(faults, reports, since=outage.lost_at if outage else 0.0, outage=outage)
     consequences = list(heapq.merge(catch_up_steps(faults, reports), sequel, key=lambda step: step.moment))
     if outage is None:
         steps = [fault_step(faults, faults[-1].time)]

@@ -116,7 +116,7 @@ def summarise_election(events: Iterable[Event], term: int = 0) -> ElectionSummar
         campaign = _campaign(_since_return(since_previous_win, outage), win, previous_term)
         summary = _after_outage(campaign, win, outage, ordered)
     before = (summary.steps[0].moment if outage is None else outage.began_at) - BEFORE_S
-    if previous_win is not None and _still_leads(previous_win.node, before, since_previous_win):
+    if previous_win and previous_time < before and _still_leads(previous_win.node, before, since_previous_win):
         return attrs.evolve(summary, steps=[_old_leader_step(previous_win, before), *summary.steps])
     return summary
 
@@ -163,7 +163,7 @@ def _outage_before(win: Event, previous_win: Event | None, events: Sequence[Even
     outage = outages[-1]
     if previous_win is None:
         return outage if win.time - outage.ended_at < AGE_MAX_S else None
-    if outage.began_at < previous_win.time:
+    if outage.began_at < previous_win.time and not outage.interrupts(previous_win):
         return None
     since_win = [event for event in known if event.time > previous_win.time]
     settled_at = outage.ended_at + PROMPT_ANSWER_S

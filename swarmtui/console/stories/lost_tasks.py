@@ -159,9 +159,9 @@ def _waiting_for_quorum(reports: Reports) -> list[Step]:
 
 
 def _tasks_are(names: Collection[str]) -> str:
-    """Return `web.1 is`, `2 tasks, web.1 and web.2, are`, or for many `9 tasks are`."""
+    """Return `web.1 is`, `2 tasks (web.1 and web.2) are`, or for many `9 tasks are`."""
     if len(names) == 1:
         return f"{join_names(names)} is"
     if len(names) > TASKS_NAMED_MAX:
         return f"{len(names)} tasks are"
-    return f"{len(names)} tasks, {join_names(names)}, are"
+    return f"{len(names)} tasks ({join_names(names)}) are"

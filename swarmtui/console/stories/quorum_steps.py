@@ -62,8 +62,18 @@ class Outage:
         return self.stages[0].faults[0].time
 
     @property
+    def lost_at(self) -> float:
+        """The time of the first command's last fault, by which the majority was gone."""
+        return self.stages[0].faults[-1].time
+
+    @property
     def ended_at(self) -> float:
         return math.inf if self.recovery is None else self.recovery.faults[-1].time
+
+    def interrupts(self, win: Event) -> bool:
+        """Whether this win fell between the faults that took the majority away, as when a command kills two nodes."""
+        latest = min(self.lost_at + REPORT_DELAY_S, self.ended_at - REPORT_DELAY_S)
+        return self.began_at < win.time < latest
 
     @property
     def faults(self) -> list[Event]:

@@ -343,7 +343,7 @@ async def test_a_lost_quorum_is_explained_and_so_is_its_return(world: World):
         _, no_quorum, task = console.own_story.steps
         assert no_quorum.text == "no leader can be elected. 2 of 5 cannot win: 3 are needed"
         assert "But n1, n2 and n3 are killed." in no_quorum.why
-        assert re.fullmatch(r"\d tasks, web.*, are not replaced yet: there is no leader", task.text)
+        assert re.fullmatch(r"\d tasks \(web.*\) are not replaced yet: there is no leader", task.text)
 
         await console.run("heal", 10)
         story = console.own_story

@@ -5,8 +5,10 @@ import re
 import pytest
 import trio
 
+from swarmtui.client.cluster import connect_to
+from swarmtui.console.stories.catalogue import fault_story
 from swarmtui.console.stories.story import Phase, Story
-from tests.console.support.story_console import StoryConsole, story_console
+from tests.console.support.story_console import StoryConsole, phases, story_console
 from tests.system.virtual.world import World, simulated
 
 pytestmark = pytest.mark.slow
@@ -35,7 +37,7 @@ async def test_the_cards_have_all_tasks_and_the_last_step_counts_those_of_every_
             assert drawn("●", console, story, position) == survivors
             assert drawn("✗", console, story, position) == lost
         last = story.steps[-1]
-        assert last.text.startswith(f"{len(lost)} tasks, ")
+        assert last.text.startswith(f"{len(lost)} tasks (")
         assert set(re.findall(r"\w+\.\d", last.text)) == lost
         assert set(re.findall(r"\w+\.\d", last.why)) == survivors
 
@@ -46,7 +48,7 @@ async def test_a_task_that_crashes_without_a_quorum_waits_too(world: World):
         await console.run("kill --yes n1 n2", 3)
         next(task for task in world.running("web") if task.node == "n3").process.kill()
         await trio.sleep(1)
-        assert console.own_story.steps[-1].text.startswith("3 tasks, ")
+        assert console.own_story.steps[-1].text.startswith("3 tasks (")
 
 
 @simulated
@@ -74,3 +76,22 @@ async def test_a_task_that_died_with_its_node_never_runs_again(world: World, fau
             assert "✗" not in glyphs
         else:
             assert glyphs == {"✗"}
+
+
+@simulated
+async def test_an_election_between_the_kills_of_one_command_does_not_hide_the_lost_quorum(world: World):
+    async with story_console(world, hurry=True) as console, connect_to(world.cluster_directory) as cluster:
+        await cluster.host.power("n1", "kill")
+        await trio.sleep(0.05)
+        winner = world.leader
+        (voter,) = {"n2", "n3"} - {winner}
+        await cluster.host.power(voter, "kill")
+        await trio.sleep(3)
+        kill = next(event for event in console.reports.events if event.text == "kill n1")
+        story = fault_story(kill, console.reports)
+        assert phases(story) == "fault step down no quorum waiting"
+        assert drawn("●", console, story, -1) == running(console, winner, "n4")
+
+        await console.run("heal", 5)
+        for story in (console.own_story, fault_story(kill, console.reports)):
+            assert phases(story).startswith("fault step down no quorum quorum")
