@@ -36,6 +36,7 @@ def without_earlier_attempts(events: Sequence[Event], term: int, before: Sequenc
     for event in events:
         # A grant still counts for its asker after its voter has heard from the leader again.
         is_counted = event_name(event) == EventName.PRE_VOTE_GRANTED and pre_vote_asker(event) in still_asking
+        is_counted |= event.term >= term  # it came after the node had given up, even if at the same time
         if event.time <= gave_up_at.get(event.node, -math.inf) and not is_counted:
             continue
         if starts_pre_vote(event):

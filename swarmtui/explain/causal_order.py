@@ -51,6 +51,7 @@ from swarmtui.objects.slots.restart_rule import ReplacementCause
 from swarmtui.objects.states import TaskState
 
 STAMP_DELAY_MAX_S = 1.0  # an event that is stamped this long after another is not its cause
+BURST_S = 0.1  # a voter's answers that are this close together count as one
 MESSAGE_S = 1e-6  # how long before its effect a cause is placed
 
 ASSIGNED = TaskState.ASSIGNED.name.lower()
@@ -82,7 +83,8 @@ Link = tuple[int, int]
 def in_causal_order(events: Iterable[Event]) -> list[Event]:
     """Return the events oldest first, with the times of late causes corrected. Doing that twice changes nothing."""
     by_time = sorted(events, key=lambda event: event.time)
-    links = [*_message_links(by_time), *_pre_vote_links(by_time), *_update_links(by_time)]
+    named = list(_message_links(by_time))
+    links = [*named, *_pre_vote_links(by_time, named), *_update_links(by_time)]
     if all(cause < effect for cause, effect in links):
         return by_time
     causes: defaultdict[int, list[int]] = defaultdict(list)
@@ -218,7 +220,9 @@ def _received_about_task(event: Event) -> Iterator[Message]:
 # ---- pre-votes, which are repeated in one term, and whose winner does not name its answers ----
 
 
-def _pre_vote_links(events: Sequence[Event]) -> Iterator[Link]:
+def _pre_vote_links(events: Sequence[Event], named: Sequence[Link]) -> Iterator[Link]:
+    """`named` are the links of the other messages. An asker that reports a refusal has asked before that."""
+    first_effects = dict(reversed(named))
     own: defaultdict[str, list[int]] = defaultdict(list)  # each node's requests and changes of role
     answers: defaultdict[str, list[int]] = defaultdict(list)  # by the node that asked
     wins = []
@@ -232,7 +236,9 @@ def _pre_vote_links(events: Sequence[Event]) -> Iterator[Link]:
         if new_role(event) == RaftRole.LEADER and voters_at_win(event):
             wins.append(event)
     for node, positions in own.items():
-        yield from _request_links(positions, answers[node], events)
+        for request, answer in _request_links(positions, answers[node], events):
+            if request < first_effects.get(answer, math.inf):
+                yield request, answer
         for request, candidacy in pairwise(positions):
             if starts_pre_vote(events[request]) and new_role(events[candidacy]) == RaftRole.CANDIDATE:
                 grants = _deciding_grants(events[request], events[candidacy], answers[node], events, wins)
@@ -243,8 +249,13 @@ def _request_links(own: Sequence[int], answers: Sequence[int], events: Sequence[
     """Link each answer to the latest request that its voter has not answered yet, or else to the next one."""
     requests = [position for position in own if starts_pre_vote(events[position])]
     answered: set[tuple[str, int]] = set()
+    answered_at: dict[str, float] = {}  # by voter
     for position in answers:
         answer = events[position]
+        is_in_burst = answer.time - answered_at.get(answer.node, -math.inf) < BURST_S
+        answered_at[answer.node] = answer.time
+        if is_in_burst:  # a voter that was paused answers all the old requests at once
+            continue
         following = bisect_left(requests, position)
         for request in requests[max(0, following - 1) : following + 1]:
             is_open = (answer.node, request) not in answered and requested_term(answer) in (0, events[request].term + 1)

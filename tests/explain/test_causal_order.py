@@ -66,6 +66,17 @@ def test_each_round_of_a_pre_vote_precedes_its_own_answer():
     assert seqs(in_causal_order(rounds)) == seqs(rounds)
 
 
+def test_the_answers_of_a_voter_that_was_paused_are_to_the_old_requests():
+    events = [
+        at(98.0, became("n1", Role.PRE_CANDIDATE, term=6)),
+        at(99.0, narrated("n1", "pre-vote asked again", term=6)),
+        at(100.0, narrated("n2", "pre-vote refused", term=6, to="n1")),
+        at(100.001, narrated("n2", "pre-vote refused", term=6, to="n1")),
+        at(100.2, narrated("n1", "pre-vote asked again", term=6)),
+    ]
+    assert in_causal_order(events) == events
+
+
 def test_an_event_long_after_is_no_cause():
     events = campaign()
     won = at(100, events["won"])

@@ -134,7 +134,8 @@ def _check_task_counts(story: Story, step: Step, boxes: dict[str, Sequence[TaskB
     if had := re.search(r"(n\d) had (none|\d+)(, not counting)?", step.why):
         others = [box for box in boxes[had[1]] if box.id != story.task.new_id and box.service == story.task.service]
         alive = sum(box.glyph in ALIVE_GLYPHS for box in others)
-        unsure = sum(box.glyph in UNSURE_GLYPHS for box in others)
+        # The scheduler counts a task that died with its node until that node has reported it.
+        unsure = sum(box.glyph in UNSURE_GLYPHS or box.state == "lost" for box in others)
         assert alive <= int(had[2].replace("none", "0")) <= alive + unsure, (step, others)
         assert had[3] or not any(box.glyph == "▽" for box in others), (step, others)
     if step.phase in (Phase.STOP, Phase.CRASH):
