@@ -37,7 +37,9 @@ def deploy(operator, release):
     kind = release.rstrip("123")
     image = "missing:1" if kind == "missing" else IMAGE
     operator.write({"web": box(f"{SCRIPTS[kind]} # {release}", SETTINGS, image=image, healthcheck=CHECK)})
-    return operator.deploy("--resolve-image=never", expect=0 if is_good(release) else 1)
+    said = operator.deploy("--resolve-image=never", expect=None)
+    assert ("stack app is healthy" if is_good(release) else "the deploy of stack app failed") in said, said
+    return said
 
 
 def healthy_count(operator):
