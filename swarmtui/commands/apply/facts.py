@@ -72,14 +72,22 @@ async def _with_held_ports(context: Context, request: ApplyRequest, facts: Apply
             running_processes=_running_processes(facts.tables),
             checks_ports=cluster_checks_ports(context.cluster.directory),
         )
-    if facts.checks_ports:  # The nodes wait for a holder to exit, so the command need not, unless the plan needs it.
-        running = [spec for spec in processes if spec.name in facts.running_processes]
-        needed_names = {spec.name for spec in dependencies_among(facts.wanted_specs, running)}
-        needed_names.update(service.name for service in facts.tables.services if service.stopped_by_name)
-        graph = dependency_graph(facts.wanted_specs.values())
-        needed_names = {other for name in needed_names for other in with_all_dependencies(name, graph)}
+    if facts.checks_ports:
+        needed_names = _names_with_ports_to_probe(facts)
         dependencies = [spec for spec in dependencies if spec.name in needed_names]
     return replace(facts, foreign_ports=await find_foreign_ports(context, dependencies, facts.tables.services))
+
+
+def _names_with_ports_to_probe(facts: ApplyFacts) -> set[str]:
+    """Name the services whose port can change the plan, although the nodes check it too. A probe can take a while.
+
+    These are the dependencies of the running processes, and the services that the user has stopped by name.
+    """
+    graph = dependency_graph(facts.wanted_specs.values())
+    names = {service.name for service in facts.tables.services if service.stopped_by_name}
+    for process in facts.running_processes:
+        names.update(with_all_dependencies(process, graph))
+    return names
 
 
 def _running_processes(tables: TableSnapshot) -> set[str]:

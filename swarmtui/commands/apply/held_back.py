@@ -65,12 +65,16 @@ def held_back_updates(
 def refusal_for_older_cluster(
     decisions: Sequence[ServiceDecision], facts: ApplyFacts, staying_stopped: Collection[str]
 ) -> CommandRefusal | None:
-    waiting = {} if facts.checks_ports else dict(_find_waiting(decisions, facts.foreign_ports, staying_stopped))
-    for name, foreign in waiting.items():
-        problem = f"{foreign}, and this cluster's older swarmtui would start {name} on that server"
-        on_purpose = f"to use that server on purpose, run: swarmtui up --no-deps {' '.join(waiting)}"
-        return CommandRefusal(RefusalReason.PORT_TAKEN, f"{problem}; free the port and repeat this; or, {on_purpose}")
-    return None
+    if facts.checks_ports:
+        return None
+    waiting = dict(_find_waiting(decisions, facts.foreign_ports, staying_stopped))
+    if not waiting:
+        return None
+    name, foreign = next(iter(waiting.items()))
+    problem = f"{foreign}, and this cluster's older swarmtui would start {name} on that server"
+    on_purpose = f"to use that server on purpose, run: swarmtui up --no-deps {' '.join(waiting)}"
+    advice = f"free the port and repeat this command; or, {on_purpose}"
+    return CommandRefusal(RefusalReason.PORT_TAKEN, f"{problem}; {advice}")
 
 
 def _find_waiting(
