@@ -165,7 +165,7 @@ class TaskStatus:
     paused_at: float = 0.0  # when the user paused the task, in epoch seconds; 0 unless it is paused now
     ended_by_user: bool = False  # whether the user killed or stopped it, which is a fault and not a crash
     stopped_from_outside: bool = False  # whether another program has stopped its container, as `docker stop` does
-    advice: str = ""  # on a Docker swarm: the next step after its exit, if its output is not enough
+    advice: str = ""  # on a Docker swarm: the next step after its exit, or while it stays New
 
 
 @attrs.frozen(kw_only=True)
