@@ -158,14 +158,15 @@ def _stopped_services_to_start(request: ApplyRequest, facts: ApplyFacts) -> list
 
     The user may be running such a service by hand, so it starts only for one of two reasons.
     Either `up` names it or a service that depends on it, or all selected services of a Compose project are
-    stopped, as after `docker compose stop`.
+    stopped, as after `docker compose stop`. Scheduled jobs count only in a project that has nothing else.
     """
     selected = [service for service in facts.tables.services if service.name in facts.wanted_specs]
     stopped = [service for service in selected if service.run_state is RunState.STOPPED]
+    counted = [service for service in selected if not service.schedule] or selected
     if request.was_running:
-        are_all_stopped = all(service.stopped for service in selected)
+        are_all_stopped = all(service.stopped for service in counted)
     else:  # Only a power cut preserves the user's stops. A service that was left out starts with the cluster anyway.
-        are_all_stopped = not request.is_restore and len(stopped) == len(selected)
+        are_all_stopped = not request.is_restore and all(service in stopped for service in counted)
     starts_all = request.is_compose and are_all_stopped and not _asks_for_other_server(stopped, facts)
     return stopped if request.verb is Verb.UP and (request.names_services or starts_all) else []
 

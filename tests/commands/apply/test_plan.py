@@ -16,7 +16,15 @@ from swarmtui.objects.file_labels import FILE_LABEL
 from swarmtui.objects.records import Service, Task, TaskStatus
 from swarmtui.objects.renewal import Renewal
 from swarmtui.objects.run_state import RunState
-from swarmtui.objects.specs import Dependency, EndpointSpec, PortConfig, ReplicatedMode, ServiceSpec, with_forced_update
+from swarmtui.objects.specs import (
+    Dependency,
+    EndpointSpec,
+    JobMode,
+    PortConfig,
+    ReplicatedMode,
+    ServiceSpec,
+    with_forced_update,
+)
 from swarmtui.objects.states import TaskState
 from swarmtui.project.cluster_file import parse_cluster_file
 from tests.commands.apply.planning import decide, plan
@@ -90,6 +98,17 @@ def test_up_starts_a_stopped_service_only_if_it_is_named_or_compose_stopped_them
         are_all_stopped = stored[1].stopped if was_running else other is RunState.STOPPED
         starts = verb is Verb.UP and (is_named or (is_compose and are_all_stopped))
         assert (made.decisions[0].action is Action.RUN_AGAIN) == (LeaveOut(stored[0]) in made.preparation) == starts
+
+
+@pytest.mark.parametrize("was_running", BOTH)
+def test_a_scheduled_job_does_not_decide_whether_all_services_are_stopped(was_running) -> None:
+    files = [web(), ServiceSpec("nightly", mode=JobMode(schedule="0 3 * * *"))]
+    options = {"is_compose": True, "was_running": was_running}
+    only_web = [applied(files[0], run_state=RunState.STOPPED), applied(files[1])]
+    assert plan(files, only_web, **options).decisions[0].action is Action.RUN_AGAIN
+    only_the_job = [applied(files[0]), applied(files[1], run_state=RunState.STOPPED)]
+    assert LeaveOut(only_the_job[1]) not in plan(files, only_the_job, **options).preparation
+    assert LeaveOut(only_the_job[1]) in plan(files[1:], only_the_job[1:], **options).preparation
 
 
 def test_only_services_that_have_left_the_file_are_removed() -> None:
