@@ -139,7 +139,10 @@ def test_after_ctrl_c_or_a_timeout_the_next_deploy_waits_for_the_same_run(shop, 
         assert any(line.startswith("app_migrate:") for line in process.stdout)
         eventually(lambda: shop.lines("runs") == ["1", "2"], "the migration to begin")
         process.send_signal(signal.SIGINT)
-        assert "not updated: app_web; deploy again with --ordered to finish" in process.stdout.read()
+        last_line = process.stdout.read().splitlines()[-1]
+    # The migration still runs and may yet fail, so it is not called updated.
+    assert "interrupted; sent to Docker: " in last_line
+    assert last_line.endswith("app_migrate; not updated: app_web; deploy again with --ordered to finish")
 
     result, _ = shop.result("--prune", "--timeout=12s", expect=1)
     assert (result["Headline"], result["NotUpdated"]) == ("app_migrate UNFINISHED", ["app_web"])

@@ -6,7 +6,7 @@ keep their tasks, their spec and the spec that a rollback returns to.
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 
 import attrs
 
@@ -54,11 +54,16 @@ async def deploy_in_stages(
             raise Reworded(error, f"{error}; {context.interrupted}") from None
         if unsent := stages[index + 1 :]:
             gate = Gate(unsent[0].dependencies, services_of(unsent))
-            context.interrupted = f"{Rollout(services_of(stages[: index + 1]), gate.held)}; {FINISH_ORDERED_ADVICE}"
+            context.interrupted = _describe_early_end(services_of(stages[: index + 1]), gate.held)
         else:
             gate = Gate()
             context.interrupted = describe_continuation(context, prepared.plan.stack)
         await watch.wait(stage.services, limit_s, migrations, set(released) - dependency_names, gate)
+
+
+def _describe_early_end(sent: Sequence[str], held: Sequence[str]) -> str:
+    """Say how far the deploy has come. What was sent is not called updated, because it may yet fail."""
+    return f"sent to Docker: {', '.join(sent)}; not updated: {', '.join(held)}; {FINISH_ORDERED_ADVICE}"
 
 
 async def _send_stage(
