@@ -19,6 +19,7 @@ from collections.abc import Callable, Collection, Iterable
 from swarmtui.objects.dependencies import names_to_complete, waits_for_port
 from swarmtui.objects.fixed_ports import is_forwarded
 from swarmtui.objects.records import Service, Task
+from swarmtui.objects.specs import replicas_of
 from swarmtui.objects.states import RestartCondition, TaskState
 
 PORT_TAKEN_TIMEOUT_S = 1.5  # the port's holder may be exiting, and the host retries every second
@@ -36,7 +37,7 @@ def forwarded_ports(service: Service) -> list[int]:
 
 
 def guarded_dependencies(service: Service, find: FindService) -> list[Service]:
-    """Return the dependencies whose forwarded ports the host must hold before a task of the service starts."""
+    """Return the dependencies whose forwarded ports no other program may hold when a task of the service starts."""
     return [other for other in called_dependencies(service, find) if forwarded_ports(other) and not _is_replaced(other)]
 
 
@@ -56,8 +57,11 @@ def called_dependencies(service: Service, find: FindService) -> list[Service]:
 
 
 def _is_replaced(dependency: Service) -> bool:
-    """Whether the user may be running another server in its place, on purpose."""
-    return dependency.wants_none or dependency.stopped_by_name
+    """Whether the user may be running another server in its place, on purpose.
+
+    A stop of the whole project does not ask for that.
+    """
+    return dependency.stopped_by_name or replicas_of(dependency.mode) == 0
 
 
 def is_guarded(name: str, service: Service, find: FindService) -> bool:

@@ -40,14 +40,14 @@ def _is_bound(host: str, port: int) -> bool:
     return False
 
 
-def bind_error(host: str, port: int, protocol: str = "tcp") -> int:
-    """Return the errno that a server would get when it binds this address, or 0."""
+def bind_error(host: str, port: int, protocol: str = "tcp", *, was_taken: bool = False) -> int:
+    """Return the errno that a server would get when it binds this address, or 0. See `check_before_bind`."""
     family = socket.AF_INET6 if ":" in host else socket.AF_INET
     try:
         with socket.socket(family, socket.SOCK_STREAM if protocol == "tcp" else socket.SOCK_DGRAM) as probe:
             if protocol == "tcp":
                 probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-                check_before_bind(host, port)
+                check_before_bind(host, port, was_taken=was_taken)
             probe.bind((host, port))
     except OSError as error:
         return error.errno or errno.EINVAL

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from pathlib import Path
 
 import attrs
 from msgspec.structs import replace
@@ -15,28 +14,18 @@ from swarmtui.commands.apply.orphan_writers import find_orphan_writers
 from swarmtui.commands.apply.port_moves import find_orphan_ports
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.images.newer_images import newer_images
-from swarmtui.commands.ports.foreign_ports import find_foreign_ports
+from swarmtui.commands.ports.foreign_ports import cluster_checks_ports, find_foreign_ports
 from swarmtui.commands.ports.ranges import plan_ports
 from swarmtui.commands.ports.taken_ports import dependencies_among, find_taken_ports
 from swarmtui.commands.query.targets import has_process
 from swarmtui.commands.query.views import TableSnapshot, fetch
 from swarmtui.commands.resources.secrets import collect_rejection, non_external_sources, plan_value
-from swarmtui.datadir.host_info import running_host
 from swarmtui.datadir.markers.left_out import removed_services
 from swarmtui.objects.dependencies import dependency_graph, with_all_dependencies
 from swarmtui.objects.image_pins import built_image
 from swarmtui.objects.records import Service
 from swarmtui.objects.secret_references import KINDS, service_references
 from swarmtui.project.cluster_file import ClusterFile
-from swarmtui.version import rank
-
-FIRST_RELEASE_THAT_CHECKS_PORTS = "0.17.0"
-
-
-def cluster_checks_ports(directory: Path) -> bool:
-    """Whether the cluster's release checks ports before each start, and stores which services `stop` has named."""
-    host = running_host(directory)
-    return host is None or rank(host.version) >= rank(FIRST_RELEASE_THAT_CHECKS_PORTS)
 
 
 async def read_snapshot(context: Context, file: ClusterFile) -> TableSnapshot:

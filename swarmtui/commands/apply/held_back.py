@@ -14,6 +14,9 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
 
+import attrs
+from msgspec.structs import replace
+
 from swarmtui.commands.apply.inputs import ApplyFacts
 from swarmtui.commands.apply.steps import Action, ServiceDecision
 from swarmtui.commands.framework.refusal import CommandRefusal, RefusalReason
@@ -55,7 +58,7 @@ def held_back_updates(
 ) -> Mapping[str, str]:
     """Return why each service with a running process keeps its tasks, by name."""
     reasons = {}
-    for name, taken in _find_waiting(decisions, [*facts.foreign_ports, *facts.taken_ports], staying_stopped):
+    for name, taken in _find_waiting(decisions, facts, staying_stopped):
         if name in facts.running_processes:
             advice = taken_port_choices(taken.service, [name])
             reasons[name] = f"not applied, so that its tasks keep running: {taken}; {advice}"
@@ -67,7 +70,7 @@ def refusal_for_older_cluster(
 ) -> CommandRefusal | None:
     if facts.checks_ports:
         return None
-    waiting = dict(_find_waiting(decisions, facts.foreign_ports, staying_stopped))
+    waiting = dict(_find_waiting(decisions, replace(facts, taken_ports=()), staying_stopped))
     if not waiting:
         return None
     name, foreign = next(iter(waiting.items()))
@@ -78,15 +81,16 @@ def refusal_for_older_cluster(
 
 
 def _find_waiting(
-    decisions: Sequence[ServiceDecision], ports: Sequence[ForeignPort | TakenPort], staying_stopped: Collection[str]
+    decisions: Sequence[ServiceDecision], facts: ApplyFacts, staying_stopped: Collection[str]
 ) -> Iterator[tuple[str, ForeignPort | TakenPort]]:
-    """Yield the name of each service that gets a task which would have to wait, with one of the `ports` as the cause.
+    """Yield the name of each service that gets a task which would have to wait, with the port that is the cause.
 
     `staying_stopped` names the services that the user has stopped, and that this command does not start.
     """
+    ports: list[ForeignPort | TakenPort] = [*facts.foreign_ports, *facts.taken_ports]
     if not ports:
         return
-    services = [_service_afterwards(decision, decision.name in staying_stopped) for decision in decisions]
+    services = [_service_afterwards(decision, facts, staying_stopped) for decision in decisions]
     find = index_by_name(services)
     for decision, service in zip(decisions, services, strict=True):
         if decision.action in (Action.LEAVE, Action.REJECT) or service.wants_none:
@@ -96,6 +100,9 @@ def _find_waiting(
             yield service.name, taken
 
 
-def _service_afterwards(decision: ServiceDecision, is_stopped: bool) -> Service:
-    run_state = RunState.STOPPED if is_stopped else RunState.RUNNING
-    return Service(id="", spec=decision.spec, skipped_dependencies=decision.skipped, run_state=run_state)
+def _service_afterwards(decision: ServiceDecision, facts: ApplyFacts, staying_stopped: Collection[str]) -> Service:
+    service = Service(id="", spec=decision.spec, skipped_dependencies=decision.skipped)
+    if decision.stored is None or decision.name not in staying_stopped:
+        return service
+    by_name = decision.stored.stopped_by_name or not facts.checks_ports  # an older release does not store that
+    return attrs.evolve(service, run_state=RunState.STOPPED, stopped_by_name=by_name)

@@ -177,7 +177,8 @@ def _asks_for_other_server(stopped: Collection[Service], facts: ApplyFacts) -> b
     After `up db`, `stop db` stops the only service that runs. That is no stop of the whole project.
     """
     taken_names = {foreign.service for foreign in facts.foreign_ports}
-    are_replaced = all(service.stopped_by_name and service.name in taken_names for service in stopped)
+    are_named = all(service.stopped_by_name for service in stopped) or not facts.checks_ports
+    are_replaced = are_named and all(service.name in taken_names for service in stopped)
     return are_replaced and len(stopped) < len(facts.wanted_specs)
 
 

@@ -4,19 +4,27 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable
 from contextlib import suppress
+from pathlib import Path
 
 import trio
 from msgspec import Struct
 
+from swarmtui.client.targets import has_process
 from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.waiting.polling import POLL_S
+from swarmtui.datadir.host_info import running_host
+from swarmtui.health.obstacles import ObstacleRecords
 from swarmtui.objects.fixed_ports import fixed_target_port, is_forwarded, ports_of_engine
-from swarmtui.objects.port_waits import PORT_TAKEN_TIMEOUT_S
+from swarmtui.objects.port_waits import PORT_TAKEN_TIMEOUT_S, guarded_dependencies, index_by_name
 from swarmtui.objects.records import Service
 from swarmtui.objects.run_state import RunState
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.util import loopback
 from swarmtui.util.errors import ExpectedError
+from swarmtui.version import rank
+
+FIRST_RELEASE_THAT_CHECKS_PORTS = "0.17.0"
 
 
 class ForeignPort(Struct, frozen=True):
@@ -28,6 +36,33 @@ class ForeignPort(Struct, frozen=True):
 
     def __str__(self) -> str:
         return f"port {self.port} of {self.service} is taken by {self.holder}"
+
+
+def cluster_checks_ports(directory: Path) -> bool:
+    """Whether the cluster's release checks ports before each start, and stores which services `stop` has named."""
+    host = running_host(directory)
+    return host is None or rank(host.version) >= rank(FIRST_RELEASE_THAT_CHECKS_PORTS)
+
+
+async def refuse_if_port_is_taken(context: Context, service_id: str, view: ObstacleRecords) -> None:
+    """Raise CommandFailed if the service must get no new tasks, because another program has a dependency's port.
+
+    They would replace running ones and then wait. In a cluster of an older release, they would start on that program.
+    """
+    service = next((service for service in view.services if service.id == service_id), None)
+    dependencies = guarded_dependencies(service, index_by_name(view.services)) if service is not None else []
+    if service is None or not dependencies:
+        return
+    if not cluster_checks_ports(context.cluster.directory):
+        dependencies = [dependency for dependency in dependencies if dependency.run_state is not RunState.STOPPED]
+        problem = f"cannot start {service.name}: it would use the wrong server"
+    elif any(task.service_id == service_id and has_process(task) for task in view.tasks):
+        problem = f"cannot restart {service.name}: it would stay down"
+    else:
+        return
+    for foreign in await find_foreign_ports(context, [dependency.spec for dependency in dependencies], view.services):
+        advice = f"free the port; or, to use that server on purpose, first run: swarmtui stop {foreign.service}"
+        raise CommandFailed(f"{problem}, because {foreign}; {advice}")
 
 
 async def find_foreign_ports(

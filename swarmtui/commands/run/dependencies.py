@@ -15,7 +15,7 @@ from pathlib import Path
 import attrs
 import trio
 
-from swarmtui.commands.apply.facts import cluster_checks_ports, read_file_facts, read_snapshot
+from swarmtui.commands.apply.facts import read_file_facts, read_snapshot
 from swarmtui.commands.apply.file_specs import is_written_from_file
 from swarmtui.commands.apply.inputs import ApplyRequest, Verb
 from swarmtui.commands.apply.plan import decide_services
@@ -29,7 +29,7 @@ from swarmtui.commands.loading.loaded_project import LoadedProject
 from swarmtui.commands.machine.last_run import read_run, save_run
 from swarmtui.commands.machine.shutdown import shut_down
 from swarmtui.commands.options.up import UpOptions
-from swarmtui.commands.ports.foreign_ports import find_foreign_bound_ports, find_foreign_ports
+from swarmtui.commands.ports.foreign_ports import cluster_checks_ports, find_foreign_bound_ports, find_foreign_ports
 from swarmtui.commands.ports.report import taken_port_advice
 from swarmtui.commands.query.views import TableSnapshot, fetch
 from swarmtui.commands.up.bring_up import bring_up

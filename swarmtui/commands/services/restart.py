@@ -11,10 +11,9 @@ from swarmtui.client.changes import change_service
 from swarmtui.client.power_plan import KeptDown, refuse_if_kept_down, refuse_unsafe_restart
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.effects import TargetView
-from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line
-from swarmtui.commands.ports.foreign_ports import find_foreign_ports
-from swarmtui.commands.query.targets import as_command_errors, find_service, has_process
+from swarmtui.commands.ports.foreign_ports import refuse_if_port_is_taken
+from swarmtui.commands.query.targets import as_command_errors, find_service
 from swarmtui.commands.query.views import fetch
 from swarmtui.commands.resources.piped_env import refresh_piped_env
 from swarmtui.commands.waiting.dependencies import wait_for_one_shots
@@ -23,7 +22,6 @@ from swarmtui.commands.waiting.services import wait_for_changed_services, wait_f
 from swarmtui.health.obstacles import ObstacleRecords
 from swarmtui.objects.compose_containers import is_compose_container
 from swarmtui.objects.dependencies import dependency_graph, starting_order, topological_groups
-from swarmtui.objects.port_waits import guarded_dependencies, index_by_name
 from swarmtui.objects.records import Service
 from swarmtui.objects.secret_references import service_references
 from swarmtui.objects.specs import ServiceSpec
@@ -53,18 +51,6 @@ async def spec_for_restart(context: Context, service: Service) -> ServiceSpec:
     from swarmtui.commands.services.current_files import upload_changed_files  # loads the project's parsers
 
     return await upload_changed_files(context, service)
-
-
-async def refuse_if_port_is_taken(context: Context, service_id: str, view: ObstacleRecords) -> None:
-    """Raise CommandFailed if a restart would stop running tasks, and the new ones would wait for a port."""
-    find = index_by_name(view.services)
-    is_running = any(task.service_id == service_id and has_process(task) for task in view.tasks)
-    for service in view.services:
-        if service.id == service_id and is_running:
-            dependencies = [dependency.spec for dependency in guarded_dependencies(service, find)]
-            for foreign in await find_foreign_ports(context, dependencies, view.services):
-                advice = f"free the port; or, to use that server on purpose, first run: swarmtui stop {foreign.service}"
-                raise CommandFailed(f"cannot restart {service.name}: it would stay down, because {foreign}; {advice}")
 
 
 class Restarts:

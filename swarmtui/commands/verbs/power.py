@@ -41,6 +41,7 @@ from swarmtui.commands.framework.errors import CommandFailed, Reworded, WrongUsa
 from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.options.compose import TIMEOUT
+from swarmtui.commands.ports.foreign_ports import cluster_checks_ports, refuse_if_port_is_taken
 from swarmtui.commands.query.confirmation import confirm_and_run
 from swarmtui.commands.query.quorum_advice import recovery_advice
 from swarmtui.commands.query.target_effects import pause_effect, power_off_effect, restart_effect, stop_effect
@@ -57,7 +58,7 @@ from swarmtui.commands.query.targets import (
 from swarmtui.commands.query.views import fetch, fetch_view
 from swarmtui.commands.selection.project import select_files_of
 from swarmtui.commands.services.finished_services import services_to_skip
-from swarmtui.commands.services.restart import Restarts, refuse_if_port_is_taken, spec_for_restart
+from swarmtui.commands.services.restart import Restarts, spec_for_restart
 from swarmtui.commands.verbs.faults import FOR
 from swarmtui.commands.waiting.all_services import for_all_services, in_dependency_order
 from swarmtui.commands.waiting.ending import AwaitedService, end_wait
@@ -202,6 +203,8 @@ class _PowerRun:
                 step = Stop(step.service, by_name=self._is_named(step.service))
             if isinstance(step, RestartTask):
                 await refuse_if_port_is_taken(context, step.task.service_id, view)
+            if isinstance(step, Start | Revive) and not cluster_checks_ports(context.cluster.directory):
+                await refuse_if_port_is_taken(context, step.service.id, view)
             spec = None
             if isinstance(step, Start):
                 for dependency in step.stopped_dependencies:
@@ -212,8 +215,8 @@ class _PowerRun:
         self._awaited.extend(started)
 
     def _is_named(self, service: Service) -> bool:
-        """A list of IDs does not count, because that is how `kill` and scripts stop all services."""
-        return service.name in self._words or f"service/{service.name}" in self._words
+        """Whole IDs do not count, because with those a `kill` without a target stops all services."""
+        return bool(self._words) and service.id not in self._words
 
     def _refuse_timeout(self, name: str, kind: TargetKind) -> None:
         if self._timeout_s is not None:

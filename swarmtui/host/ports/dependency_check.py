@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import errno
+import math
 from collections.abc import Callable
 
 import trio
@@ -11,7 +12,6 @@ from swarmtui.agent.processes.port_holders import name_process
 from swarmtui.host.feed import ManagerView
 from swarmtui.host.ports.holder_cache import HolderCache
 from swarmtui.host.ports.published import PublishedPorts
-from swarmtui.host.ports.state import PortState
 from swarmtui.objects.addresses import LOOPBACK
 from swarmtui.objects.port_waits import (
     PORT_TAKEN_TIMEOUT_S,
@@ -23,6 +23,7 @@ from swarmtui.objects.port_waits import (
 from swarmtui.objects.records import Service
 from swarmtui.objects.slots.lifecycle import has_ended, is_runnable
 from swarmtui.objects.states import TaskState
+from swarmtui.platforms.ports import bind_error
 from swarmtui.util.threads import run_in_thread
 from swarmtui.wire.host_calls import PORT_CHECK_S, CheckPorts, PortsChecked
 
@@ -49,11 +50,11 @@ class DependencyCheck:
                 answer = await self._decide(call, taken_from)
                 if answer != NOT_KNOWN:
                     return answer
-                await changed.wait()
+                with trio.move_on_at(taken_from if trio.current_time() < taken_from else math.inf):
+                    await changed.wait()
         return NOT_KNOWN
 
     async def _decide(self, call: CheckPorts, taken_from: float) -> PortsChecked:
-        """A port counts as taken if binding it has failed after `taken_from`, on trio's clock."""
         view = self._view()
         service = _service_to_start(call, view)
         if service is None:
@@ -63,18 +64,29 @@ class DependencyCheck:
             return _await_command(call.awaited, f"it would use the other server on the port of {call.awaited}")
         for dependency in dependencies:
             for port in forwarded_ports(dependency):
-                state = self._ports.state_of(port)
-                if state is None or not self._has_tried(state):
+                is_taken = self._is_taken(dependency, port, taken_from, was_taken=bool(call.awaited))
+                if is_taken is None:
                     return NOT_KNOWN
-                if state.bind_errno == errno.EADDRINUSE:
-                    return await self._await_port(dependency.name, port) if state.failed_at >= taken_from else NOT_KNOWN
+                if is_taken:
+                    return await self._await_port(dependency.name, port)
         if call.awaited and runs_once(service, view.services.values(), view.tasks.values()):
             return _await_command(call.awaited, f"the port of {call.awaited} is free now")
         return MAY_START
 
-    def _has_tried(self, state: PortState) -> bool:
-        """Whether the host has bound the port or has failed to. It gives up a port for a while after a kill."""
-        return state.is_listening or bool(state.bind_errno) or self._ports.is_closed(state)
+    def _is_taken(self, dependency: Service, port: int, taken_from: float, *, was_taken: bool) -> bool | None:
+        """Whether binding the port has failed after `taken_from`, on trio's clock. None means not known yet."""
+        state = self._ports.state_of(port)
+        if state is None and dependency.stopped:  # the host does not listen for a stopped service
+            error = bind_error(LOOPBACK, port, was_taken=was_taken)
+            failed_at = trio.current_time()
+        elif state is not None and (state.is_listening or state.bind_errno or self._ports.is_closed(state)):
+            error = state.bind_errno
+            failed_at = state.failed_at
+        else:
+            return None
+        if error != errno.EADDRINUSE:
+            return False
+        return True if failed_at >= taken_from else None
 
     async def _await_port(self, dependency: str, port: int) -> PortsChecked:
         async with self._searching:

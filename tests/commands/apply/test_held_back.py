@@ -58,7 +58,13 @@ FOREIGN = {"foreign_ports": [ForeignPort("db", 5432, "postgres")]}
 
 def stored_services(**names_by_state: str) -> list[Service]:
     return [
-        Service(id=name, spec=SERVICES[name], file_spec=SERVICES[name], run_state=RunState[state.upper()])
+        Service(
+            id=name,
+            spec=SERVICES[name],
+            file_spec=SERVICES[name],
+            run_state=RunState[state.upper()],
+            stopped_by_name=state == "stopped",
+        )
         for state, names in names_by_state.items()
         for name in names.split()
     ]

@@ -131,9 +131,13 @@ def _patch_published_ports(patch: pytest.MonkeyPatch) -> None:
     _replace(patch, platform_listeners, "find_listener", _find_foreign_server)
 
 
+def _bind_error(host: str, port: int, *_, **__) -> int:
+    return errno.EADDRINUSE if port in DIALLER.get().foreign_servers else 0
+
+
 def _check_before_bind(host: str, port: int, **_) -> None:
-    if port in DIALLER.get().foreign_servers:
-        raise OSError(errno.EADDRINUSE, os.strerror(errno.EADDRINUSE))
+    if number := _bind_error(host, port):
+        raise OSError(number, os.strerror(number))
 
 
 def _find_foreign_server(port: int, host: str = "") -> SimpleNamespace | None:
@@ -147,7 +151,7 @@ def _patch_scans(patch: pytest.MonkeyPatch) -> None:
     """Hide this machine's real processes and ports, which would make a run slow and unrepeatable."""
     _replace(patch, processes, "pids", list)
     _replace(patch, bypasses, "scan_task_sockets", lambda *_, **__: bypasses.SocketScan())
-    _replace(patch, ports, "bind_error", lambda *_: 0)
+    _replace(patch, ports, "bind_error", _bind_error)
     _replace(patch, ports, "is_unclaimed", lambda host, port, **_: not DIALLER.get().is_listening(f"{host}:{port}"))
     _replace(patch, ports, "try_lock_port", lambda port: contextlib.ExitStack())
     _replace(patch, sock_diag, "is_available", lambda: True)

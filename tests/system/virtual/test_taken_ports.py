@@ -6,6 +6,8 @@ import pytest
 import trio
 
 from swarmtui.client.cluster import connect_to
+from swarmtui.commands.ports import foreign_ports
+from swarmtui.objects.states import TaskState
 from tests.system.virtual.patches import FOREIGN_PID
 from tests.system.virtual.projects import compose, running
 from tests.system.virtual.world import World, simulated
@@ -237,6 +239,46 @@ async def test_one_scheduled_run_waits_and_later_ones_are_skipped(world: World):
     free_port(world)
     await trio.sleep(PROMPT_S)
     assert starts(world, "report") == ["report"]
+
+
+@simulated
+async def test_a_run_that_is_due_while_down_stops_the_services_does_not_start(world: World):
+    await up_beside_foreign_server(world, slow={}, report=MIGRATE | {"x-swarmtui": {"schedule": "* * * * *"}})
+    world.running("slow")[0].ignores_signals = True
+    await world.must("down -t 70")
+    assert starts(world, "report") == []
+
+
+@pytest.mark.parametrize("is_taken", [True, False])
+@simulated
+async def test_after_a_stop_of_the_whole_project_a_new_process_needs_a_free_port(world: World, is_taken: bool):
+    compose(world, db=DB, docs={})
+    for line in ("up -d", "stop", "start docs"):
+        await world.must(line)
+    if is_taken:
+        take_port(world)
+    compose(world, db=DB, docs={}, worker=WORKER)
+    result = await world.run("up -d")
+    assert (result.code, WAITS in result.error) == (is_taken, is_taken)
+    assert running(world) == (["docs"] if is_taken else ["docs", "worker"])
+
+
+@pytest.mark.parametrize("line", ["up -d", "start worker", "restart worker"])
+@simulated
+async def test_the_commands_refuse_if_the_clusters_release_checks_nothing(world: World, line: str, monkeypatch):
+    compose(world, db=DB, worker=WORKER)
+    await world.must("up -d")
+    await world.must("stop")
+    take_port(world)
+    await world.must("start db")
+    if line == "up -d":
+        await world.must("service rm --yes worker")
+    monkeypatch.setattr(foreign_ports, "FIRST_RELEASE_THAT_CHECKS_PORTS", "99")
+    assert f"port {PORT} of db is taken by postgres" in await must_fail_promptly(world, line)
+    assert not any(task.desired_state <= TaskState.RUNNING for task in world.store.tasks() if task.service_name != "db")
+    await world.must("stop db")
+    await world.must(line)
+    assert world.running("worker")
 
 
 @simulated
