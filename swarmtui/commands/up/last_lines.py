@@ -20,7 +20,7 @@ from swarmtui.objects.states import TaskState
 from swarmtui.util.errors import ExpectedError
 
 # No program has caused these, so its output would only mislead.
-_OUTSIDE_KINDS = (TroubleKind.UNREACHABLE, TroubleKind.STUCK, TroubleKind.TASK_PAUSED)
+_OUTSIDE_KINDS = (TroubleKind.UNREACHABLE, TroubleKind.WAITING, TroubleKind.STUCK, TroubleKind.TASK_PAUSED)
 
 
 async def show_output_of_failed(context: Context, deployment: Deployment, troubles: Sequence[Trouble]) -> None:

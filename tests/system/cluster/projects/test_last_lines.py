@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+import socket
+
 import pytest
 
+from tests.support.ports import free_port
 from tests.system.cluster.real_cluster import RealCluster
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
@@ -43,3 +46,19 @@ def test_up_shows_the_last_lines_of_the_failed_services_that_have_no_secrets(clu
 
     followed = cluster.run("up", "--exit-code-from", "cache", "cache", expect=1)
     assert (followed.stdout + followed.stderr).count("No space left") == 1
+
+
+def test_a_service_that_waits_for_a_port_does_not_show_an_earlier_crash(cluster: RealCluster) -> None:
+    port = free_port()
+    (cluster.directory / "compose.yaml").write_text(f"""
+services:
+  db: {{command: sleep 300, ports: ["{port}:auto"]}}
+  web: {{command: sh -c 'echo an old bug; exit 1', depends_on: [db]}}
+""")
+    assert "an old bug" in cluster.run("up", "-d", expect=1).stderr
+    cluster.run("down")
+
+    with socket.create_server(("127.0.0.1", port)):
+        error = cluster.run("up", "-d", expect=1).stderr
+    assert "web waits for db" in error
+    assert "an old bug" not in error
