@@ -40,7 +40,11 @@ def read_dependencies(table: FileTable) -> tuple[Dependency, ...]:
     if not isinstance(value, dict):
         table.refuse("depends_on", f"must be a list of services or a table, not {describe_value(value)}")
         return ()
-    return tuple(_read_dependency(name, item, table) for name, item in value.items())
+    dependencies = []
+    for name, item in value.items():
+        with table.problems.collecting():
+            dependencies.append(_read_dependency(name, item, table))
+    return tuple(dependencies)
 
 
 def _read_name(item: Any, table: FileTable) -> str:

@@ -212,6 +212,12 @@ def test_only_an_active_service_changes_the_restart_policy_of_one_that_it_awaits
     assert a.get("deploy", {}).get("restart_policy", {}).get("condition", "any") == condition
 
 
+def test_an_invalid_dependency_does_not_hide_the_others() -> None:
+    web = "{image: x, depends_on: {db: service_started, seed: {condition: service_completed_successfully}}}"
+    file = translated(f"services: {{db: {{image: x}}, seed: {{image: x}}, web: {web}}}")
+    assert file.awaited_services == {"seed"}
+
+
 @pytest.mark.parametrize(
     ("options_of_dependents", "is_needed"),
     [
