@@ -105,7 +105,7 @@ async def start_service(
         written = await revive_exited_replicas(cluster, step.service)
     if any(map(waits_for_port, names.tasks)):
         graph = dependency_graph(service.spec for service in names.services)
-        await replace_waiting_tasks(cluster, with_all_dependencies(step.service.name, graph))
+        await replace_waiting_tasks(cluster, with_all_dependencies([step.service.name], graph))
     return written
 
 

@@ -250,12 +250,16 @@ def dependency_graph(specs: Iterable[ServiceSpec]) -> dict[str, tuple[str, ...]]
     return {spec.name: tuple(dependency.service for dependency in spec.depends_on) for spec in specs}
 
 
-def with_all_dependencies(name: str, depends_on: Mapping[str, Iterable[str]]) -> list[str]:
-    """Return the name, and those of the services that it depends on, even indirectly."""
-    names = [name]
-    for dependent in names:  # The list grows during the loop.
-        names += [other for other in depends_on.get(dependent, ()) if other not in names]
-    return names
+def with_all_dependencies(names: Iterable[str], depends_on: Mapping[str, Iterable[str]]) -> set[str]:
+    """Return the names, and those of the services that they depend on, even indirectly."""
+    reached: set[str] = set()
+    pending = list(names)
+    while pending:
+        name = pending.pop()
+        if name not in reached:
+            reached.add(name)
+            pending += depends_on.get(name, ())
+    return reached
 
 
 def services_inheriting_mounts(owner: Service, services: Collection[Service]) -> set[str]:

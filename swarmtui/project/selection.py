@@ -6,7 +6,7 @@ from collections.abc import Collection, Mapping
 
 import attrs
 
-from swarmtui.objects.dependencies import dependency_graph, topological_groups
+from swarmtui.objects.dependencies import dependency_graph, topological_groups, with_all_dependencies
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.parsing.tables import join_names
 from swarmtui.project.cluster_file import ClusterFile
@@ -19,13 +19,7 @@ def select_services(
     if no_deps:
         return {name: spec for name, spec in services.items() if name in names}
     depends_on = dependency_graph(services.values())
-    selected: set[str] = set()
-    pending = list(names)
-    while pending:
-        name = pending.pop()
-        if name in services and name not in selected:
-            selected.add(name)
-            pending += depends_on[name]
+    selected = with_all_dependencies(names, depends_on)
     return {name: spec for name, spec in services.items() if name in selected}
 
 

@@ -73,10 +73,8 @@ def _names_with_ports_to_probe(facts: ApplyFacts) -> set[str]:
     These are the dependencies of the running processes, and the services that the user has stopped by name.
     """
     graph = dependency_graph(facts.wanted_specs.values())
-    names = {service.name for service in facts.tables.services if service.stopped_by_name}
-    for process in facts.running_processes:
-        names.update(with_all_dependencies(process, graph))
-    return names
+    stopped_names = {service.name for service in facts.tables.services if service.stopped_by_name}
+    return stopped_names | with_all_dependencies(facts.running_processes, graph)
 
 
 def _running_processes(tables: TableSnapshot) -> set[str]:
