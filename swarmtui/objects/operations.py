@@ -116,6 +116,11 @@ class Put:
 Operation = Create | Update | Remove | Require | Advance | Put
 
 
+# Ends the stored text of a failed compare-and-swap. It is false if the key never had the expected version, so clients
+# remove it. The store must keep it, because a replayed log has to give the same state as existing snapshots.
+WRITTEN_AGAIN_SUFFIX = ": its value was written again"
+
+
 class Verdict(enum.StrEnum):
     """The status code of a `Result`: whether the store applied the transaction, or why it did not."""
 

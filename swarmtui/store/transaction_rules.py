@@ -16,6 +16,7 @@ import attrs
 
 from swarmtui.objects.operations import (
     LEASE_KEYS_MAX,
+    WRITTEN_AGAIN_SUFFIX,
     Advance,
     Create,
     Put,
@@ -303,7 +304,7 @@ def _version_conflict_text(key: str, expected: int, actual: int) -> str:
         return f"update out of sequence: key {key} does not exist, expected version {expected}"
     if not expected:
         return f"update out of sequence: key {key} is at version {actual}, expected not to exist"
-    return f"update out of sequence: key {key} is at version {actual}, expected {expected}: its value was written again"
+    return f"update out of sequence: key {key} is at version {actual}, expected {expected}{WRITTEN_AGAIN_SUFFIX}"
 
 
 _RULES: dict[type, Callable[[Draft, Any], None]] = {

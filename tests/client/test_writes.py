@@ -209,6 +209,14 @@ async def test_a_conflict_names_both_versions(cluster):
     assert (caught.value.expected, caught.value.found, caught.value.exit_code) == (first, second, 1)
 
 
+async def test_a_conflict_does_not_claim_that_the_key_was_written_again(cluster):
+    version = await cluster.kv.put("colour", "red")
+    wrong = version + 1
+    with pytest.raises(Conflict) as caught:
+        await cluster.kv.cas("colour", wrong, "blue")
+    assert str(caught.value) == f"update out of sequence: key colour is at version {version}, expected {wrong}"
+
+
 async def test_an_observer_cannot_write(world):
     await world.start()
     async with connected(world, "observer") as cluster:

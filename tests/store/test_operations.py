@@ -342,7 +342,7 @@ def test_an_unconditional_put_overwrites_a_key(log: Log) -> None:
     ("expected", "found", "text"),
     [
         (0, 1, "key color is at version 1, expected not to exist"),
-        (7, 1, "key color is at version 1, expected 7"),
+        (7, 1, "key color is at version 1, expected 7: its value was written again"),  # as in existing snapshots
     ],
 )
 def test_compare_and_swap_names_both_versions(log: Log, expected: int, found: int, text: str) -> None:

@@ -25,7 +25,7 @@ from swarmtui.client.requests.starting_watches import StartingWatches
 from swarmtui.client.routing.leader_search import LeaderSearch
 from swarmtui.objects.codec import MalformedObject, encode_request
 from swarmtui.objects.one_put import OnePut
-from swarmtui.objects.operations import SESSION_RESULTS_MAX, Result, Transaction, Verdict
+from swarmtui.objects.operations import SESSION_RESULTS_MAX, WRITTEN_AGAIN_SUFFIX, Result, Transaction, Verdict
 from swarmtui.objects.transactions import Bundle
 from swarmtui.wire.node_calls import Fate, Outcome, Propose
 from swarmtui.wire.rules import CHECK_BEFORE_RETRY, NO_LEADER, NO_QUORUM, OVERWRITTEN
@@ -295,5 +295,5 @@ def outcome_to_error(outcome: Outcome) -> ClientError:
         return NoLeader(outcome.reason)
     result = outcome.result
     if result is not None and result.verdict is Verdict.CONFLICT:
-        return Conflict(result.expected, result.found, result.text)
+        return Conflict(result.expected, result.found, result.text.removesuffix(WRITTEN_AGAIN_SUFFIX))
     return Refused(outcome.rule, outcome.reason)
