@@ -156,7 +156,6 @@ def _describe_release(task: Task, service: Service) -> str:
     features = [f"image {image if has_tag_moved else tagged_image}"]
     settings = [name for name in changed_settings(task.spec, current) if name != "image"]
     if settings:
-        names = ("command" if name == "args" else name for name in settings[:SETTINGS_NAMED_MAX])
-        features.append(f"differs in {', '.join(dict.fromkeys(names))}")
+        features.append(f"differs in {', '.join(settings[:SETTINGS_NAMED_MAX])}")
     started = datetime.fromtimestamp(task.created_at, UTC).strftime("%Y-%m-%d %H:%M UTC")
     return f"the release that has run since {started} ({', '.join(features)})"

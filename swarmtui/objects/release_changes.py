@@ -11,14 +11,13 @@ from collections.abc import Sequence
 from typing import Any
 
 from swarmtui.objects.records import Service
-from swarmtui.objects.spec_changes import Leaf, setting_changes
+from swarmtui.objects.spec_changes import Leaf, setting_changes, setting_name
 from swarmtui.objects.specs import TaskSpec
 
 CHANGES_NAMED_MAX = 3
 VALUE_LENGTH_MAX = 30  # characters
 ELLIPSIS = "…"
 QUOTED = ("image", "args", "command")  # in the order in which they are named, before all others
-NAMES = {"args": "command", "command": "entrypoint", "dir": "working directory", "engine_options": "container options"}
 KEYED_NAMES = {"env": "variable", "secrets": "secret", "configs": "config", "labels": "label"}
 
 
@@ -65,7 +64,7 @@ def _describe(path: Leaf, old: Any, new: Any) -> str:
         elif new is None:
             verb = "removed"
         return f"{KEYED_NAMES[field]} {_shortened(path[1])} {verb}"
-    name = NAMES.get(field, field.removesuffix("_ns").replace("_", " "))
+    name = setting_name(field)
     if field == "image":
         return _describe_image(old, new)
     if field in QUOTED:

@@ -16,6 +16,12 @@ from swarmtui.objects.specs import TaskSpec
 
 Leaf = tuple[str, ...]  # the path to one setting, such as ("mode", "replicas")
 _COUNTERS = ("force_update",)  # never conflicts, because each change increments it
+_SETTING_NAMES = {
+    "args": "command",
+    "command": "entrypoint",
+    "dir": "working directory",
+    "engine_options": "container options",
+}
 
 KEYED_FIELDS: Mapping[str, Callable[[Any], str]] = {
     "env": lambda entry: entry.partition("=")[0],
@@ -55,8 +61,13 @@ def changed_settings(before: TaskSpec, after: TaskSpec) -> list[str]:
     """Name the settings that differ, such as `image` or `env COLOR`. Their values may be secret, and are left out."""
     names = []
     for (field, *rest), _, _ in setting_changes(before, after):
-        names.append(f"env {rest[0]}" if field == "env" else field.replace("_", " "))
+        names.append(f"env {rest[0]}" if field == "env" else setting_name(field))
     return list(dict.fromkeys(names))
+
+
+def setting_name(field: str) -> str:
+    """Return what users call a field of a task's spec."""
+    return _SETTING_NAMES.get(field, field.removesuffix("_ns").replace("_", " "))
 
 
 def setting_changes(before: TaskSpec, after: TaskSpec) -> Iterator[tuple[Leaf, Any, Any]]:

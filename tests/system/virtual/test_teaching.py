@@ -96,8 +96,9 @@ async def test_the_log_names_what_an_update_changed_but_not_its_value(world: Wor
     await world.must("service create --name web -- sleep infinity")
     for command in ("update --env-add TOKEN=hidden web", "scale web=2", "update --env-add MODE=hidden web"):
         await world.must(f"service {command}")
+    await world.must("service update --args 'sleep 1000' web")
     log = await world.must("raft log --tail 200")
-    assert re.findall("service web update of ([^,]*)", log) == ["env TOKEN", "env MODE"]
+    assert re.findall("service web update of ([^,]*)", log) == ["env TOKEN", "env MODE", "command"]
     assert "hidden" not in log
 
 
