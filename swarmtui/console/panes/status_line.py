@@ -157,6 +157,8 @@ def _corner_spans(view: View, *, shows_live: bool) -> list[Span]:
         spans.append(connection)
     elif shows_live and not spans:
         spans.append((" LIVE ", "quiet"))
+    if spans and spans[0][1].endswith("-fill"):
+        spans.insert(0, (" ", ""))  # the label's own space has its colour, and so does not separate it from the text
     return spans
 
 

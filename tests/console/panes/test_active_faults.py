@@ -56,6 +56,16 @@ def test_the_header_lists_a_paused_task_and_a_cut_between_services(observed) -> 
     assert "‖ ticker PAUSED   ticker.1 paused, no link between web and ticker" in project_header(observed)
 
 
+def test_the_header_s_text_never_touches_a_filled_label(observed) -> None:
+    inject(observed.cluster, CUT)
+    model = observed.model
+    view = View(observed.snapshot(), model.log, (), model.output, observed.now, is_earlier_page=True)
+    for width in range(60, 130):
+        *before, label = StatusLine().draw(view, width, 1)[0]
+        assert "PAST" in label[0]
+        assert "".join(text for text, _ in before).endswith(" "), width
+
+
 def test_p_pauses_and_resumes_a_task_or_its_service_and_heal_says_that_it_does_not(observed) -> None:
     task_id = pause(observed.cluster, "web.2")
     targets = KeyTarget("task", "web.2", task_id), KeyTarget("service", "web")
