@@ -65,7 +65,8 @@ RULES: Mapping[str, str] = {
     RaftRole.PRE_CANDIDATE: "This trial round is called a pre-vote.",
     EventName.PRE_VOTE_ASKED_AGAIN: "It repeats this trial round, the pre-vote, until a majority agrees.",
     EventName.PRE_VOTE_GRANTED: (
-        "They hear no leader either. The arrows are dashed because the asker does not report which answers it got."
+        "A manager agrees only if it hears no leader either. "
+        "The arrows are dashed because the asker does not report which answers it got."
     ),
     RaftRole.CANDIDATE: "Each election has a new number, the term. The winner needs a majority of the managers.",
     EventName.VOTE_GRANTED: "Each manager has one vote per term, for the first to ask whose log is up to date.",

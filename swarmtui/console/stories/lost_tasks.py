@@ -154,7 +154,7 @@ def _waiting_for_quorum(reports: Reports) -> list[Step]:
     text = f"{_tasks_are(waiting)} not replaced yet: {reason}"
     why = "Only a leader with a majority can schedule a task."
     if running:
-        why += f" A task needs neither to keep running, so {_tasks_are(running)} still running."
+        why += f" Tasks keep running without a leader or a majority, so {_tasks_are(running)} still running."
     return [Step(Phase.WAITING, text, snapshot.now, why=why, is_timed=False)]
 
 

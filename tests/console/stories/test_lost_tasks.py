@@ -40,6 +40,7 @@ async def test_the_cards_have_all_tasks_and_the_last_step_counts_those_of_every_
         assert last.text.startswith(f"{len(lost)} tasks (")
         assert set(re.findall(r"\w+\.\d", last.text)) == lost
         assert set(re.findall(r"\w+\.\d", last.why)) == survivors
+        assert "Tasks keep running without a leader or a majority, so " in last.why
 
 
 @simulated
