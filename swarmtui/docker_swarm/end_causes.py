@@ -35,7 +35,7 @@ def with_end_causes(snapshot: Snapshot, ends: ContainerEnds) -> Snapshot:
     for task in filter(has_exited, snapshot.tasks):
         if end := ends.answers.get(task.id):
             changed[task.id] = with_container_end(task, end)
-        elif task.node_id in unnamed_nodes and _may_hide_cause(task):
+        elif task.node_id in unnamed_nodes and may_hide_cause(task):
             advice = f"a context for {unnamed_nodes[task.node_id]} in --docker would tell why it ended"
             status = attrs.evolve(task.status, advice=f"{advice}; {_output_advice(task)}")
             changed[task.id] = attrs.evolve(task, status=status)
@@ -92,7 +92,7 @@ def _output_advice(task: Task) -> str:
     return f"for its output, use: swarmtui logs {task.service_name}"
 
 
-def _may_hide_cause(task: Task) -> bool:
+def may_hide_cause(task: Task) -> bool:
     """Whether the kernel or Docker may have ended the task. Any other exit is the program's own, and in its output."""
     if task.status.state is TaskState.COMPLETE:
         return enabled_health_check(task.spec.container_spec) is not None

@@ -16,9 +16,9 @@ from tests.docker_swarm.projects import Project, box
 CHECK = HealthConfig(("CMD", "probe"))
 
 
-def task(state, check=None, **fields):
+def task(state, check=None, exit_code=None, error="", **fields):
     spec = TaskSpec(container_spec=ContainerSpec(healthcheck=check))
-    status = TaskStatus(state=TaskState[state.upper()], container_id="c")
+    status = TaskStatus(state=TaskState[state.upper()], container_id="c", exit_code=exit_code, error=error)
     return Task(id="t", service_id="s", service_name="web", slot=1, spec=spec, status=status, **fields)
 
 
@@ -45,6 +45,22 @@ def test_a_health_check_is_only_a_likely_cause_without_proof(is_proven):
     text = TaskExits(()).describe_health_check(task("failed", CHECK), is_proven=is_proven)
     assert text.endswith("its health check: probe")
     assert ("likely" in text) is not is_proven
+
+
+@pytest.mark.parametrize(
+    ("ended", "has_failed_check", "is_proven"),
+    [
+        (task("failed", CHECK, 3, "task: non-zero exit (3)"), None, None),
+        (task("failed", CHECK, 3, "task: non-zero exit (3): dockerexec: unhealthy container"), None, False),
+        (task("failed", CHECK, 137), None, False),
+        (task("complete", CHECK, 0), None, False),
+        (task("complete", CHECK, 0), False, None),
+        (task("failed", CHECK, 3), True, True),
+    ],
+)
+def test_a_health_check_is_not_suspected_of_a_program_s_own_exit(ended, has_failed_check, is_proven):
+    suspicion = TaskExits(()).suspect_check(ended, has_failed_check=has_failed_check)
+    assert (suspicion and suspicion.is_proven) is is_proven
 
 
 @pytest.mark.parametrize(

@@ -12,6 +12,7 @@ from msgspec.structs import replace
 
 from swarmtui.docker_swarm.client import DockerSwarm
 from swarmtui.docker_swarm.container_ends import has_exited
+from swarmtui.docker_swarm.end_causes import may_hide_cause
 from swarmtui.docker_swarm.errors import SwarmError
 from swarmtui.docker_swarm.logs import SwarmLogLine, open_logs
 from swarmtui.docker_swarm.redaction import redacted_output
@@ -58,6 +59,14 @@ class TaskExits:
         command = " ".join(check.test[1:]) or "that of the image"
         cause = "the cause" if is_proven else "unless it exited by itself, the likely cause"
         return f"{_task_name(task)} ended before it became healthy; {cause} is its health check: {command}"
+
+    def suspect_check(self, task: Task, *, has_failed_check: bool | None) -> SuspectedCheck | None:
+        """Return the check if it may have ended the task. `has_failed_check` is None if the container is unreadable."""
+        is_proven = bool(has_failed_check)
+        is_possible = has_failed_check is None and may_hide_cause(task)
+        if not (is_proven or is_possible):
+            return None
+        return SuspectedCheck(self.describe_health_check(task, is_proven=is_proven), is_proven)
 
 
 class SuspectedCheck(NamedTuple):

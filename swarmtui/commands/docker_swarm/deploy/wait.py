@@ -222,10 +222,8 @@ class StackWatch:
         check_failures = await self._swarm.container_ends.read_check_failures(tasks)
         suspicions = {}
         for task in tasks:
-            if check_failures.get(task.id, True):
-                is_proven = task.id in check_failures
-                text = self._exits.describe_health_check(task, is_proven=is_proven)
-                suspicions[task.service_name] = SuspectedCheck(text, is_proven)
+            if suspicion := self._exits.suspect_check(task, has_failed_check=check_failures.get(task.id)):
+                suspicions[task.service_name] = suspicion
         return suspicions
 
     async def _wait_for_recoveries(self, services: Collection[DeployedService]) -> None:
