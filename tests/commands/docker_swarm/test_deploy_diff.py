@@ -352,6 +352,7 @@ def test_a_constraint_that_no_node_meets_gets_a_warning(shell, constraint, is_wa
     write({"web": placed, "new": placed})
     errors = shell(DRY_RUN).err
     assert [f"shop_{name}: no node meets {constraint}" in errors for name in ("web", "new")] == [is_warned] * 2
+    assert ("no new task can start, and Docker may stop any that is running" in errors) is is_warned
 
 
 @pytest.mark.slow

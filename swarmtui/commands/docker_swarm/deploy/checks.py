@@ -52,9 +52,10 @@ def check_specs(plan: DeployPlan, preview: Preview, api_version: tuple[int, ...]
 def placement_warnings(spec: Json, nodes: Collection[Node]) -> Iterator[str]:
     constraints = JsonFields(spec)["TaskTemplate"]["Placement"].text_list("Constraints")
     if constraints and not any(meets_placement(node, Placement(constraints=constraints)) for node in nodes):
+        # When Docker stops a running task depends on the update's order and parallelism, and on later changes of nodes.
         yield (
             f"{spec['Name']}: no node meets {' and '.join(constraints)}; "
-            "Docker stops any task that it has, and new tasks stay pending"
+            "no new task can start, and Docker may stop any that is running"
         )
 
 
