@@ -33,13 +33,26 @@ def ends_with_second_failure(history):
     return not is_good(releases[-1]) and sum(not is_good(release) for release in releases) == 2
 
 
-def deploy(operator, release):
+def attempt_deploy(operator, release):
     kind = release.rstrip("123")
     image = "missing:1" if kind == "missing" else IMAGE
     operator.write({"web": box(f"{SCRIPTS[kind]} # {release}", SETTINGS, image=image, healthcheck=CHECK)})
-    said = operator.deploy("--resolve-image=never", expect=None)
+    return operator.deploy("--resolve-image=never", expect=None)
+
+
+def deploy(operator, release):
+    said = attempt_deploy(operator, release)
     assert ("stack app is healthy" if is_good(release) else "the deploy of stack app failed") in said, said
     return said
+
+
+def redeploy_good_release(operator, release):
+    """On a busy machine, Docker may reject a good task with `context canceled`, and then pauses the update."""
+    said = attempt_deploy(operator, release)
+    if "the deploy of stack app failed" in said and "update paused" in said and "context canceled" in said:
+        operator.follow(said, "resume with:")
+    else:
+        assert "stack app is healthy" in said, said
 
 
 def healthy_count(operator):
@@ -68,7 +81,7 @@ def test_the_advice_after_two_failures_brings_the_good_release_back(operator, hi
             step = "deploy a release that works"
         assert step in status
         assert step in said
-        deploy(operator, good_release)
+        redeploy_good_release(operator, good_release)
     assert healthy_count(operator) == REPLICAS
     assert operator.status()["headline"] == "HEALTHY"
 
