@@ -99,7 +99,7 @@ ACTIONS = {
     "app.command": "run a [command](commands.md); `tab` completes",
     "app.help": "show the keys, and the words of the current screen",
     "time.election": "[replay](#replays) the last election, and the tasks that its winner restored",
-    "time.change": "replay the selection, or your last change or fault",
+    "time.change": "replay the selection, or the last change or fault made in this console",
     "time.back": "[step back](../guides/explain.md#step-back-in-time) to the previous event",
     "time.on": "go to the next event",
     "time.leap_back": "go to the previous election, fault or marker",
