@@ -158,11 +158,11 @@ def _stopped_services_to_start(request: ApplyRequest, facts: ApplyFacts) -> list
 
     The user may be running such a service by hand, so it starts only for one of two reasons.
     Either `up` names it or a service that depends on it, or all selected services of a Compose project are
-    stopped, as after `docker compose stop`. Scheduled jobs count only in a project that has nothing else.
+    stopped, as after `docker compose stop`. The file's `jobs` count only in a project that has nothing else.
     """
     selected = [service for service in facts.tables.services if service.name in facts.wanted_specs]
     stopped = [service for service in selected if service.run_state is RunState.STOPPED]
-    counted = [service for service in selected if not service.schedule] or selected
+    counted = [service for service in selected if service.name not in request.file.jobs] or selected
     if request.was_running:
         are_all_stopped = all(service.stopped for service in counted)
     else:  # Only a power cut preserves the user's stops. A service that was left out starts with the cluster anyway.

@@ -27,6 +27,7 @@ from swarmtui.objects.specs import (
 )
 from swarmtui.objects.states import TaskState
 from swarmtui.project.cluster_file import parse_cluster_file
+from swarmtui.project.jobs import Job
 from tests.commands.apply.planning import decide, plan
 
 BOTH = (False, True)
@@ -103,12 +104,19 @@ def test_up_starts_a_stopped_service_only_if_it_is_named_or_compose_stopped_them
 @pytest.mark.parametrize("was_running", BOTH)
 def test_a_scheduled_job_does_not_decide_whether_all_services_are_stopped(was_running) -> None:
     files = [web(), ServiceSpec("nightly", mode=JobMode(schedule="0 3 * * *"))]
-    options = {"is_compose": True, "was_running": was_running}
+    options = {"is_compose": True, "was_running": was_running, "jobs": {"nightly": Job(cron="0 3 * * *")}}
     only_web = [applied(files[0], run_state=RunState.STOPPED), applied(files[1])]
     assert plan(files, only_web, **options).decisions[0].action is Action.RUN_AGAIN
     only_the_job = [applied(files[0]), applied(files[1], run_state=RunState.STOPPED)]
     assert LeaveOut(only_the_job[1]) not in plan(files, only_the_job, **options).preparation
     assert LeaveOut(only_the_job[1]) in plan(files[1:], only_the_job[1:], **options).preparation
+
+
+@pytest.mark.parametrize("was_running", BOTH)
+def test_up_leaves_a_stopped_service_alone_beside_a_service_with_a_schedule(was_running) -> None:
+    files = [web(), ServiceSpec("backup", mode=JobMode(schedule="0 3 * * *"))]
+    stored = [applied(files[0], run_state=RunState.STOPPED), applied(files[1])]
+    assert plan(files, stored, is_compose=True, was_running=was_running).decisions[0].action is Action.LEAVE
 
 
 def test_only_services_that_have_left_the_file_are_removed() -> None:
