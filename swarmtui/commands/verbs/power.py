@@ -101,7 +101,9 @@ async def _apply_action(context: Context, arguments: Arguments, action: PowerAct
         await _apply_to_all_services(context, arguments, action)
 
 
-async def _apply_to_named_targets(context: Context, arguments: Arguments, action: PowerAction) -> None:
+async def _apply_to_named_targets(
+    context: Context, arguments: Arguments, action: PowerAction, *, is_whole_project: bool = False
+) -> None:
     words: Sequence[str] = arguments.get_texts("targets")
     node_names = {node.name for node in context.cluster.manifest.nodes}
     if node_names.issuperset(words):
@@ -110,14 +112,14 @@ async def _apply_to_named_targets(context: Context, arguments: Arguments, action
         view = await _fetch_full_view(context)
     if view is not None and action in ("stop", *_START_ACTIONS):
         words = in_dependency_order(words, action, view)
-    run = _PowerRun(context, arguments, action, view)
+    run = _PowerRun(context, arguments, action, view, is_whole_project=is_whole_project)
     await for_each(context, words, run.apply, afterwards=run.finish)
 
 
 async def _apply_to_all_services(context: Context, arguments: Arguments, action: PowerAction) -> None:
     view = await _fetch_full_view(context)
     skipped = services_to_skip(context, view) if action in _START_ACTIONS else ()
-    run = _PowerRun(context, arguments, action, view, skipped)
+    run = _PowerRun(context, arguments, action, view, skipped, is_whole_project=True)
     await for_all_services(context, action, run.apply, skipped=skipped, afterwards=run.finish)
 
 
@@ -125,7 +127,7 @@ class _PowerRun:
     """One run of a command: call `apply` for each target, and then `finish`.
 
     `view` is None if no manager has answered, and every target is then a node's name. `skipped` names the finished
-    services that must not be started along the way.
+    services that must not be started along the way. `is_whole_project` means that the user has named no target.
     """
 
     def __init__(
@@ -135,11 +137,14 @@ class _PowerRun:
         action: PowerAction,
         view: TargetView | None,
         skipped: Collection[str] = (),
+        *,
+        is_whole_project: bool,
     ) -> None:
         self._context = context
         self._action = action
         self._view = view
         self._skipped = skipped
+        self._is_whole_project = is_whole_project
         self._words = arguments.get_texts("targets")
         self._timeout_s = arguments.if_declared(TIMEOUT)
         self._for_s = arguments.if_declared(FOR)
@@ -200,7 +205,7 @@ class _PowerRun:
                 # This command may have started those dependencies since it fetched the view. So plan with a new one.
                 step = plan_power(await _fetch_full_view(context), target, action, context.wall(), self._skipped)
             if isinstance(step, Stop):
-                step = Stop(step.service, by_name=self._is_named(step.service))
+                step = Stop(step.service, by_name=not self._is_whole_project)
             if isinstance(step, RestartTask):
                 await refuse_if_port_is_taken(context, step.task.service_id, view)
             if isinstance(step, Start | Revive) and not cluster_checks_ports(context.cluster.directory):
@@ -213,10 +218,6 @@ class _PowerRun:
             written = await carry_out(context.cluster, view, with_time_limit(step, view, self._for_s), spec)
         started = await _wait_for_effect(context, view, target, step, written)
         self._awaited.extend(started)
-
-    def _is_named(self, service: Service) -> bool:
-        """Whole IDs do not count, because with those a `kill` without a target stops all services."""
-        return bool(self._words) and service.id not in self._words
 
     def _refuse_timeout(self, name: str, kind: TargetKind) -> None:
         if self._timeout_s is not None:
@@ -304,7 +305,8 @@ async def _kill_project(context: Context, arguments: Arguments) -> None:
         context.out.show(Note("no services to kill"))
         return
     stop = Arguments.of(STOP.parameters, targets=targets, timeout=0.0, yes=arguments.get(YES))
-    await confirm_and_run(context, STOP, stop)
+    stop_project = partial(_apply_to_named_targets, action="stop", is_whole_project=True)
+    await confirm_and_run(context, replace(STOP, run=stop_project), stop)
 
 
 def _make_handler(action: PowerAction) -> Callable[[Context, Arguments], Awaitable[None]]:

@@ -7,6 +7,7 @@ import trio
 
 from swarmtui.client.cluster import connect_to
 from swarmtui.commands.ports import foreign_ports
+from swarmtui.objects.records import Service
 from swarmtui.objects.states import TaskState
 from tests.system.virtual.patches import FOREIGN_PID
 from tests.system.virtual.projects import compose, running
@@ -194,6 +195,14 @@ async def test_the_other_server_is_used_on_request(world: World, lines: list[str
     await world.must(lines[-1])
     await trio.sleep(SETTLE_S)
     assert sorted(starts(world, "migrate", "web", "worker")) == expected.split()
+
+
+@simulated
+async def test_a_stop_by_id_asks_for_the_other_server_too(world: World):
+    await up_beside_foreign_server(world, worker=WORKER)
+    await world.must(f"stop {world.store.by_name(Service, 'db').id}")
+    await world.must("restart worker")
+    assert running(world) == ["worker"]
 
 
 @simulated
