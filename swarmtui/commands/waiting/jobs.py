@@ -11,7 +11,7 @@ from swarmtui.commands.query.views import TableSnapshot, fetch
 from swarmtui.commands.waiting.polling import STALL_TIMEOUT_S, STUCK_S, Poller
 from swarmtui.commands.waiting.port_waits import PortWaits
 from swarmtui.health.slot_progress import SlotMark, SlotProgress
-from swarmtui.objects.dependencies import make_lookup, why_not_running
+from swarmtui.objects.dependencies import make_lookup, waits_for_port, why_not_running
 from swarmtui.objects.jobs import JobRun, is_run_requested, job_status_of, run_progress
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.schedules import format_local_time
@@ -42,7 +42,7 @@ async def wait_for_job(context: Context, service: Service, *, quiet: bool) -> No
         # Until the leader has seen the latest spec and started any requested run, the status is of an earlier run.
         is_current = status.spec_version == service.spec_version and not is_run_requested(service)
         waits_for_schedule = service.schedule and status.next_at and status.ordered_by != service.spec_version
-        if is_current and waits_for_schedule:
+        if is_current and waits_for_schedule and not any(map(waits_for_port, run.active)):
             context.out.show(Note(next_run_text(service)))
             return
         # A scheduled job is done only once its next run is planned.

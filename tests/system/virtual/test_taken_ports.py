@@ -245,6 +245,7 @@ async def test_one_scheduled_run_waits_and_later_ones_are_skipped(world: World):
     await trio.sleep(200)
     assert starts(world, "report") == []
     assert f"report {WAITS}" in await world.must("status")
+    assert f"report {WAITS}" in await must_fail_promptly(world, "start report")
     free_port(world)
     await trio.sleep(PROMPT_S)
     assert starts(world, "report") == ["report"]
