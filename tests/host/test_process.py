@@ -17,6 +17,7 @@ from swarmtui.commands.machine.start_host import HostFailed, ensure_host
 from swarmtui.datadir.host_info import HostInfo, running_host, write_info
 from swarmtui.datadir.host_lock import LOCK_NAME
 from swarmtui.host.leftovers import read_processes
+from swarmtui.platforms.listeners import linux_open_files
 from swarmtui.wire.host_calls import CutLinks, PowerNode, SetLink, ShutDown
 from tests.host.helpers import LIMIT_S, Machine, alive, dummy_host_command, fresh_host_command, marked
 from tests.support.deleting import delete_while_in_use
@@ -219,10 +220,9 @@ async def test_a_host_that_cannot_read_its_cluster_says_why(machine: Machine) ->
 async def test_nodes_inherit_no_pipe_or_socket_of_the_host(machine: Machine) -> None:
     machine.forks_hosts = False
     info = await machine.up()
-    pipes = {os.readlink(f"/proc/{info.pid}/fd/{fd}") for fd in os.listdir(f"/proc/{info.pid}/fd")}
-    written = {pipe for pipe in pipes if pipe.startswith(("pipe:", "socket:"))}
+    written = {pipe for pipe in linux_open_files(info.pid) if pipe.startswith(("pipe:", "socket:"))}
     for node in (await machine.report()).nodes:
-        held = [os.readlink(f"/proc/{node.pid}/fd/{fd}") for fd in os.listdir(f"/proc/{node.pid}/fd") if fd != "0"]
+        held = linux_open_files(node.pid)
         stdin = os.readlink(f"/proc/{node.pid}/fd/0")
         assert not (set(held) - {stdin}) & written
 
