@@ -24,7 +24,7 @@ _LOG_LINE = re.compile(r'^time=".*', re.MULTILINE)
 # The lines that ssh writes around the cause, above all when a jump host or a ProxyCommand has failed.
 _NO_CAUSE = re.compile(
     r"\w+_exchange_identification: |Connection closed by UNKNOWN|stdio forwarding failed|Disconnected from "
-    r"|Warning: Permanently added|.*: terminating, \d+ bad configuration"
+    r"|Warning: Permanently added|.*: terminating, \d+ bad configuration|banner exchange: .* Broken pipe"
 )
 _REFUSED_KEY = re.compile(r"Permission denied \(.*publickey")
 _UNUSABLE_KEY = re.compile(r'Load key ".*": (?!incorrect passphrase).*')

@@ -18,6 +18,7 @@ from swarmtui.docker_swarm.errors import SwarmUnreachable
 from swarmtui.docker_swarm.poller import PollState
 from swarmtui.docker_swarm.ssh import sharing
 from swarmtui.docker_swarm.ssh.target import parse_target
+from swarmtui.docker_swarm.stdio_process import describe_errors
 from tests.commands.docker_swarm.shell import Shell
 from tests.docker_swarm.fake_engine import force_new_cluster, write_context
 from tests.docker_swarm.observing import observing
@@ -82,7 +83,8 @@ def test_a_url_means_what_it_means_to_docker(fake_swarm, tmp_path, monkeypatch, 
     def meaning(arguments):
         end = arguments.index("--")
         options = {name: arguments[arguments.index(name) + 1] for name in ("-l", "-p") if name in arguments}
-        return options, shlex.split(" ".join(arguments[end:]).replace("--host=", "--host "))
+        words = shlex.split(" ".join(arguments[end:]))
+        return options, " ".join(words).replace("--host=", "--host ")
 
     record = tmp_path / "arguments"
     (tmp_path / "ssh").write_text(f'#!/bin/sh\nprintf "%s\\n" "$@" > {shlex.quote(str(record))}\n')
@@ -299,6 +301,12 @@ async def test_an_error_ends_with_the_line_that_says_why(fake_swarm, sshd, setti
     write_context(fake_swarm.config, "remote", "ssh://far")
     with pytest.raises(SwarmUnreachable, match=f"{cause}$"):
         await DockerSwarm("remote").open()
+
+
+def test_a_proxy_command_that_ends_before_ssh_writes_to_it_still_gives_the_cause():
+    broken_pipe = "banner exchange: Connection to UNKNOWN port 65535: Broken pipe"
+    assert describe_errors(f"the token has expired\n{broken_pipe}\n") == "the token has expired"
+    assert describe_errors(broken_pipe) == broken_pipe
 
 
 async def test_a_jump_hosts_refusal_names_ssh_add_unless_the_key_is_unusable(fake_swarm, sshd):
