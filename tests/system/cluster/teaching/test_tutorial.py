@@ -16,6 +16,7 @@ pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 DEMO_PORT = ":8080"
 VARYING = re.compile(r"^[a-z0-9]{12}(?= )|(?<=:)[0-9a-f]{7}\b|\d+")  # IDs, digests and numbers
 REFUSED_RIVAL = re.compile(r"; n\d refused .*")  # `explain` adds this to a vote if another manager has asked too
+LATE_VOTE = re.compile(r"n\d +its vote was late: .*")  # that manager may instead refuse, or be a candidate itself
 LISTING = re.compile(r"swarmtui (status|service ls|service ps|ps|logs|events|explain)\b")
 
 
@@ -42,7 +43,7 @@ def normalized(text: str) -> list[str]:
 def missing_lines(shown: str, output: str) -> list[str]:
     """Return the lines of the tutorial that the output lacks. `…` matches any text."""
     printed = normalized(REFUSED_RIVAL.sub("", output))
-    patterns = {line: re.escape(line).replace("…", ".*") for line in normalized(shown)}
+    patterns = {line: re.escape(line).replace("…", ".*") for line in normalized(LATE_VOTE.sub("…", shown))}
     return [line for line, pattern in patterns.items() if not any(re.fullmatch(pattern, one) for one in printed)]
 
 
