@@ -13,7 +13,6 @@ import enum
 import json
 import os
 import shutil
-import subprocess
 import sys
 import tempfile
 import tomllib
@@ -23,6 +22,7 @@ from xml.etree import ElementTree
 
 import pytest
 
+from tests.support.nested_suite import run_suite
 from tests.system.cluster.real_cluster import ROOT
 from tests.system.promises.history import NO_HISTORY, unpack_commit
 
@@ -68,12 +68,10 @@ def run_tests(tree: Path, files: Sequence[str] = (), workers: int = WORKERS) -> 
     report = tree / "report.xml"
     shutil.copy(ROOT / "tests/support/early_traces.py", tree)
     paths = [path for file in files for path in (tree / TESTS).rglob(file)] or [TESTS]
-    command = [sys.executable, "-m", "pytest", "-q", "--tb=short", f"-n{workers}", *paths]
-    command += ["-m", "not soak and not release", "-p", "early_traces", f"--timeout={TEST_LIMIT_S}"]
-    command += ["--continue-on-collection-errors", f"--junitxml={report}"]
-    environment = {name: value for name, value in os.environ.items() if not name.startswith("PYTEST_")}
-    environment["PYTHONPATH"] = str(tree)
-    done = subprocess.run(command, cwd=tree, env=environment, timeout=RUN_LIMIT_S, check=False)
+    arguments = ["-q", "--tb=short", f"-n{workers}", *paths]
+    arguments += ["-m", "not soak and not release", "-p", "early_traces", f"--timeout={TEST_LIMIT_S}"]
+    arguments += ["--continue-on-collection-errors", f"--junitxml={report}"]
+    done = run_suite(arguments, tree, RUN_LIMIT_S)
     if done.returncode != pytest.ExitCode.TESTS_FAILED:
         done.check_returncode()
     return _read_report(report)

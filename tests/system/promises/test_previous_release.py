@@ -2,8 +2,15 @@
 
 from __future__ import annotations
 
+import os
+import signal
+import subprocess
+import sys
+
 import pytest
 
+from tests.support.waiting import wait_for
+from tests.system.cluster.real_cluster import ROOT
 from tests.system.promises.history import NO_HISTORY
 from tests.system.promises.previous_release import (
     LIST,
@@ -29,6 +36,24 @@ def test_text(text): assert text == "c"
 def test_leak(leaking): pass
 def test_skip(): pytest.skip()
 """
+SLOW_TO_STOP = """
+import pathlib, signal, time, pytest
+
+@pytest.fixture
+def cluster():
+    yield
+    time.sleep(1)
+    pathlib.Path("stopped").touch()
+
+def test_cluster(cluster):
+    pathlib.Path("started").touch()
+    signal.pause()
+"""
+RUN_TESTS = """
+import pathlib, sys
+from tests.system.promises.previous_release import run_tests
+run_tests(pathlib.Path(sys.argv[1]))
+"""
 
 
 @pytest.mark.release
@@ -53,6 +78,18 @@ def test_errors_in_imports_and_teardowns_count_as_failures(tmp_path):
         "test_a.py::test_skip": Outcome.SKIPPED,
         "test_b.py": Outcome.FAILED,
     }
+
+
+@pytest.mark.release
+def test_ctrl_c_lets_the_tests_stop_their_clusters(tmp_path):
+    (tmp_path / TESTS).mkdir(parents=True)
+    (tmp_path / TESTS / "test_a.py").write_text(SLOW_TO_STOP)
+    with subprocess.Popen([sys.executable, "-c", RUN_TESTS, tmp_path], cwd=ROOT, start_new_session=True) as run:
+        try:
+            wait_for((tmp_path / "started").exists, "the test to start")
+        finally:
+            os.killpg(run.pid, signal.SIGINT)
+    assert (tmp_path / "stopped").exists()
 
 
 def test_the_list_must_match_the_failures_of_the_chosen_files():
