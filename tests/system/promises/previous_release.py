@@ -40,10 +40,11 @@ class Outcome(enum.Enum):
     SKIPPED = enum.auto()
 
 
-def parse_list(text: str) -> tuple[str, set[str]]:
-    """Return the release's commit and the tests that must fail. Raises ValueError."""
+def parse_list(text: str) -> tuple[str, set[str], set[str]]:
+    """Return the release's commit, the tests that must fail, and those with a race. Raises ValueError."""
     tables = tomllib.loads(text)
     commit = tables.pop("commit")
+    races = set(tables.pop("races", ()))
     listed = set()
     for reason, tests in tables.items():
         if reason not in REASONS:
@@ -52,7 +53,7 @@ def parse_list(text: str) -> tuple[str, set[str]]:
             if not change:
                 raise ValueError(f"say what changed for {test}")
             listed.add(test)
-    return commit, listed
+    return commit, listed, races
 
 
 def unpack_with_current_package(commit: str, tree: Path) -> bool:
@@ -75,6 +76,15 @@ def run_tests(tree: Path, files: Sequence[str] = (), workers: int = WORKERS) -> 
     if done.returncode != pytest.ExitCode.TESTS_FAILED:
         done.check_returncode()
     return _read_report(report)
+
+
+def repeat_races(tree: Path, outcomes: Mapping[str, Outcome], races: Collection[str]) -> dict[str, Outcome]:
+    """Run each of the `races` that has failed once more, and return the outcomes with its second one."""
+    repeated = dict(outcomes)
+    for test in races:
+        if outcomes.get(test) is Outcome.FAILED:
+            repeated[test] = run_tests(tree, [test.partition("::")[0]])[test]
+    return repeated
 
 
 def _read_report(report: Path) -> dict[str, Outcome]:
@@ -113,7 +123,7 @@ def main() -> int:
     parser.add_argument("files", nargs="*", metavar="FILE", type=os.path.basename, help="default: all")
     parser.add_argument("-n", dest="workers", type=int, default=WORKERS)
     options = parser.parse_args()
-    commit, listed = parse_list(LIST.read_text())
+    commit, listed, races = parse_list(LIST.read_text())
     with tempfile.TemporaryDirectory(prefix="swarmtui-release-") as directory:
         tree = Path(directory)
         if not unpack_with_current_package(commit, tree):
@@ -121,7 +131,7 @@ def main() -> int:
         for file in options.files:
             if not any((tree / TESTS).rglob(file)):
                 parser.error(f"the release has no {file} in {TESTS}")
-        outcomes = run_tests(tree, options.files, options.workers)
+        outcomes = repeat_races(tree, run_tests(tree, options.files, options.workers), races)
     problems = find_problems(outcomes, listed, options.files)
     print("\n".join(problems) or f"the results agree with {LIST.name}")
     return 1 if problems else 0

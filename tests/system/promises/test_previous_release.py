@@ -18,11 +18,12 @@ from tests.system.promises.previous_release import (
     Outcome,
     find_problems,
     parse_list,
+    repeat_races,
     run_tests,
     unpack_with_current_package,
 )
 
-COMMIT, LISTED = parse_list(LIST.read_text())
+COMMIT, LISTED, RACES = parse_list(LIST.read_text())
 SAMPLE = """
 import pytest
 
@@ -35,6 +36,17 @@ def leaking():
 def test_text(text): assert text == "c"
 def test_leak(leaking): pass
 def test_skip(): pytest.skip()
+"""
+FAILING_AT_FIRST = """
+import pathlib, pytest
+
+@pytest.mark.parametrize("name", ["listed", "unlisted"])
+def test_once(name):
+    has_run = pathlib.Path(name).exists()
+    pathlib.Path(name).touch()
+    assert has_run
+
+def test_always(): assert False
 """
 SLOW_TO_STOP = """
 import pathlib, signal, time, pytest
@@ -62,7 +74,8 @@ run_tests(pathlib.Path(sys.argv[1]))
 def test_exactly_the_listed_tests_of_the_previous_release_fail(tmp_path):
     if not unpack_with_current_package(COMMIT, tmp_path):
         pytest.skip(NO_HISTORY)
-    problems = find_problems(run_tests(tmp_path), LISTED)
+    outcomes = repeat_races(tmp_path, run_tests(tmp_path), RACES)
+    problems = find_problems(outcomes, LISTED)
     assert not problems, "\n".join(problems)
 
 
@@ -77,6 +90,18 @@ def test_errors_in_imports_and_teardowns_count_as_failures(tmp_path):
         "test_a.py::test_leak": Outcome.FAILED,
         "test_a.py::test_skip": Outcome.SKIPPED,
         "test_b.py": Outcome.FAILED,
+    }
+
+
+@pytest.mark.release
+def test_only_a_listed_race_is_repeated_and_it_must_then_pass(tmp_path):
+    (tmp_path / TESTS).mkdir(parents=True)
+    (tmp_path / TESTS / "test_a.py").write_text(FAILING_AT_FIRST)
+    races = ["test_a.py::test_once[listed]", "test_a.py::test_always"]
+    assert repeat_races(tmp_path, run_tests(tmp_path), races) == {
+        "test_a.py::test_once[listed]": Outcome.PASSED,
+        "test_a.py::test_once[unlisted]": Outcome.FAILED,
+        "test_a.py::test_always": Outcome.FAILED,
     }
 
 
