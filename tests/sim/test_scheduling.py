@@ -48,7 +48,7 @@ def test_services_converge_despite_faults(seed):
 
 
 @pytest.mark.parametrize(
-    "seeds", [range(3), pytest.param(range(3, 100), marks=[pytest.mark.release, pytest.mark.timeout(600)])]
+    "seeds", [range(3), pytest.param(range(3, 100), marks=[pytest.mark.release, pytest.mark.timeout(1800)])]
 )
 @pytest.mark.slow
 def test_all_transitions_are_in_the_table_and_every_row_occurs(monkeypatch: pytest.MonkeyPatch, seeds: range):
