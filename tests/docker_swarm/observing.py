@@ -12,6 +12,7 @@ import trio
 from swarmtui.docker_swarm.client import connect
 from swarmtui.docker_swarm.logs import follow_logs
 from swarmtui.docker_swarm.poller import PollResult, PollState, PollTiming, SwarmPoller
+from tests.support.command_lines import named
 
 QUICK = PollTiming(interval_s=0.02, interval_min_s=0.01, retry_max_s=0.1, overdue_s=60)
 WAIT_LIMIT_S = 100
@@ -63,4 +64,4 @@ async def observing(context: str, timing: PollTiming = QUICK) -> AsyncIterator[O
 
 
 def docker_children() -> list[psutil.Process]:
-    return [child for child in psutil.Process().children() if child.name() == "docker"]
+    return named(psutil.Process().children(), "docker")

@@ -15,6 +15,7 @@ import psutil
 import pytest
 
 from tests.docker_swarm.fake_engine import FakeSwarmEngine, write_context
+from tests.support.command_lines import named
 from tests.support.waiting import wait_for
 
 # The sixth connection in 30 s is refused. Refused ones count too.
@@ -95,7 +96,7 @@ class SshServer:
         self.iptables("-A", "INPUT", "-m", "connmark", "!", "--mark", "1", "-j", "DROP")
 
     def kill_sessions(self) -> None:
-        listener = next(child for child in self._process.children(recursive=True) if child.name() == "sshd")
+        listener = named(self._process.children(recursive=True), "sshd")[0]
         for session in listener.children(recursive=True):
             with suppress(psutil.NoSuchProcess):
                 session.kill()

@@ -24,6 +24,7 @@ from tests.docker_swarm.fake_engine import force_new_cluster, write_context
 from tests.docker_swarm.observing import observing
 from tests.docker_swarm.real_swarm import wait_until
 from tests.docker_swarm.ssh_server import ssh_server
+from tests.support.command_lines import named
 
 pytestmark = pytest.mark.slow
 
@@ -55,7 +56,7 @@ def have_ended(processes):
 
 def ssh_children():
     """Leave out zombies: after the agent's tests, this process adopts the logins that earlier tests have ended."""
-    children = [child for child in psutil.Process().children() if child.name() == "ssh"]
+    children = named(psutil.Process().children(), "ssh")
     return [child for child in children if not have_ended([child])]
 
 

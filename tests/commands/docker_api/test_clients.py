@@ -32,6 +32,7 @@ from swarmtui.objects.specs import (
 )
 from swarmtui.objects.states import MountType, PublishMode, Runtime
 from tests.commands.docker_api.served import served_cluster, started
+from tests.support.command_lines import named
 from tests.support.ports import free_port
 from tests.support.waiting import wait_for
 from tests.system.cluster.real_cluster import PATIENCE_S, is_whole
@@ -252,7 +253,7 @@ def test_docker_gets_the_terminal_and_ctrl_c(api):
         screen = b""
         while b"no suitable node" not in screen:
             screen += os.read(keyboard, 4096)
-        (client,) = (one for one in psutil.Process(command.pid).children(recursive=True) if one.name() == "docker")
+        (client,) = named(psutil.Process(command.pid).children(recursive=True), "docker")
         socket = Path(client.cmdline()[2].removeprefix("unix://"))
         assert socket.exists()
         os.write(keyboard, b"\x03")

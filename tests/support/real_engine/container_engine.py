@@ -21,6 +21,7 @@ from pathlib import Path
 
 import psutil
 
+from tests.support.command_lines import named
 from tests.support.real_engine.current_engine import storage_flags
 from tests.support.web_server import WebServer
 from tests.system.laptops.vm_proxy import VmProxy
@@ -129,7 +130,7 @@ class OwnEngine:
     def kill(self) -> None:
         """Kill the engine with SIGKILL, which leaves its containers running."""
         assert self._process is not None
-        own = [child for child in psutil.Process(self._process.pid).children() if child.name() == "containerd"]
+        own = named(psutil.Process(self._process.pid).children(), "containerd")
         self._process.kill()
         self._process.wait(STOP_TIMEOUT_S)
         self._process = None

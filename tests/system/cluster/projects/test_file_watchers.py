@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 from swarmtui.datadir.output_directory import find_output
+from tests.support.live_files import stats_below
 from tests.support.waiting import wait_for
 from tests.system.cluster.real_cluster import RealCluster
 
@@ -22,7 +23,7 @@ healthcheck = { test = ["CMD", "echo", "checked"], interval = "200ms" }
 
 
 def changed_at(directory: Path) -> dict[Path, int]:
-    return {path: path.stat().st_mtime_ns for path in directory.rglob("*") if path.suffix != ".tmp"}
+    return {path: stat.st_mtime_ns for path, stat in stats_below(directory).items() if path.suffix != ".tmp"}
 
 
 def test_output_health_checks_and_journals_change_no_file_of_the_project(cluster: RealCluster) -> None:

@@ -20,6 +20,7 @@ import pytest
 import swarmtui
 from swarmtui.client import Refused
 from swarmtui.datadir.output_directory import find_output
+from tests.support.live_files import stats_below
 from tests.support.real_engine.container_engine import IMAGE, own_engine, why_unavailable
 from tests.support.waiting import wait_for
 from tests.system.cluster.real_cluster import RealCluster, ended
@@ -68,7 +69,8 @@ def wait_given(real: RealCluster, value: str, count: int = 1) -> None:
 
 
 def key_holders(real: RealCluster) -> set[str]:
-    return {path.parent.name for path in real.data.rglob("secrets.key") if path.stat().st_mode & 0o777 == 0o600}
+    private = [path for path, stat in stats_below(real.data).items() if stat.st_mode & 0o777 == 0o600]
+    return {path.parent.name for path in private if path.name == "secrets.key"}
 
 
 def create_api(real: RealCluster, *options: str) -> None:
