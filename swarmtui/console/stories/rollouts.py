@@ -9,7 +9,7 @@ from collections.abc import Sequence
 import attrs
 
 from swarmtui.console.stories.reports import Reports
-from swarmtui.console.stories.task_facts import end_reports, is_stop, new_tasks, start_reports
+from swarmtui.console.stories.task_facts import end_records, end_reports, is_stop, new_tasks, start_reports
 from swarmtui.explain.event_fields import is_spec_change, new_update_state
 from swarmtui.objects.events import Event
 from swarmtui.objects.events.data import RecordChange, TaskUpdate
@@ -90,11 +90,15 @@ class Rollout:
         return self.state in (UpdateState.COMPLETED, UpdateState.ROLLBACK_COMPLETED)
 
     @property
-    def ended_at(self) -> float:
-        """The time at which it completed, paused or gave way to another, or infinity."""
+    def end(self) -> Event | None:
+        """The event with which it completed, paused or gave way to another."""
         if self.state is not None and not self.state.is_under_way:
-            return self.reports_of_state[-1].time
-        return math.inf if self.successor is None else self.successor.time
+            return self.reports_of_state[-1]
+        return self.successor
+
+    @property
+    def ended_at(self) -> float:
+        return math.inf if self.end is None else self.end.time
 
     def includes(self, index: int) -> bool:
         return self.change.index < index <= (math.inf if self.successor is None else self.successor.index)
@@ -148,6 +152,7 @@ def slots_of(rollout: Rollout, reports: Reports) -> list[Slot]:
     facts = reports.snapshot.facts
     starts = start_reports(reports)
     ends = end_reports(reports)
+    logged_ends = ends | end_records(reports)
     slots: dict[str, Slot] = {}
     for decided, name, old_id in _decisions(rollout, reports):
         new_id = decided.object
@@ -156,7 +161,7 @@ def slots_of(rollout: Rollout, reports: Reports) -> list[Slot]:
         new_report = starts.get(new_id) or ends.get(new_id)
         new_node = facts.node_name(new.node_id) if new and new.node_id else ""
         old_end = ends.get(old_id)
-        if old_end is not None and _is_end_of_later_change(old_end, starts.get(new_id), ends.get(new_id), rollout):
+        if _is_end_of_later_change(logged_ends.get(old_id), starts.get(new_id), logged_ends.get(new_id), rollout):
             old_end = None
         old_report = ends.get(old_id) or starts.get(old_id)
         is_old_running = old is not None and old.status.state is TaskState.RUNNING
@@ -178,11 +183,22 @@ def slots_of(rollout: Rollout, reports: Reports) -> list[Slot]:
     return list(slots.values())
 
 
-def _is_end_of_later_change(old_end: Event, new_start: Event | None, new_end: Event | None, rollout: Rollout) -> bool:
+def _is_end_of_later_change(
+    old_end: Event | None, new_start: Event | None, new_end: Event | None, rollout: Rollout
+) -> bool:
     """Whether the old task outlived both its replacement and the rollout, so that something else has ended it."""
+    if old_end is None:
+        return False
     if new_start is None:
-        return rollout.successor is not None and old_end.time > rollout.successor.time
-    return new_end is not None and old_end.time > max(new_end.time, rollout.ended_at)
+        return _is_earlier(rollout.successor, old_end)
+    return new_end is not None and not _is_earlier(old_end, new_end) and _is_earlier(rollout.end, old_end)
+
+
+def _is_earlier(event: Event | None, other: Event) -> bool:
+    """The log decides if it has both, because a node may stamp an event late."""
+    if event is None:
+        return False
+    return event.index < other.index if event.index and other.index else event.time < other.time
 
 
 def _decisions(rollout: Rollout, reports: Reports) -> list[tuple[Event, str, str]]:

@@ -94,6 +94,11 @@ def end_reports(reports: Reports) -> dict[str, Event]:
     return ends
 
 
+def end_records(reports: Reports) -> dict[str, Event]:
+    """Return the event in which the leader recorded each task's end, by the task's ID."""
+    return {event.object: event for event in reversed(reports.events) if recorded_state(event) in ENDS}
+
+
 def is_stop(end: Event) -> bool:
     """Whether the node stopped the task because the leader no longer wanted it."""
     return reported_state(end) == SHUTDOWN

@@ -278,6 +278,12 @@ def test_every_kind_of_step_is_true():
     assert set(checked) == set(Phase)
 
 
+@pytest.mark.slow
+def test_timestamps_do_not_decide_which_change_has_stopped_a_task():
+    """With this seed, an update stops both tasks of a slot that a rollback has yet to finish."""
+    assert check_seed(35, failing_commands)
+
+
 @pytest.mark.soak
 @pytest.mark.parametrize("seed", range(100))
 def test_the_stories_of_many_runs_are_true(seed):
