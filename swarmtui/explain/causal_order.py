@@ -20,6 +20,7 @@ from itertools import pairwise
 import attrs
 
 from swarmtui.explain.event_fields import (
+    ENDS,
     PRE_VOTE_ANSWERS,
     election_step,
     is_replacement,
@@ -299,6 +300,8 @@ def _update_links(events: Sequence[Event]) -> Iterator[Link]:
             reports.setdefault((event.object, state), position)
         elif state := recorded_state(event):
             indexes.setdefault((event.object, state), event.index)
+            if state in ENDS:  # a task that ends at once is never recorded as running
+                indexes.setdefault((event.object, RUNNING), event.index)
         elif update := TaskUpdate.from_event(event):
             slots.append(((update.replaces, SHUTDOWN), (event.object, RUNNING)))
     for changes in slots:

@@ -24,7 +24,9 @@ from swarmtui.objects.events.data import (
     recorded_brief,
 )
 from swarmtui.objects.slots.restart_rule import ReplacementCause
-from swarmtui.objects.states import UpdateState
+from swarmtui.objects.states import TaskState, UpdateState
+
+ENDS = frozenset(state.name.lower() for state in TaskState if state.is_terminal)  # as events name them
 
 
 def event_subtype(event: Event) -> str:

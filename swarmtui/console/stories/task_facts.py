@@ -8,6 +8,7 @@ import attrs
 
 from swarmtui.console.stories.reports import Reports
 from swarmtui.console.stories.story import ShownTask, TaskStage
+from swarmtui.explain.event_fields import ENDS
 from swarmtui.health.update_progress import Generation
 from swarmtui.objects.events import Event
 from swarmtui.objects.events.data import RecordChange, Replacement, TaskReport, recorded_state, reported_state
@@ -19,7 +20,6 @@ RUNNING = TaskState.RUNNING.name.lower()
 FAILED = TaskState.FAILED.name.lower()
 REJECTED = TaskState.REJECTED.name.lower()
 SHUTDOWN = TaskState.SHUTDOWN.name.lower()
-ENDS = frozenset(state.name.lower() for state in TaskState if state.is_terminal)
 SAME_DECISION_S = 1.0  # the leader reports a replacement and its new task separately, within this time
 
 
