@@ -9,7 +9,7 @@ from collections.abc import Sequence
 import attrs
 
 from swarmtui.console.stories.reports import Reports
-from swarmtui.console.stories.task_facts import end_records, end_reports, is_stop, new_tasks, start_reports
+from swarmtui.console.stories.task_facts import NewTask, end_records, end_reports, is_stop, new_tasks, start_reports
 from swarmtui.explain.event_fields import is_spec_change, new_update_state
 from swarmtui.objects.events import Event
 from swarmtui.objects.events.data import RecordChange, TaskUpdate
@@ -59,6 +59,14 @@ class Slot:
         if self.old_end is None:
             return self.is_old_unwanted and self.new_start is None
         return is_stop(self.old_end) and self.order is not Order.STARTED_FIRST
+
+
+@attrs.frozen
+class Failure:
+    """A new task that has ended by itself, and its node's report of that."""
+
+    task: NewTask
+    end: Event
 
 
 @attrs.frozen
@@ -229,10 +237,17 @@ def changes_of(rollout: Rollout, slots: Sequence[Slot], reports: Reports) -> lis
     return []
 
 
-def first_failure(rollout: Rollout, slots: Sequence[Slot]) -> Slot | None:
-    """Return the slot whose new task was the first to fail while the rollout was monitored. Exit 0 counts."""
+def first_failure(rollout: Rollout, slots: Sequence[Slot], reports: Reports) -> Failure | None:
+    """Return the first new task to fail while the rollout was monitored. Exit 0 counts.
+
+    The leader also monitors the tasks that a restart policy or a scale creates meanwhile.
+    """
     if rollout.state is None:
         return None
-    failures = {slot.new_end.time: slot for slot in slots if slot.new_end and not is_stop(slot.new_end)}
-    first_at = min(failures, default=math.inf)
-    return failures.get(first_at) if first_at <= rollout.ended_at else None
+    tasks = [NewTask(slot.name, slot.decided, None) for slot in slots]
+    of_service = (task for task in new_tasks(reports) if task.service == rollout.service)
+    tasks += [task for task in of_service if rollout.includes(task.created.index)]
+    ends = end_reports(reports)
+    failures = [Failure(task, ends[task.id]) for task in tasks if task.id in ends and not is_stop(ends[task.id])]
+    first = min(failures, key=lambda failure: failure.end.time, default=None)
+    return first if first is not None and first.end.time <= rollout.ended_at else None

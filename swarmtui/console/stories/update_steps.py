@@ -118,7 +118,7 @@ class _Narrator:
     def __init__(self, rollout: Rollout, reports: Reports) -> None:
         self.rollout = rollout
         self.slots = slots_of(rollout, reports)
-        self.failed_slot = first_failure(rollout, self.slots)
+        self._failure = first_failure(rollout, self.slots, reports)
         self.changes = _in_brackets(changes_of(rollout, self.slots, reports))  # to follow a noun; "" if unknown
         self._reports = reports
         self._before = Generation.NEW if rollout.is_rollback else Generation.OLD
@@ -143,9 +143,8 @@ class _Narrator:
     @property
     def failure(self) -> str:
         """A sentence on why the rollout has failed, or ""."""
-        slot = self.failed_slot
-        if slot is not None and slot.new_end is not None:
-            return f"The {self._after} {slot.name} had failed: {describe_end(slot.new_end)}."
+        if self._failure is not None:
+            return f"The {self._after} {self._failure.task.name} had failed: {describe_end(self._failure.end)}."
         is_paused = self.rollout.state is not None and self.rollout.state.is_paused
         return _quote(self.rollout.reports_of_state[-1]) if is_paused else ""
 
@@ -153,20 +152,29 @@ class _Narrator:
 
     def replacements(self) -> list[Step]:
         """Return the steps of the first slot, one for the others, the first crash, and each pause that has ended."""
-        if not self.slots:
-            return []
-        first, *others = self.slots
-        steps = self._first_slot(first)
+        steps = self._first_slot(self.slots[0]) if self.slots else []
+        others = self.slots[1:]
         later = [self._other_slots(others)] if others else []
-        failed = self.failed_slot
-        is_told = failed is first and any(step.phase is Phase.CRASH for step in steps)
-        if failed is not None and failed.new_end is not None and not is_told:
-            later.append(crash_step(self._new_task(failed), failed.new_end))
+        is_told = self._crash_in_first_slot is not None and any(step.phase is Phase.CRASH for step in steps)
+        if not is_told:
+            later += self._crash()
         for report in self.rollout.reports_of_state[:-1]:
             state = new_update_state(report)
             if state is not None and state.is_paused:
                 later.append(self._state_step(report, state, f"{_quote(report)} It was resumed later."))
         return [self._with_changes(step) for step in (*steps, *sorted(later, key=lambda step: step.moment))]
+
+    def _crash(self) -> list[Step]:
+        if self._failure is None:
+            return []
+        return [crash_step(attrs.evolve(self._failure.task, generation=self._after), self._failure.end)]
+
+    @property
+    def _crash_in_first_slot(self) -> Event | None:
+        """The end of the first slot's new task, if that was the first to fail."""
+        if self._failure is not None and self.slots and self._failure.task.id == self.slots[0].new_id:
+            return self._failure.end
+        return None
 
     def _with_changes(self, step: Step) -> Step:
         """Say at the crash of a new task what was new about it."""
@@ -225,7 +233,7 @@ class _Narrator:
         names = _describe_slots(others)
         row = Exchange(f"then {names}" if at_once < len(self.slots) else f"also {names}")
         moment = min(_last_report_time(others), self.rollout.ended_at)
-        crash = self.failed_slot.new_end if self.failed_slot is self.slots[0] else None
+        crash = self._crash_in_first_slot
         if crash is not None and others[-1].decided.time <= crash.time:
             moment = min(moment, crash.time)  # so that the crash comes last, before its consequence
         phase = Phase.ROLLBACK if self.rollout.is_rollback else Phase.UPDATE
@@ -268,11 +276,7 @@ class _Narrator:
         """Return the step in which the old version runs again, or in which it turns out to have run all along."""
         updated = update.slots if update is not None else []
         if restored := [slot for slot in self.slots if slot.new_start is not None]:
-            steps = [self._restored(restored, updated)]
-            failed = self.failed_slot
-            if failed is not None and failed.new_end is not None:
-                steps.append(crash_step(self._new_task(failed), failed.new_end))
-            return steps
+            return [self._restored(restored, updated), *self._crash()]
         kept = [slot for slot in updated if slot.has_old_started and slot.old_end is None and not slot.stops_first]
         return [self._kept(kept)] if kept and not self.slots else []
 

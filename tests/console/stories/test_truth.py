@@ -19,6 +19,7 @@ from swarmtui.console.stories.entry_facts import entries_at
 from swarmtui.console.stories.reports import Reports
 from swarmtui.console.stories.story import Phase, Story, StoryFrame
 from swarmtui.explain.causal_order import in_causal_order
+from swarmtui.explain.event_fields import is_spec_change
 from swarmtui.explain.faults import is_fault_or_repair
 from tests.console.support.late_stamps import check_election_order, slot_order, with_late_stamps
 from tests.console.support.story_console import CRASHES, StoryConsole, story_console
@@ -88,8 +89,12 @@ def all_stories(reports: Reports, first_index: int) -> list[Story]:
     stories = [fault_story(event, reports) for event in reports.events if is_fault_or_repair(event)]
     with contextlib.suppress(NoStory):
         stories.append(election_story(reports))
+    changes = {event.index for event in reports.events if is_spec_change(event)}
     for index in range(first_index, reports.log.last_index + 1):
-        stories += [entry_story(index, reports, term) for term in entries_at(index, reports)]
+        if terms := entries_at(index, reports):
+            stories += [entry_story(index, reports, term) for term in terms]
+        elif index in changes:  # the console fetches only the last entries of a burst
+            stories.append(entry_story(index, reports))
     return stories
 
 
@@ -279,9 +284,17 @@ def test_every_kind_of_step_is_true():
 
 
 @pytest.mark.slow
-def test_timestamps_do_not_decide_which_change_has_stopped_a_task():
-    """With this seed, an update stops both tasks of a slot that a rollback has yet to finish."""
-    assert check_seed(35, failing_commands)
+@pytest.mark.parametrize(
+    "seed",
+    [
+        pytest.param(7, id="a task fails before it is recorded as running"),
+        pytest.param(28, id="a task that a scale has added pauses the update"),
+        pytest.param(30, id="a restarted task causes the rollback"),
+        pytest.param(35, id="an update stops both tasks of a slot"),
+    ],
+)
+def test_the_stories_of_overlapping_changes_are_true(seed):
+    assert check_seed(seed, failing_commands)
 
 
 @pytest.mark.soak
