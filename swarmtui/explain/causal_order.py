@@ -144,6 +144,8 @@ def _message_links(events: Sequence[Event]) -> Iterator[Link]:
     senders: defaultdict[Message, list[int]] = defaultdict(list)
     for position, event in enumerate(events):
         for message in _sent(event):
+            if message[0] is Topic.STOP:  # a task that is replaced again has outlived the earlier decision
+                senders[message].clear()
             senders[message].append(position)
     for position, event in enumerate(events):
         for message in _received(event):
