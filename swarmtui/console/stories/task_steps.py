@@ -142,6 +142,7 @@ def with_earlier_tasks(steps: Sequence[Step], reports: Reports) -> list[Step]:
     starts = start_reports(reports)
     ends = end_reports(reports)
     last_mentions = {task.id: position for position, step in enumerate(steps) for task in step.scene.tasks}
+    drawn_ids = {task.id for step in steps for task in step.scene.tasks if task.stage is not TaskStage.GONE}
     tasks: dict[str, ShownTask] = {}
     generation = Generation.NONE
     completed = []
@@ -155,8 +156,8 @@ def with_earlier_tasks(steps: Sequence[Step], reports: Reports) -> list[Step]:
                 tasks[task.id] = attrs.evolve(task, stage=TaskStage.RUNNING)
         tasks |= {task.id: task for task in step.scene.tasks}
         for end in ends.values() if tasks else ():  # the history shows a task for a moment after its node stopped it
-            if is_stop(end) and end.object not in last_mentions and 0 <= step.moment - end.time < RECORD_DELAY_S:
-                tasks[end.object] = ShownTask(end.object, "", end.node, TaskStage.GONE)
+            if is_stop(end) and end.object not in drawn_ids and 0 <= step.moment - end.time < RECORD_DELAY_S:
+                tasks.setdefault(end.object, ShownTask(end.object, "", end.node, TaskStage.GONE))
         generation = step.scene.generation or generation
         scene = attrs.evolve(step.scene, tasks=tuple(tasks.values()), generation=generation)
         completed.append(attrs.evolve(step, scene=scene))

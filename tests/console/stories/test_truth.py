@@ -288,6 +288,7 @@ def test_every_kind_of_step_is_true():
     "seed",
     [
         pytest.param(7, id="a task fails before it is recorded as running"),
+        pytest.param(17, id="the old task of another slot has just stopped on the chosen node"),
         pytest.param(28, id="a task that a scale has added pauses the update"),
         pytest.param(30, id="a restarted task causes the rollback"),
         pytest.param(35, id="an update stops both tasks of a slot"),
