@@ -1,6 +1,7 @@
 """ssh contexts, against a real sshd behind a firewall that counts and limits the logins."""
 
 import os
+import re
 import shlex
 import stat
 import subprocess
@@ -85,7 +86,7 @@ def test_a_url_means_what_it_means_to_docker(fake_swarm, tmp_path, monkeypatch, 
         end = arguments.index("--")
         options = {name: arguments[arguments.index(name) + 1] for name in ("-l", "-p") if name in arguments}
         words = shlex.split(" ".join(arguments[end:]))
-        return options, " ".join(words).replace("--host=", "--host ")
+        return options, [part for word in words for part in re.split(r"(?<=^--host)=", word)]
 
     record = tmp_path / "arguments"
     (tmp_path / "ssh").write_text(f'#!/bin/sh\nprintf "%s\\n" "$@" > {shlex.quote(str(record))}\n')

@@ -206,7 +206,9 @@ def _is_earlier(event: Event | None, other: Event) -> bool:
     """The log decides if it has both, because a node may stamp an event late."""
     if event is None:
         return False
-    return event.index < other.index if event.index and other.index else event.time < other.time
+    if event.index and other.index:
+        return event.index < other.index
+    return event.time < other.time
 
 
 def _decisions(rollout: Rollout, reports: Reports) -> list[tuple[Event, str, str]]:
