@@ -14,6 +14,7 @@ from swarmtui.explain.event_fields import is_spec_change, new_update_state
 from swarmtui.objects.events import Event
 from swarmtui.objects.events.data import RecordChange, TaskUpdate
 from swarmtui.objects.release_changes import task_changes
+from swarmtui.objects.slots.outcomes import AttemptOutcome, task_outcome
 from swarmtui.objects.states import TaskState, UpdateState
 
 
@@ -74,11 +75,13 @@ class Rollout:
     """An update, a rollback or a restart: the change that began it, and the leader's reports of its state.
 
     A restart has no such reports. `successor` is the change that began the service's next rollout.
+    `last_index` is the index of that change or of the service's removal, or infinity.
     """
 
     change: Event
     reports_of_state: Sequence[Event]
     successor: Event | None
+    last_index: float
 
     @property
     def service(self) -> str:
@@ -109,7 +112,7 @@ class Rollout:
         return math.inf if self.end is None else self.end.time
 
     def includes(self, index: int) -> bool:
-        return self.change.index < index <= (math.inf if self.successor is None else self.successor.index)
+        return self.change.index < index <= self.last_index
 
 
 def rollouts_of(service_id: str, reports: Reports) -> list[Rollout]:
@@ -117,11 +120,13 @@ def rollouts_of(service_id: str, reports: Reports) -> list[Rollout]:
     history = [event for event in reports.events if _service_of(event) == service_id]
     history.sort(key=lambda event: event.index)
     beginnings = _beginnings(history)
+    is_removed = bool(history) and service_id not in reports.snapshot.facts.services
+    final_index = history[-1].index if is_removed else math.inf  # a later service may have the same name
     rollouts = []
     for change, successor in zip(beginnings, [*beginnings[1:], None], strict=False):
-        end = math.inf if successor is None else successor.index
+        end = final_index if successor is None else successor.index
         states = [event for event in history if change.index < event.index <= end and new_update_state(event)]
-        rollouts.append(Rollout(change, states, successor))
+        rollouts.append(Rollout(change, states, successor, end))
     return rollouts
 
 
@@ -240,9 +245,10 @@ def changes_of(rollout: Rollout, slots: Sequence[Slot], reports: Reports) -> lis
 
 
 def first_failure(rollout: Rollout, slots: Sequence[Slot], reports: Reports) -> Failure | None:
-    """Return the first new task to fail while the rollout was monitored. Exit 0 counts.
+    """Return the first new task to fail while the rollout was monitored. Exit 0 can count.
 
-    The leader also monitors the tasks that a restart policy or a scale creates meanwhile.
+    The leader also monitors the tasks that a restart policy or a scale creates meanwhile. A task that has passed
+    its monitor period can no longer fail the rollout.
     """
     if rollout.state is None:
         return None
@@ -250,6 +256,13 @@ def first_failure(rollout: Rollout, slots: Sequence[Slot], reports: Reports) -> 
     of_service = (task for task in new_tasks(reports) if task.service == rollout.service)
     tasks += [task for task in of_service if rollout.includes(task.created.index)]
     ends = end_reports(reports)
-    failures = [Failure(task, ends[task.id]) for task in tasks if task.id in ends and not is_stop(ends[task.id])]
+    ended = (task for task in tasks if task.id in ends and not is_stop(ends[task.id]))
+    failures = [Failure(task, ends[task.id]) for task in ended if not _has_passed(task, reports)]
     first = min(failures, key=lambda failure: failure.end.time, default=None)
     return first if first is not None and first.end.time <= rollout.ended_at else None
+
+
+def _has_passed(task: NewTask, reports: Reports) -> bool:
+    """Whether the task's record says so. The records that are deleted first are those of a crash loop."""
+    record = reports.snapshot.facts.tasks.get(task.id)
+    return record is not None and task_outcome(record) is AttemptOutcome.PASSED

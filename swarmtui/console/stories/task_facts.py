@@ -38,7 +38,9 @@ class NewTask:
 
     @property
     def service(self) -> str:
-        return self.name.rpartition(".")[0]
+        """The service's name, from the event. A global task's own name ends in a node's name, which may have dots."""
+        change = RecordChange.from_event(self.created)
+        return change.name.rpartition(".")[0] if change else ""
 
     @property
     def label(self) -> str:
@@ -50,7 +52,7 @@ class NewTask:
 
 
 def new_tasks(reports: Reports) -> list[NewTask]:
-    """Return the tasks whose creation was reported, oldest first."""
+    """Return the tasks whose creation was reported, oldest first. A global task is named after its node."""
     first_events: dict[str, Event] = {}
     decisions: dict[str, list[Event]] = {}
     for event in reports.events:
@@ -58,13 +60,16 @@ def new_tasks(reports: Reports) -> list[NewTask]:
             first_events.setdefault(event.object, event)
         elif replacement := Replacement.from_event(event):
             decisions.setdefault(replacement.name, []).append(event)
+    facts = reports.snapshot.facts
     found = []
     for event in first_events.values():
         change = RecordChange.from_event(event)
-        record = reports.snapshot.facts.tasks.get(event.object)
+        record = facts.tasks.get(event.object)
         is_creation = record.spec_version == event.index if record else recorded_state(event) == PENDING
         if change and is_creation:
-            found.append(NewTask(change.name, event, _decision_behind(event, decisions.get(change.name, ()))))
+            service, _, place = change.name.rpartition(".")
+            name = f"{service}.{facts.node_name(place)}" if place in facts.nodes else change.name
+            found.append(NewTask(name, event, _decision_behind(event, decisions.get(change.name, ()))))
     return found
 
 

@@ -51,7 +51,6 @@ def follow_one(tasks: Sequence[NewTask], reports: Reports) -> tuple[FollowedTask
     """Return the steps of the first task of the largest replicated service, and one step for the other tasks."""
     facts = reports.snapshot.facts
     sizes = {service.name: replicas_of(service.spec.mode) or 0 for service in facts.services.values()}
-    tasks = [_with_full_name(task, reports) for task in tasks]
     task = max(tasks, key=lambda task: sizes.get(task.service, 0))
     followed = FollowedTask(task.service, task.id, task.replacement.object if task.replacement else "")
     together = [new for new in tasks if new.service == task.service and new.created.index <= task.created.index]
@@ -63,12 +62,6 @@ def follow_one(tasks: Sequence[NewTask], reports: Reports) -> tuple[FollowedTask
         steps.insert(position, stop_step({task.name: old_end}, f"the old {task.name}"))
     others = [other for other in tasks if other is not task]
     return followed, [*steps, *_other_tasks(others, reports)]
-
-
-def _with_full_name(task: NewTask, reports: Reports) -> NewTask:
-    """Give a global task the name of its node."""
-    record = reports.snapshot.facts.tasks.get(task.id)
-    return task if record is None else attrs.evolve(task, name=reports.snapshot.facts.task_name(record))
 
 
 def _replaced_tasks(tasks: Iterable[NewTask], reports: Reports) -> tuple[ShownTask, ...]:
