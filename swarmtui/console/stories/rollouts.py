@@ -263,6 +263,6 @@ def first_failure(rollout: Rollout, slots: Sequence[Slot], reports: Reports) -> 
 
 
 def _has_passed(task: NewTask, reports: Reports) -> bool:
-    """Whether the task's record says so. The records that are deleted first are those of a crash loop."""
+    """Whether the leader counted the task as passed. Without a record, assume not: a crash loop soon deletes them."""
     record = reports.snapshot.facts.tasks.get(task.id)
     return record is not None and task_outcome(record) is AttemptOutcome.PASSED
