@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import random
 import time
@@ -31,6 +32,7 @@ POLICIES = {
 QUICK = ("--restart-delay=50ms", "--update-monitor=1ms", "--rollback-monitor=1ms", "--update-parallelism=0")
 REPLICAS_MAX = 3
 ENDED = ("failed", "rejected", "complete", "shutdown")
+RESTING = {("running", "running"), *(("shutdown", state) for state in ENDED)}
 SEEDS = [int(seed) for seed in os.environ.get("SEQUENCE_SEEDS", "1 2 3").split()]
 
 
@@ -42,28 +44,39 @@ class Sequence:
         swarm.create_service("web", f"--replicas={REPLICAS_MAX}", *QUICK, *POLICIES[policy])
         self.settle()
 
-    def tasks(self):
-        return self.swarm.get("/tasks?filters=" + quote('{"service":{"web":true}}'))
+    def tasks(self, service="web"):
+        return self.swarm.get("/tasks?filters=" + quote(json.dumps({"service": {service: True}})))
 
     def service(self):
         return self.swarm.get("/services?status=true")[0]
 
     def settle(self):
-        """Wait until no task is changing state and no update is running, in three polls in a row."""
-        seen = []
+        """Wait until no task is changing state, no update is running, and the orchestrator has nothing left to do."""
 
         def is_settled():
-            service, tasks = self.service(), self.tasks()
-            states = {task["ID"]: (task["DesiredState"], task["Status"]["State"]) for task in tasks}
-            is_moving = any(
-                state != ("running", "running") and (state[0] != "shutdown" or state[1] not in ENDED)
-                for state in states.values()
-            )
-            is_updating = service.get("UpdateStatus", {}).get("State") in ("updating", "rollback_started")
-            seen.append(None if is_moving or is_updating else states)
-            return seen[-1] is not None and seen[-3:] == [states] * 3
+            states = self._resting_states()
+            if states is None:
+                return False
+            self._wait_for_orchestrator()
+            return self._resting_states() == states
 
         wait_until(is_settled, f"Docker after {self.steps}")
+
+    def _resting_states(self):
+        """Return the desired and actual state of each task, or None while a task or an update is in progress."""
+        if self.service().get("UpdateStatus", {}).get("State") in ("updating", "rollback_started"):
+            return None
+        states = {task["ID"]: (task["DesiredState"], task["Status"]["State"]) for task in self.tasks()}
+        return states if all(state in RESTING for state in states.values()) else None
+
+    def _wait_for_orchestrator(self):
+        """Wait until Docker has acted on all changes so far, which it does only after it has acknowledged them.
+
+        It takes changes in order, so it is done when a service that is created now has a task.
+        """
+        self.swarm.create_service("marker", "--constraint=node.hostname==nowhere")
+        wait_until(lambda: self.tasks("marker"), "the marker's task")
+        self.swarm.docker("service", "rm", "marker")
 
     def scale(self, replicas):
         self.swarm.docker("service", "scale", "--detach", f"web={replicas}")
