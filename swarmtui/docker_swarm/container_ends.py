@@ -7,16 +7,19 @@ never decoded, and nothing of them is kept.
 from __future__ import annotations
 
 import re
+import signal
 from collections import Counter
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
 
 import trio
-from msgspec import Raw, Struct, field
+from msgspec import Raw, Struct, field, structs
 
 from swarmtui.docker_swarm.engine import SwarmEngine
 from swarmtui.docker_swarm.errors import SwarmError, SwarmRefused
 from swarmtui.docker_swarm.failover import Failover
+from swarmtui.docker_swarm.fields import parse_time
+from swarmtui.engine.oom_events import OOM_EVENT_TIMEOUT_S, is_oom_event, oom_event_filter
 from swarmtui.objects.causes import cause_of
 from swarmtui.objects.health import HealthTiming
 from swarmtui.objects.records import Task
@@ -26,6 +29,7 @@ from swarmtui.util.exception_groups import open_unwrapping_nursery
 INSPECT_LIMIT_S = 15.0  # includes a login on a slow link
 QUICK_INSPECT_LIMIT_S = 2.0  # for a command whose result does not depend on the answers
 TASKS_PER_SERVICE_MAX = 10
+KILLED = 128 + signal.SIGKILL
 COMMAND_NOT_FOUND = 127  # the exit code of a shell
 NO_EXIT_CODE = -1  # Docker's, for a check that could not start or has timed out
 # Docker's own output for a check whose program is given by its name, or by its path.
@@ -60,6 +64,7 @@ class _Health(Struct, frozen=True, rename="pascal"):
 class _State(Struct, frozen=True, rename="pascal"):
     health: _Health | None = None
     oom_killed: bool = field(default=False, name="OOMKilled")
+    finished_at: str = ""
 
 
 class _Check(Struct, frozen=True, rename="pascal"):
@@ -121,6 +126,7 @@ class ContainerEnds:
                 nursery.start_soon(self._ask_engine, engine, [task for task in tasks if task.node_id == node_id])
 
     async def _ask_engine(self, engine: SwarmEngine, tasks: Sequence[Task]) -> None:
+        unexplained = []
         with suppress(SwarmError):
             for task in tasks:
                 end = None
@@ -128,7 +134,24 @@ class ContainerEnds:
                     path = f"/containers/{task.status.container_id}/json"
                     container = await engine.request_json("GET", path, shape=_Container)
                     end = ContainerEnd(engine.context, container.state.oom_killed, _failed_check(container))
+                    if not end.ran_out_of_memory and _was_killed_under_memory_limit(task):
+                        unexplained.append((task, end, container.state))
                 self.answers[task.id] = end
+            # These requests come last, because they may wait, and a time limit must not cost the other answers.
+            for task, end, state in unexplained:
+                if await _has_oom_event(engine, task.status.container_id, parse_time(state.finished_at)):
+                    self.answers[task.id] = structs.replace(end, ran_out_of_memory=True)
+
+
+async def _has_oom_event(engine: SwarmEngine, container_id: str, finished_at: float) -> bool:
+    """Whether the engine's events report an out-of-memory kill. It waits briefly if the container has just ended."""
+    query = {"until": f"{finished_at + OOM_EVENT_TIMEOUT_S:.6f}", **oom_event_filter(container_id)}
+    events = await engine.get_bytes("/events", query)
+    return any(map(is_oom_event, events.splitlines()))
+
+
+def _was_killed_under_memory_limit(task: Task) -> bool:
+    return task.status.exit_code == KILLED and task.spec.resources.limits.memory_bytes > 0
 
 
 def has_exited(task: Task) -> bool:

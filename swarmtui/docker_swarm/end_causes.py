@@ -7,12 +7,11 @@ status word changes.
 from __future__ import annotations
 
 import shlex
-import signal
 from collections.abc import Iterator
 
 import attrs
 
-from swarmtui.docker_swarm.container_ends import ContainerEnd, ContainerEnds, FailedCheck, has_exited
+from swarmtui.docker_swarm.container_ends import KILLED, ContainerEnd, ContainerEnds, FailedCheck, has_exited
 from swarmtui.docker_swarm.records import with_update_failure
 from swarmtui.docker_swarm.snapshot import Snapshot
 from swarmtui.objects.causes import cause_of
@@ -21,7 +20,6 @@ from swarmtui.objects.records import Task
 from swarmtui.objects.states import NodeState, TaskCause, TaskState
 from swarmtui.util.out_of_memory import out_of_memory_text
 
-KILLED = 128 + signal.SIGKILL
 SHORT_ID_LENGTH = 12
 DOCKER_UNHEALTHY = "unhealthy container"  # in the error of a task that did not exit with 0 when Docker stopped it
 

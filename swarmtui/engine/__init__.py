@@ -3,6 +3,7 @@
 address, registry_login             settings from the environment and Docker's config.json
 api                                 the endpoints of the Engine API
 transport, responses                sending its requests over HTTP, and reading its responses
+oom_events                          the event that reports an out-of-memory kill
 virtual_machine                     what differs for an engine in a VM
 image_platform, image_pull          an image's platform, and the progress of a pull
 pin_tags                            the tags that keep a cluster's pinned images

@@ -16,6 +16,7 @@ import outcome
 import trio
 
 from swarmtui.engine.image_platform import parse_platform
+from swarmtui.engine.oom_events import OOM_EVENT_TIMEOUT_S, is_oom_event, oom_event_filter
 from swarmtui.engine.responses import (
     LINE_BYTES_MAX,
     Attachment,
@@ -41,7 +42,6 @@ CONNECT_MAC_MINOR = 54  # before this version, connecting to a network ignores t
 PODMAN_WAIT_INTERVAL = "250ms"  # Podman's own default
 REMOVAL_TIMEOUT_S = 10.0  # how long to wait for a removal that is already in progress
 EVENTS_TIMEOUT_S = 3.0  # how long to wait for past events, which the engine may have discarded
-OOM_EVENT_TIMEOUT_S = 1.0  # on a busy machine, the `oom` event comes about 0.1 s after the exit
 NO_DETACH_KEYS = "ctrl-@,ctrl-^,ctrl-_,ctrl-^"  # rarely typed; Docker's default would delay every Ctrl-P
 
 
@@ -239,14 +239,14 @@ class Engine:
 
     async def wait_for_oom_event(self, id: str, started_at: str) -> bool:
         """Wait briefly for the engine to report an out-of-memory kill since `started_at`. Return whether it did."""
-        query = {"since": _unix_time(started_at), "filters": json.dumps({"container": [id], "event": ["oom"]})}
+        query = {"since": _unix_time(started_at), **oom_event_filter(id)}
         with trio.move_on_after(OOM_EVENT_TIMEOUT_S), suppress(EngineRefused, EngineAway):
             async with (
                 self._http.open_response("GET", "/events", query) as response,
                 aclosing(read_lines(response)) as lines,
             ):
                 async for line in lines:
-                    if parse_json_object(line).get("Action") == "oom":
+                    if is_oom_event(line):
                         return True
         return False
 

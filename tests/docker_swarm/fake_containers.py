@@ -28,5 +28,12 @@ def end_containers(engine, service, state, exit_code=137, error=""):
         engine.intercept = answer
 
 
+def limit_memory(engine, service, limit_bytes):
+    with engine.changed:
+        template = engine.find("services", service)["Spec"]["TaskTemplate"]
+        for spec in (template, *(task["Spec"] for task in engine.tasks_of(service))):
+            spec["Resources"] = {"Limits": {"MemoryBytes": limit_bytes}}
+
+
 def inspections(engine):
     return Counter(request.path for request in engine.requests if request.path.startswith("/containers/"))

@@ -6,15 +6,20 @@ import shlex
 import subprocess
 
 import pytest
+from msgspec import structs
 
+from swarmtui.docker_swarm import container_ends
+from swarmtui.docker_swarm.engine import SwarmEngine
+from tests.commands.docker_swarm.shell import Shell
 from tests.docker_swarm.projects import Project, box
-from tests.docker_swarm.real_swarm import real_swarm
+from tests.docker_swarm.real_swarm import real_swarm, wait_until
 from tests.support.real_engine.container_engine import why_unavailable
 
 pytestmark = pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable())
 
 ONCE = {"restart_policy": {"condition": "none"}}
-GROWS = box("x=a; for i in $$(seq 27); do x=$$x$$x; done", ONCE | {"resources": {"limits": {"memory": "16M"}}})
+GROW = "x=a; for i in $(seq 27); do x=$x$x; done"
+GROWS = box(GROW.replace("$", "$$"), ONCE | {"resources": {"limits": {"memory": "16M"}}})
 MISSING = "its health check's program is missing"
 
 
@@ -66,6 +71,34 @@ def test_each_death_has_its_cause_and_only_the_advised_command_shows_a_checks_ou
         assert problems["absent"]["word"] == "NOT STARTING"
     listing = project.run(*shlex.split(problems["absent"]["next_step"].removeprefix("see: swarmtui "))).stdout
     assert "executable file not found" in listing
+
+
+@pytest.mark.slow
+def test_an_out_of_memory_kill_is_told_if_the_engine_notices_it_only_after_the_exit(one_node_swarm, monkeypatch):
+    request_json = SwarmEngine.request_json
+
+    async def request_without_flag(self, method, path, *args, **options):
+        answer = await request_json(self, method, path, *args, **options)
+        if path.startswith("/containers/"):
+            return structs.replace(answer, state=structs.replace(answer.state, oom_killed=False))
+        return answer
+
+    monkeypatch.setattr(SwarmEngine, "request_json", request_without_flag)
+    monkeypatch.setattr(container_ends, "QUICK_INSPECT_LIMIT_S", 60)
+    swarm = one_node_swarm
+    for name, command in (("grows", GROW), ("exits", "exit 137")):
+        swarm.create_service(name, "--restart-condition=none", "--limit-memory=16M", command=command)
+
+    def have_ended():
+        tasks = (task for task in swarm.get("/tasks") if task["Status"]["State"] == "failed")
+        ended_ids = {task["ServiceID"] for task in tasks if task["DesiredState"] == "shutdown"}
+        return all(service["ID"] in ended_ids for service in swarm.get("/services"))
+
+    wait_until(have_ended, "both exits")
+    (told,) = Shell(swarm.context, monkeypatch)("status --format json").json
+    problems = by_service(told["problems"])
+    assert problems["grows"]["cause"].endswith("(137): out of memory (limit 16 MB)")
+    assert problems["exits"]["cause"].endswith("(137)")
 
 
 @pytest.mark.release

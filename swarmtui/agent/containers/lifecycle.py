@@ -334,11 +334,7 @@ class ContainerWorkload:
         return Exit(code)
 
     async def _ran_out_of_memory(self, code: int, state: ContainerState) -> bool:
-        """Whether the kernel killed the container for its memory use.
-
-        The engine learns of the kill and of the exit in either order. If the exit comes first, `OOMKilled` is false and
-        only an event reports the kill.
-        """
+        """Whether the kernel killed the container for its memory use. Sometimes only an event says so."""
         if state.is_oom_killed:
             return True
         has_limit = self._plan.task.spec.resources.limits.memory_bytes > 0

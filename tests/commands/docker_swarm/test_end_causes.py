@@ -8,7 +8,7 @@ from swarmtui.commands.framework.output import CollectedOutput
 from swarmtui.docker_swarm import container_ends, failover
 from swarmtui.docker_swarm.client import connect
 from tests.commands.docker_swarm.shell import Shell
-from tests.docker_swarm.fake_containers import check_runs, end_containers, inspections
+from tests.docker_swarm.fake_containers import check_runs, end_containers, inspections, limit_memory
 
 pytestmark = pytest.mark.slow
 
@@ -85,6 +85,31 @@ def test_a_node_that_goes_silent_leaves_the_exit_code(fake_swarm, crashing, fake
     end_containers(n1, "solo", None)
     n1.intercept = lambda request: n1.hang() if request.path.startswith("/containers/") else None
     assert only_problem(Shell("n2,n1", monkeypatch))["cause"].endswith("exit 137")
+
+
+@pytest.mark.parametrize(("limit_bytes", "exit_code", "asks"), [(2**24, 137, True), (2**24, 1, False), (0, 137, False)])
+def test_only_a_kill_under_a_memory_limit_costs_a_request_for_events(
+    shell, fake_swarm, crashing, limit_bytes, exit_code, asks
+):
+    limit_memory(fake_swarm, "solo", limit_bytes)
+    end_containers(fake_swarm, "solo", {"OOMKilled": False}, exit_code)
+    assert only_problem(shell)["cause"].endswith(f"exit {exit_code}")
+    assert any("oom" in request.query.get("filters", "") for request in fake_swarm.requests) is asks
+
+
+def test_a_failed_check_is_told_if_the_events_cannot_be_read(shell, fake_swarm, crashing):
+    limit_memory(fake_swarm, "solo", 2**24)
+    end_containers(fake_swarm, "solo", check_runs((127, "")))
+    inspect = fake_swarm.intercept
+
+    def answer(request):
+        if "oom" not in request.query.get("filters", ""):
+            return inspect(request)
+        return 403, {"message": "forbidden"}
+
+    fake_swarm.intercept = answer
+    assert only_problem(shell)["cause"].endswith(MISSING)
+    assert len(inspections(fake_swarm)) == 3
 
 
 def test_a_service_that_has_recovered_costs_no_request(shell, fake_swarm):
