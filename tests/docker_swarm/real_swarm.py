@@ -45,6 +45,7 @@ from tests.support.waiting import wait_for
 SUBNET = "10.77.0"
 BRIDGE_ADDRESS = f"{SUBNET}.254"
 PUBLIC_SUBNET = "198.51.100"  # reserved for documentation; it leads nowhere
+REMOVAL_CRASH = "orchestrator.SetServiceTasksRemove"  # in the engine's stack trace
 
 # Each node holds a shared lock on the directory until its last process has ended.
 _BRIDGE = f"""
@@ -245,11 +246,37 @@ class RealSwarm:
         lines = self.docker("service", "ps", "--no-trunc", "--format", columns, service).splitlines()
         return {line.split()[0] for line in lines if " Running Running " in line}
 
+    def wait_for_orchestrator(self) -> None:
+        """Wait until Docker has acted on the changes to replicated services, which it first only acknowledges.
+
+        It takes changes in order, so it is done when a service that is created now has a task.
+        """
+        marker = self.create_service("marker", "--constraint=node.hostname==nowhere")
+        wait_until(lambda: self.docker("service", "ps", "--quiet", marker), "the marker's task")
+        self.docker("service", "rm", marker)
+
     def clear(self) -> None:
-        """Remove all services, secrets and configs."""
+        """Remove all services, secrets and configs.
+
+        Docker 20.10 crashes if a service is removed just as one of its old tasks is deleted. It is then started again.
+        """
+        try:
+            self._remove_all()
+        except AssertionError:
+            manager = self.nodes[0]
+            if REMOVAL_CRASH not in manager.log.read_text():
+                raise
+            manager.kill()
+            manager.start()
+            wait_until(lambda: not manager.run("service", "ls").returncode, "a leader")
+            self._remove_all()
+
+    def _remove_all(self) -> None:
         for kind in ("service", "secret", "config"):
             if ids := self.docker(kind, "ls", "--quiet").split():
                 self.docker(kind, "rm", *ids)
+                if kind == "service":
+                    self.wait_for_orchestrator()
 
 
 @contextmanager

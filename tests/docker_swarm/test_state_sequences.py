@@ -5,7 +5,6 @@
 
 from __future__ import annotations
 
-import json
 import os
 import random
 import time
@@ -44,8 +43,8 @@ class Sequence:
         swarm.create_service("web", f"--replicas={REPLICAS_MAX}", *QUICK, *POLICIES[policy])
         self.settle()
 
-    def tasks(self, service="web"):
-        return self.swarm.get("/tasks?filters=" + quote(json.dumps({"service": {service: True}})))
+    def tasks(self):
+        return self.swarm.get("/tasks?filters=" + quote('{"service":{"web":true}}'))
 
     def service(self):
         return self.swarm.get("/services?status=true")[0]
@@ -57,7 +56,7 @@ class Sequence:
             states = self._resting_states()
             if states is None:
                 return False
-            self._wait_for_orchestrator()
+            self.swarm.wait_for_orchestrator()
             return self._resting_states() == states
 
         wait_until(is_settled, f"Docker after {self.steps}")
@@ -68,15 +67,6 @@ class Sequence:
             return None
         states = {task["ID"]: (task["DesiredState"], task["Status"]["State"]) for task in self.tasks()}
         return states if all(state in RESTING for state in states.values()) else None
-
-    def _wait_for_orchestrator(self):
-        """Wait until Docker has acted on all changes so far, which it does only after it has acknowledged them.
-
-        It takes changes in order, so it is done when a service that is created now has a task.
-        """
-        self.swarm.create_service("marker", "--constraint=node.hostname==nowhere")
-        wait_until(lambda: self.tasks("marker"), "the marker's task")
-        self.swarm.docker("service", "rm", "marker")
 
     def scale(self, replicas):
         self.swarm.docker("service", "scale", "--detach", f"web={replicas}")
