@@ -369,6 +369,17 @@ def test_a_port_that_moves_gets_a_warning_and_an_exchange_is_refused(shell, fake
     assert "cannot exchange ports between shop_api, shop_web" in shell(DRY_RUN, expect=1).err
 
 
+@pytest.mark.slow
+@pytest.mark.any_user
+def test_a_port_is_taken_before_docker_has_allocated_it(shell, fake_swarm):
+    port = {"PublishedPort": 80, "TargetPort": 80, "Protocol": "tcp", "PublishMode": "ingress"}
+    fake_swarm.add_service("proxy")["Spec"]["EndpointSpec"] = {"Ports": [port]}
+    write({"web": WEB | {"ports": ["80:80"]}})
+    assert "web: port 80/tcp is already published by proxy" in shell(DRY_RUN, expect=1).err
+    write({"web": WEB | {"ports": ["80:80/udp"]}})
+    assert "already published" not in shell(DRY_RUN).err
+
+
 def test_a_new_service_cannot_publish_a_port_in_a_swarm_without_an_ingress_network(shell):
     write({"web": WEB, "new": WEB | {"ports": ["80:80"]}})
     assert "new: the swarm has no ingress network" in shell(DRY_RUN, expect=1).err

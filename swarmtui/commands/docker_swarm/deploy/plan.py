@@ -231,9 +231,12 @@ def _check_moved_ports(plan: DeployPlan) -> None:
 
 
 def _port_owners(services: Iterable[Mapping[str, Any]]) -> PortOwners:
+    """Like Docker, count the ports that a service has requested too, because they are allocated only later."""
     owners = {}
     for service in services:
-        for port in service.get("Endpoint", {}).get("Ports", ()):
+        requested = service["Spec"].get("EndpointSpec", {}).get("Ports", ())
+        allocated = service.get("Endpoint", {}).get("Ports", ())
+        for port in (*requested, *allocated):
             owners[port.get("PublishedPort"), port.get("Protocol"), port.get("PublishMode")] = service["Spec"]["Name"]
     return owners
 
