@@ -34,6 +34,10 @@ from tests.support.real_engine.container_engine import why_unavailable
 from tests.support.waiting import wait_for
 from tests.system.cluster.real_cluster import RealCluster
 
+# Less than the 20 s after which Docker says that it has no leader. The promised five seconds need a machine that is not
+# busy, so `test_failover.py` checks them by adding up the waits.
+MOVE_LIMIT_S = 15
+
 
 @pytest.fixture
 def console(fake_swarm, tmp_path, monkeypatch):
@@ -407,10 +411,18 @@ def open_a_shell_on_each_node(terminal, swarm):
         terminal.type("clear; exit\r", " leads")
 
 
+def counts_of_n4(text):
+    return [int(number) for number in re.findall(r"n4 counts (\d+)", text)]
+
+
+def returned_managers(events):
+    return set(re.findall(r"manager (n\d) is unreachable(?=.*manager \1 is reachable)", events, re.DOTALL))
+
+
 def kill_and_restart(terminal, node):
     node.kill()
     killed_at = time.monotonic()
-    wait_for(lambda: context_in_use(terminal) not in (None, node.name), "another context", 5)
+    wait_for(lambda: context_in_use(terminal) not in (None, node.name), "another context", MOVE_LIMIT_S)
     print(f"via {context_in_use(terminal)}, {time.monotonic() - killed_at:.1f} s after {node.name} died")
     terminal.type("", "2 of 3", " leads", f"{node.name} is down", patience_s=180)
     node.start()
@@ -435,11 +447,13 @@ def test_a_console_a_recording_and_logs_outlast_each_real_manager(tmp_path):
             )
             stack.callback(process.terminate)
 
-        def counts_of_n4():
-            return [int(number) for number in re.findall(r"n4 counts (\d+)", output.read_text())]
+        def recorded_events():
+            return shell.run("replay", "incident.rec", "--events", expect=None).stdout
 
+        wait_for(lambda: "connected to the swarm" in recorded_events(), "the recording to start")
+        wait_for(lambda: counts_of_n4(output.read_text()), "the logs to start")
         with on_terminal(shell, "--docker n1,n2,n3,n4 --write", 160, 48) as terminal:
-            terminal.type("", "via n1", "HEALTHY", "4/4")
+            terminal.type("", "via n", "HEALTHY", "4/4")  # n1 is skipped if it is slow to answer
             open_a_shell_on_each_node(terminal, swarm)
             terminal.type("2")
             managers = {node.name: node for node in swarm.nodes[:3]}
@@ -448,13 +462,12 @@ def test_a_console_a_recording_and_logs_outlast_each_real_manager(tmp_path):
                 kill_and_restart(terminal, managers.pop(in_use if in_use in managers else min(managers)))
             worker = swarm.nodes[3]
             later = len(worker.docker("logs", worker.docker("ps", "--quiet")).splitlines()) + 5
-            terminal.type("", f"n4 counts {later}")
-        wait_for(lambda: later in counts_of_n4(), "the logs")
-    assert counts_of_n4() == list(range(1, len(counts_of_n4()) + 1))
-    events = shell.run("replay", "incident.rec", "--events").stdout
-    assert "instead of n1" in events
-    for name in ("n1", "n2", "n3"):
-        assert re.search(f"manager {name} is unreachable.*manager {name} is reachable", events, re.DOTALL), events
+            wait_for(lambda: max(counts_of_n4(terminal.read()), default=0) >= later, "later output on the screen")
+        wait_for(lambda: later in counts_of_n4(output.read_text()), "the logs")
+        wait_for(lambda: returned_managers(recorded_events()) == {"n1", "n2", "n3"}, "each return in the recording")
+    counts = counts_of_n4(output.read_text())
+    assert counts == list(range(1, len(counts) + 1))
+    assert re.search(r"now using n\d instead of n\d", shell.run("replay", "incident.rec", "--events").stdout)
 
 
 @pytest.mark.slow
