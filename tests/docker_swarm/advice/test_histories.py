@@ -59,11 +59,27 @@ def healthy_count(operator):
     return len(operator.swarm.docker("ps", "--quiet", "--filter=health=healthy").split())
 
 
+def update_state(operator):
+    return operator.swarm.inspect("service", "app_web").get("UpdateStatus", {}).get("State")
+
+
+def is_a_task_stopping(operator):
+    states = [(task["Status"]["State"], task["DesiredState"]) for task in operator.swarm.get("/tasks")]
+    return ("running", "shutdown") in states
+
+
+def wait_for_update_to_end(operator):
+    """A deploy fails as soon as a slot keeps crashing, although Docker may still be replacing another."""
+    eventually(lambda: update_state(operator) != "updating", "the update to end")
+    eventually(lambda: not is_a_task_stopping(operator), "the replaced tasks to stop")
+
+
 @pytest.mark.parametrize("history", filter(ends_with_second_failure, short_histories()), ids="-".join)
 def test_the_advice_after_two_failures_brings_the_good_release_back(operator, history):
     eventually(lambda: not healthy_count(operator), "the tasks of the last test to stop")
     releases = releases_of(history)
     said = [deploy(operator, release) for release in releases][-1]
+    wait_for_update_to_end(operator)
     status = operator.type("status")
     good_release = next(filter(is_good, releases), None)
     for text in (said, status):
@@ -74,19 +90,23 @@ def test_the_advice_after_two_failures_brings_the_good_release_back(operator, hi
         return
     if releases[-2] == good_release:
         operator.follow(said, "roll back with:")
+    elif healthy_count(operator):
+        for text in (said, status):
+            assert f"(image {IMAGE}, differs in command) still serves, so deploy that release again" in text, text
+        redeploy_good_release(operator, good_release)
     else:
         # Docker may begin with the next slot before it notices a failure, so two deploys can stop all three tasks.
-        step = f"(image {IMAGE}, differs in command) still serves, so deploy that release again"
-        if not healthy_count(operator):
-            step = "deploy a release that works"
-        assert step in status
-        assert step in said
+        # The deploy may have ended before the last of them was stopped, so only `status` knows it for certain.
+        assert "deploy a release that works" in status, status
         redeploy_good_release(operator, good_release)
     assert healthy_count(operator) == REPLICAS
     assert operator.status()["headline"] == "HEALTHY"
 
 
-def test_a_rollback_against_the_advice_warns_and_is_not_advised_in_turn(operator):
+def test_a_rollback_against_the_advice_warns_and_is_not_advised_in_turn(operator, monkeypatch):
+    # Some good tasks must be left. With a delay, Docker notices a failure before it begins with the next slot.
+    monkeypatch.setitem(SETTINGS, "replicas", 5)
+    monkeypatch.setitem(SETTINGS, "update_config", SETTINGS["update_config"] | {"delay": "5s"})
     for release in ("good1", "crashing2", "missing3"):
         deploy(operator, release)
     warning, *_, error = operator.type("--write service rollback --quiet app_web", expect=1).splitlines()[1:]
