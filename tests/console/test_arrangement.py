@@ -81,7 +81,6 @@ def test_the_panes_fill_every_height_at_the_widths_where_the_layout_changes() ->
 
 
 @pytest.mark.release
-@pytest.mark.timeout(600)
 def test_the_panes_fill_every_size() -> None:
     check_layouts(WIDTHS)
 

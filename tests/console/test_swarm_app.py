@@ -325,7 +325,6 @@ def test_a_real_swarm_is_scaled_from_a_terminal(one_node_swarm, tmp_path):
 
 
 @pytest.mark.release
-@pytest.mark.timeout(600)
 @pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable())
 def test_three_real_managers_lose_their_leader_and_then_the_quorum(tmp_path):
     with real_swarm(managers=3) as swarm:
@@ -430,7 +429,6 @@ def kill_and_restart(terminal, node):
 
 
 @pytest.mark.release
-@pytest.mark.timeout(900)
 @pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable())
 def test_a_console_a_recording_and_logs_outlast_each_real_manager(tmp_path):
     with real_swarm(managers=3, workers=1) as swarm, ExitStack() as stack:

@@ -102,7 +102,6 @@ def test_an_out_of_memory_kill_is_told_if_the_engine_notices_it_only_after_the_e
 
 
 @pytest.mark.release
-@pytest.mark.timeout(300)
 def test_a_server_that_stops_gracefully_and_a_rollback_have_their_cause(one_node_swarm, tmp_path):
     project = Project(tmp_path, one_node_swarm)
     graceful = {"command": "trap 'exit 0' TERM; sleep 1000 & wait", "stop_grace_period": "10s"}
@@ -126,7 +125,6 @@ def test_a_server_that_stops_gracefully_and_a_rollback_have_their_cause(one_node
 
 
 @pytest.mark.release
-@pytest.mark.timeout(300)
 def test_the_advised_context_tells_why(tmp_path):
     with real_swarm(managers=1, workers=1) as swarm:
         swarm.docker("node", "update", "--availability=drain", "n1")

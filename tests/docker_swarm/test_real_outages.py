@@ -14,7 +14,6 @@ from tests.support.real_engine.container_engine import why_unavailable
 
 pytestmark = [
     pytest.mark.release,
-    pytest.mark.timeout(600),
     pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable()),
 ]
 

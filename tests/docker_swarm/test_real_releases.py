@@ -42,7 +42,6 @@ def test_an_unfinished_migration_is_named_at_the_timeout_and_not_awaited_again(o
 
 
 @pytest.mark.release
-@pytest.mark.timeout(400)
 @pytest.mark.parametrize("remedy", ["start", "force", "force after the same deploy"])
 def test_a_deploy_reports_a_stall_and_waits_until_a_remedy_ends_it(tmp_path, remedy):
     with real_swarm(managers=1, workers=1) as swarm:

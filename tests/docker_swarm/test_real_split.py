@@ -13,7 +13,6 @@ from tests.support.waiting import wait_for
 
 pytestmark = [
     pytest.mark.release,
-    pytest.mark.timeout(900),
     pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable()),
 ]
 

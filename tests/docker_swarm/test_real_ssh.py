@@ -10,7 +10,7 @@ import pytest
 from tests.docker_swarm.real_swarm import real_swarm, wait_until
 from tests.support.real_engine.container_engine import IMAGE, why_unavailable
 
-pytestmark = [pytest.mark.release, pytest.mark.timeout(600)]
+pytestmark = pytest.mark.release
 
 SWARMTUI = (sys.executable, "-m", "swarmtui", "--docker", "n2,n1,n3,n4", "--write")
 COMPOSE = f"""

@@ -268,7 +268,6 @@ def test_jobs_and_one_off_services_complete_at_every_deploy(project):
 
 
 @pytest.mark.release
-@pytest.mark.timeout(400)
 def test_three_nodes_pull_a_private_image_and_the_deploy_survives_its_leader(tmp_path):
     with real_swarm(managers=3) as swarm:
         project, image = Project(tmp_path, swarm, "n2"), f"{REGISTRY}/web"

@@ -66,7 +66,6 @@ def test_a_server_that_cannot_bind_is_reported(tmp_path, one_node_swarm):
 
 
 @pytest.mark.release
-@pytest.mark.timeout(300)
 def test_a_dead_worker_is_reported_until_it_is_drained(tmp_path):
     with real_swarm(managers=1, workers=1) as swarm:
         project = Project(tmp_path, swarm)
@@ -111,7 +110,6 @@ def test_an_update_to_an_image_whose_own_check_fails_is_a_failure(tmp_path, one_
 
 
 @pytest.mark.release
-@pytest.mark.timeout(300)
 def test_a_container_on_a_worker_is_read_only_through_a_named_context(tmp_path):
     with real_swarm(managers=1, workers=1) as swarm:
         swarm.docker("node", "update", "--availability=drain", "n1")

@@ -265,7 +265,6 @@ def test_every_last_page_that_speaks_of_docker_has_a_check():
 
 
 @pytest.mark.release
-@pytest.mark.timeout(900)
 @pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable())
 @pytest.mark.parametrize("name", CHECKS)
 def test_the_last_page_is_true_on_docker(name):

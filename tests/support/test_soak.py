@@ -28,6 +28,22 @@ def test_second():
     import os
     os._exit(7)
 """
+LIMITED = """
+import pytest
+
+@pytest.mark.parametrize(
+    "expected_s",
+    [
+        pytest.param(30, marks=pytest.mark.timeout(30)),
+        pytest.param(1200, marks=pytest.mark.release),
+        pytest.param(1200, marks=[pytest.mark.release, pytest.mark.timeout(30)]),
+        pytest.param(7200, marks=[pytest.mark.release, pytest.mark.timeout(7200)]),
+        pytest.param(0, marks=[pytest.mark.release, pytest.mark.timeout(0)]),
+    ],
+)
+def test_limit(request, expected_s):
+    assert request.node.get_closest_marker("timeout").args == (expected_s,)
+"""
 
 
 def run_pytest(directory: Path, *options: str) -> str:
@@ -69,3 +85,9 @@ def test_a_failure_is_printed_although_the_run_never_reaches_its_summary(tmp_pat
     output = run_pytest(tmp_path, "-p", "tests.support.early_traces")
     assert "assert (1 + 1) == 3" in output
     assert "its own output" in output
+
+
+@pytest.mark.slow
+def test_a_release_test_gets_a_long_time_limit_unless_its_own_is_longer(tmp_path):
+    (tmp_path / "test_a.py").write_text(LIMITED)
+    assert "\n5 passed in" in run_pytest(tmp_path, "-p", "tests.support.release_limit")

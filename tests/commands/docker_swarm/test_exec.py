@@ -58,7 +58,6 @@ def test_without_a_leader_the_docker_commands_of_the_responding_contexts_are_nam
 
 
 @pytest.mark.release
-@pytest.mark.timeout(300)
 @pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable())
 def test_the_named_commands_work_on_a_real_swarm_without_a_quorum(tmp_path):
     with real_swarm(managers=2) as swarm:

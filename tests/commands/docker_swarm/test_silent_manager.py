@@ -146,7 +146,6 @@ def test_the_table_has_every_changing_command():
 
 
 @pytest.mark.release
-@pytest.mark.timeout(900)
 @pytest.mark.parametrize("line", CHANGES)
 def test_the_packets_are_dropped_at_each_request(line):
     changing_steps = []

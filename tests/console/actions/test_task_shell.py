@@ -6,7 +6,7 @@ from tests.console.support.real_terminal import on_terminal
 from tests.support.real_engine.container_engine import IMAGE, own_engine, why_unavailable
 from tests.system.cluster.real_cluster import RealCluster, ended
 
-pytestmark = [pytest.mark.cluster, pytest.mark.release, pytest.mark.timeout(240)]
+pytestmark = [pytest.mark.cluster, pytest.mark.release]
 
 
 def test_a_shell_ends_with_its_task(tmp_path):

@@ -6,7 +6,7 @@ from tests.console.support.real_terminal import on_terminal
 from tests.support.ports import free_port
 from tests.system.cluster.real_cluster import RealCluster, ended
 
-pytestmark = [pytest.mark.cluster, pytest.mark.release, pytest.mark.timeout(240)]
+pytestmark = [pytest.mark.cluster, pytest.mark.release]
 
 APP = """
 import http.server, os

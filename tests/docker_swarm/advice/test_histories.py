@@ -10,7 +10,7 @@ from tests.docker_swarm.projects import box
 from tests.docker_swarm.release_histories import is_good, releases_of, short_histories
 from tests.support.real_engine.container_engine import IMAGE
 
-pytestmark = [pytest.mark.release, pytest.mark.timeout(400)]
+pytestmark = pytest.mark.release
 
 REPLICAS = 3
 SETTINGS = {

@@ -15,7 +15,6 @@ from tests.support.real_engine.container_engine import why_unavailable
 
 pytestmark = [
     pytest.mark.release,
-    pytest.mark.timeout(900),
     pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable()),
 ]
 

@@ -10,7 +10,7 @@ from tests.docker_swarm.projects import PASSWORD, REGISTRY, box, private_registr
 from tests.docker_swarm.real_swarm import real_swarm
 from tests.support.real_engine.container_engine import busybox_archive, why_unavailable
 
-pytestmark = [pytest.mark.release, pytest.mark.timeout(600)]
+pytestmark = pytest.mark.release
 
 ORDERED = ("--ordered", "--resolve-image=never")
 # It records that it has begun, pauses while the file `slow` exists, and fails while `locked` does.

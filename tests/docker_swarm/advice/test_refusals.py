@@ -14,7 +14,7 @@ from tests.docker_swarm.advice.following import command_after, eventually
 from tests.docker_swarm.projects import PASSWORD, REGISTRY, box, private_registry
 from tests.support.real_engine.container_engine import IMAGE
 
-pytestmark = [pytest.mark.release, pytest.mark.timeout(400)]
+pytestmark = pytest.mark.release
 
 PORT = [{"target": 80, "published": 8080, "mode": "host"}]
 

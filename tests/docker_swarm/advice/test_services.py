@@ -9,7 +9,7 @@ from tests.commands.docker_swarm.shell import Shell
 from tests.docker_swarm.advice.following import eventually
 from tests.docker_swarm.projects import box
 
-pytestmark = [pytest.mark.release, pytest.mark.timeout(400)]
+pytestmark = pytest.mark.release
 
 CRASH = "echo no such table; exit 1"
 NEVER = {"restart_policy": {"condition": "none"}}

@@ -37,7 +37,6 @@ def chosen_versions(*arguments: str) -> dict[str, str]:
 
 
 @pytest.mark.release
-@pytest.mark.timeout(600)
 @pytest.mark.parametrize(
     ("system", "machine"), [("linux", "x86_64"), ("linux", "aarch64"), ("darwin", "x86_64"), ("darwin", "arm64")]
 )

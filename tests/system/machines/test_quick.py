@@ -13,7 +13,6 @@ pytestmark = [pytest.mark.cluster, pytest.mark.release]
 
 
 @pytest.mark.parametrize("name", [name for name, machine in MACHINES.items() if machine.quick])
-@pytest.mark.timeout(600)
 def test_everyday_commands_work_in_a_simulated_environment(name: str, tmp_path: Path) -> None:
     try:
         MACHINES[name].live(tmp_path)

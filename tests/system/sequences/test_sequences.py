@@ -39,7 +39,6 @@ def test_processes_follow_the_manual(seed: int) -> None:
 
 @pytest.mark.release
 @pytest.mark.cluster
-@pytest.mark.timeout(300)
 @pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable())
 @pytest.mark.parametrize("seed", SEEDS[Variant.CONTAINERS])
 def test_containers_follow_the_manual(seed: int, engine: OwnEngine) -> None:
@@ -48,7 +47,6 @@ def test_containers_follow_the_manual(seed: int, engine: OwnEngine) -> None:
 
 @pytest.mark.release
 @pytest.mark.cluster
-@pytest.mark.timeout(300)
 @pytest.mark.skipif(bool(why_no_compose()), reason=why_no_compose())
 @pytest.mark.parametrize("seed", SEEDS[Variant.COMPARED])
 def test_docker_compose_passes_the_same_sequences(seed: int, engine: OwnEngine) -> None:

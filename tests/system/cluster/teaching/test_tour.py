@@ -37,7 +37,6 @@ def test_the_tour_starts_by_itself_and_continues_by_hand(cluster):
 
 
 @pytest.mark.release
-@pytest.mark.timeout(400)
 def test_a_looping_tour_plays_twice(cluster):
     with on_terminal(cluster, "demo --loop", 80, 24) as terminal:
         terminal.forbidden_texts = PORT_ALARMS

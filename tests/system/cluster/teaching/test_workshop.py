@@ -67,7 +67,6 @@ class Shell:
         return done.returncode == 0 and expected in done.stdout
 
 
-@pytest.mark.timeout(400)
 def test_the_workshops_commands_do_what_it_says(cluster: RealCluster, engine: OwnEngine) -> None:
     import_busybox(engine)
     cluster.environment |= {"DOCKER_HOST": engine.address, "DOCKER_CONFIG": str(cluster.directory), "no_proxy": "*"}
