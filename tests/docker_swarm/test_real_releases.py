@@ -14,7 +14,12 @@ MIGRATION = box("until [ -s /code ]; do sleep 0.2; done; exit $$(cat /code)", {"
 
 
 def read_until(process, text):
-    assert any(text in line for line in process.stdout)
+    lines = []
+    for line in process.stdout:
+        if text in line:
+            return
+        lines.append(line)
+    pytest.fail(f"the output ended without {text!r}:\n{''.join(lines)}")
 
 
 @pytest.mark.slow
@@ -47,7 +52,8 @@ def test_a_deploy_reports_a_stall_and_waits_until_a_remedy_ends_it(tmp_path, rem
     with real_swarm(managers=1, workers=1) as swarm:
         worker = swarm.nodes[1]
         project = Operator(tmp_path, swarm)
-        swarm.docker("swarm", "update", "--dispatcher-heartbeat", "10s")  # so that the dead node still gets a task
+        # The dead node must still get a task. It counts as ready for at least two heartbeats, and a deploy can be slow.
+        swarm.docker("swarm", "update", "--dispatcher-heartbeat", "30s")
         swarm.docker("node", "update", "--availability", "pause", "n2")
         project.write({"web": box(deploy={"replicas": 3})})
         project.deploy()
