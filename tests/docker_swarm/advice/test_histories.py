@@ -96,8 +96,9 @@ def test_the_advice_after_two_failures_brings_the_good_release_back(operator, hi
         redeploy_good_release(operator, good_release)
     else:
         # Docker may begin with the next slot before it notices a failure, so two deploys can stop all three tasks.
-        # The deploy may have ended before the last of them was stopped, so only `status` knows it for certain.
         assert "deploy a release that works" in status, status
+        has_ended_before_pause = "keeps failing" in said
+        assert has_ended_before_pause or "deploy a release that works" in said, said
         redeploy_good_release(operator, good_release)
     assert healthy_count(operator) == REPLICAS
     assert operator.status()["headline"] == "HEALTHY"
