@@ -96,13 +96,14 @@ class FileReference:
 
 @attrs.frozen
 class Hook:
-    """A command that runs inside a container after it starts or before it stops."""
+    """A command that runs inside a container after it starts or before it stops, or a `pre_start` step."""
 
     command: tuple[str, ...]
     user: str = ""
     privileged: bool = False
     dir: str = ""
     env: tuple[str, ...] = ()
+    image: str = attrs.field(default="", metadata=ADDED)  # of a step's own container; "" means the service's image
 
 
 @attrs.frozen
@@ -136,6 +137,7 @@ class ContainerSpec:
     network_mode: str = attrs.field(default="", metadata=ADDED)  # as in Compose; cannot be combined with `networks`
     networks: tuple[NetworkAttachment, ...] = attrs.field(default=(), metadata=ADDED)  # (): the default network
     links: tuple[str, ...] = attrs.field(default=(), metadata=ADDED)  # "NAME:ALIAS"
+    pre_start: tuple[Hook, ...] = attrs.field(default=(), metadata=ADDED)
 
     @property
     def attachments(self) -> tuple[NetworkAttachment, ...]:

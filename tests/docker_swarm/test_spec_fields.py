@@ -45,7 +45,7 @@ NOT_WRITTEN = {
 ONLY_WRITTEN = {  # `inspect` shows these under names of our own, which Docker neither sends nor expects
     **fields("ContainerSpec", "links network_mode platform pull_policy", NOT_IN_SWARM),
     **fields("Dependency", "service condition required restart", NOT_IN_SWARM),
-    **fields("Hook", "command user privileged dir env", NOT_IN_SWARM),
+    **fields("Hook", "command user privileged dir env image", NOT_IN_SWARM),
     **fields("NetworkAttachment", "ipv4_address ipv6_address", NOT_IN_SWARM),
     "GlobalJobMode.schedule": NOT_IN_SWARM,
     "ReplicatedJobMode.schedule": NOT_IN_SWARM,

@@ -22,6 +22,7 @@ def container_fields(spec: ContainerSpec) -> dict[str, Any]:
         Mounts=[_mount_json(mount) for mount in spec.mounts],
         Platform=spec.platform,
         PullPolicy=spec.pull_policy,
+        PreStart=[_hook_json(step) for step in spec.pre_start],
         PostStart=[_hook_json(hook) for hook in spec.post_start],
         PreStop=[_hook_json(hook) for hook in spec.pre_stop],
         EngineOptions=with_options({}, options),
@@ -46,7 +47,12 @@ def _mount_json(mount: Mount) -> dict[str, Any]:
 
 def _hook_json(hook: Hook) -> dict[str, Any]:
     return _non_empty_fields(
-        Command=list(hook.command), User=hook.user, Privileged=hook.privileged, Dir=hook.dir, Env=list(hook.env)
+        Image=hook.image,
+        Command=list(hook.command),
+        User=hook.user,
+        Privileged=hook.privileged,
+        Dir=hook.dir,
+        Env=list(hook.env),
     )
 
 

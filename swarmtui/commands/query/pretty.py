@@ -96,6 +96,7 @@ def _container_lines(spec: ContainerSpec) -> list[tuple[str, str]]:
     for mount in spec.mounts:
         options = ", ".join((mount.type.value, "ro" if mount.read_only else "rw", *mount.flags))
         lines.append((" Mount", f"{mount.source} at {mount.target} ({options})".removeprefix(" at ")))
+    lines += [(" PreStart", shlex.join((step.image or spec.image, *step.command))) for step in spec.pre_start]
     lines += [(" PostStart", shlex.join(hook.command)) for hook in spec.post_start]
     lines += [(" PreStop", shlex.join(hook.command)) for hook in spec.pre_stop]
     lines += [(f" {key.removeprefix('HostConfig.')}", json.dumps(value)) for key, value in spec.engine_options.items()]

@@ -17,7 +17,7 @@ from swarmtui.parsing.tables import FileTable
 from swarmtui.project.compose.engine_keys import ENGINE_KEYS, keys_below, read_engine_fields, value_at
 from swarmtui.project.compose.engine_values import as_list, pattern_reader, platform, read_text, texts
 
-_OTHER_KEYS = ("platform", "pull_policy", "post_start", "pre_stop", "label_file")
+_OTHER_KEYS = ("platform", "pull_policy", "pre_start", "post_start", "pre_stop", "label_file")
 CONTAINER_KEYS = (*(key for key in keys_below(ENGINE_KEYS) if key != "deploy"), *_OTHER_KEYS)
 
 _SECURITY = "HostConfig.SecurityOpt"

@@ -61,3 +61,8 @@ def provider_warning(name: str) -> str:
     """Return the warning for a service that has nothing to run but its provider."""
     consequence = "so the service is left out, and its dependents start without its variables"
     return f"{name}: ignored provider: {CONSEQUENCES['provider']}, {consequence}"
+
+
+def unusable_steps_warning(name: str, why: str) -> str:
+    """Return the warning for a container whose `pre_start` steps cannot be applied."""
+    return f"{name}: ignored pre_start: {CONSEQUENCES['pre_start']} ({why})"

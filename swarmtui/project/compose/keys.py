@@ -68,7 +68,6 @@ IGNORED_KEYS = (
     "container_name",
     "credential_spec",
     "models",
-    "pre_start",
     "provider",
     "pull_refresh_after",
     "use_api_socket",

@@ -43,9 +43,11 @@ from swarmtui.project.compose.depends_on import read_dependencies
 from swarmtui.project.compose.deploy import read_placement, read_restart_policy, read_update_config
 from swarmtui.project.compose.engine_values import as_list
 from swarmtui.project.compose.healthcheck import read_health
+from swarmtui.project.compose.ignored import unusable_steps_warning
 from swarmtui.project.compose.keys import DEPLOY_KEYS, IGNORED_KEYS, MISPLACED_KEYS, SERVICE_KEYS
 from swarmtui.project.compose.modes import read_mode
 from swarmtui.project.compose.ports import read_ports
+from swarmtui.project.compose.pre_start import UnusableSteps, read_steps
 from swarmtui.project.compose.resources import read_resources
 from swarmtui.project.compose.secrets import ValueSource, read_references, secret_variables
 from swarmtui.project.compose.volumes import read_mounts
@@ -87,7 +89,7 @@ def read_service(name: str, value: object, path: str, inputs: ServiceInputs, pro
     deploy = table.table("deploy", DEPLOY_KEYS, ("endpoint_mode",))
     runtime = table.choice("runtime", Runtime, Runtime.PROCESS)
     is_container = runtime is Runtime.CONTAINER
-    program = _read_container(table, inputs) if is_container else _read_process(table, inputs)
+    program = _read_container(name, table, inputs) if is_container else _read_process(table, inputs)
     task = TaskSpec(
         container_spec=_with_secrets_and_configs(program, table, inputs),
         resources=read_resources(table, deploy),
@@ -155,7 +157,7 @@ def _mentions_a_volume(spec: ContainerSpec) -> bool:
     return any(volumes_in(text) or VOLUME_VARIABLE_PREFIX in text for text in (*spec.args, *spec.env, spec.dir))
 
 
-def _read_container(table: FileTable, inputs: ServiceInputs) -> ContainerSpec:
+def _read_container(name: str, table: FileTable, inputs: ServiceInputs) -> ContainerSpec:
     """Read a container's spec. Unlike a process, it gets no `for_all` variables and needs no command."""
     if not table.text("image", ""):
         table.refuse("image", "is missing", 'a container needs an image, such as "redis:7"')
@@ -169,6 +171,10 @@ def _read_container(table: FileTable, inputs: ServiceInputs) -> ContainerSpec:
         env=merge_env(_as_env_entries(from_files), unset, _read_environment(table, inputs)),
     )
     spec = _with_common_keys(table, spec, is_container=True)
+    try:
+        spec = attrs.evolve(spec, pre_start=read_steps(table.raw("pre_start", [])))
+    except UnusableSteps as error:
+        inputs.notes.setdefault(unusable_steps_warning(name, str(error)))
     return with_container_options(spec, table, inputs.read_file, inputs.environment)
 
 

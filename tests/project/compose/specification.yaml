@@ -27,7 +27,8 @@
 - develop: {watch: [{path: a, action: sync, target: /a, ignore: [b], include: [c], initial_sync: true}]}
 - develop: {watch: [{path: a, action: sync+exec, target: /a, exec: &hook {command: a, user: u, privileged: true, working_dir: /w, environment: [A=1]}}]}
 - {post_start: [*hook], pre_stop: [*hook]}
-- pre_start: [{<<: *hook, image: a, per_replica: true}]
+- pre_start: [{<<: *hook, image: a}]
+- pre_start: [{command: a, per_replica: true}]
 - {device_cgroup_rules: ["c 1:3 mr"], devices: [{source: /dev/a, target: /dev/b, permissions: r}]}
 - {dns: 192.0.2.1, dns_opt: [use-vc], dns_search: a, expose: [80], extra_hosts: [a=192.0.2.1]}
 - {env_file: [{path: a.env, format: raw}, {path: missing.env, required: false}], environment: [B=1]}

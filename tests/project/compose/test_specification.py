@@ -90,7 +90,8 @@ def test_a_process_reports_every_container_key() -> None:
     keys = {key: value for sample in SAMPLES for key, value in sample.items() if key in CONTAINER_KEYS}
     file = parse({**keys, "image": None, "command": "x"})
     assert {key.partition(".")[0] for key in reported(file)} == keys.keys() - HARMLESS
-    assert file.notes[-1].endswith(RUNS_AS_PROCESS)
+    assert file.notes[-2].endswith(RUNS_AS_PROCESS)
+    assert file.notes[-1].startswith("web: ignored pre_start: these commands do not run")
 
 
 @pytest.mark.slow
