@@ -11,7 +11,7 @@ single-threaded child process that is the parent of all tasks. Each state change
     health_watcher, health   run a task's health checks, and judge their results
     frozen_tasks             finds the tasks that another program has paused, for the host and the client
     volume_wait              lets a task wait until its predecessor has left its volumes
-    port_wait                lets a process wait while another program holds the port of a dependency
+    start_check              lets a process wait while another program holds the port of a dependency
     port_drain               lets a task finish its requests before it is stopped
     host_link                the connection to the host, for those two
     task_secrets             fetches secrets and configs

@@ -23,9 +23,9 @@ from swarmtui.agent.launcher.cgroups import enforcement_methods
 from swarmtui.agent.launcher.client import LauncherLink, LauncherLost, LauncherRefused
 from swarmtui.agent.leader_session import LeaderSession
 from swarmtui.agent.port_drain import drain_ports
-from swarmtui.agent.port_wait import PortWait
 from swarmtui.agent.reports import StatusReports
 from swarmtui.agent.session import SessionConnector, SessionLost
+from swarmtui.agent.start_check import StartCheck
 from swarmtui.agent.status_reporter import MESSAGES
 from swarmtui.agent.task.directory import TaskDirectory, load_statuses
 from swarmtui.agent.task.executor import Executor, TaskAction, TaskFailed
@@ -377,7 +377,7 @@ class Agent:
             self._secrets,
             partial(drain_ports, self._host),
             self._claims,
-            PortWait(task, self._host),
+            StartCheck(task, self._host),
         )
         self._runners[task.id] = runner
         self._nursery.start_soon(self._run_task, runner)

@@ -14,7 +14,6 @@ import attrs
 from swarmtui.client.changes import ChangeCalls, change_service
 from swarmtui.client.compatibility import OLDER_CLUSTER
 from swarmtui.client.errors import Refused
-from swarmtui.client.port_waits import replace_waiting_tasks
 from swarmtui.client.power_plan import (
     Restart,
     RestartTask,
@@ -29,6 +28,7 @@ from swarmtui.client.power_plan import (
 from swarmtui.client.routing.host import HostClient
 from swarmtui.client.targets import Names, ServiceTarget, TaskTarget, live_tasks, node_names
 from swarmtui.client.tasks import TaskCalls, end_stopped_task, send_signal, wait_until_ended
+from swarmtui.client.withdrawal import replace_waiting_tasks
 from swarmtui.health.convergence import compute_convergence
 from swarmtui.objects.dependencies import dependency_graph, waits_for_port, with_all_dependencies
 from swarmtui.objects.matching import with_slots_revived

@@ -16,7 +16,7 @@ Callers bring the facts, which they get by polling, from event streams or from a
     port_outages   which of its ports have closed, whether or not that is a problem
     port_memory    what both remember of a service's earlier tasks
     real_ports     where the tasks really listen, for display
-    port_waits     what to do about a process that waits for the port of a dependency
+    port_advice    what to do about a taken port, and about a process that waits for one
     obstacles      which failing dependency keeps a service from starting
     unconfirmed    which tasks may have died with their node, although they are recorded as running
     verdict        a service's convergence and troubles together, with dead nodes and frozen tasks

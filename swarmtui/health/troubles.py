@@ -12,7 +12,7 @@ from collections.abc import Iterable, Sequence
 from msgspec import Struct
 
 from swarmtui.health.convergence import Convergence
-from swarmtui.health.port_waits import find_waiting_task, waiting_advice
+from swarmtui.health.port_advice import find_waiting_task, waiting_advice
 from swarmtui.objects import older_wording
 from swarmtui.objects.addresses import SERVER_NAME, slot_ports
 from swarmtui.objects.causes import why_unhealthy

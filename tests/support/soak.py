@@ -56,6 +56,7 @@ GENERATORS = {
         "test_the_cluster_survives_random_faults",
     ),
     "system/virtual/coordination/test_seeds.py": ("test_the_promises_hold_with_new_seeds",),
+    "system/virtual/taken_ports/test_histories.py": ("test_no_history_of_many_reaches_the_other_server",),
     "system/virtual/test_clients.py": ("test_clients_work_beside_a_failing_minority",),
     "system/fuzz/test_targets.py": ("test_a_target_handles_random_and_mutated_input",),
     "console/panes/test_cards_of_failing_programs.py": ("test_no_card_shows_a_dead_process_as_running",),

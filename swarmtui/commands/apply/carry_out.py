@@ -10,8 +10,8 @@ from msgspec.structs import replace
 
 from swarmtui.agent.task.volumes import make_volumes
 from swarmtui.client.changes import change_service
-from swarmtui.client.port_waits import replace_waiting_tasks
 from swarmtui.client.tasks import end_stopped_task
+from swarmtui.client.withdrawal import replace_waiting_tasks
 from swarmtui.commands.apply.dropped_mounts import with_dropped_mounts
 from swarmtui.commands.apply.facts import read_facts, read_snapshot
 from swarmtui.commands.apply.inputs import ApplyRequest, NewValue, OldTask
@@ -86,7 +86,7 @@ async def apply_project(
         decision.name: decision.reason for decision in plan.decisions if decision.action is Action.REJECT
     }
     await roll_out_values(context, list(facts.wanted_specs.values()), writer.changed_values, rejection_reasons)
-    if any(map(waits_for_port, tables.tasks)):
+    if any(map(waits_for_port, tables.tasks)) or any(map(_changes_ports, plan.decisions)):
         await replace_waiting_tasks(context.cluster, facts.wanted_specs.keys() - rejection_reasons.keys())
     if plan.releases_holds:
         await release_held_services(context)
@@ -97,6 +97,10 @@ async def apply_project(
         context.out.show(Failure(text))
     held_back = [decision.name for decision in plan.decisions if decision.is_held_back]
     return Rejections(rejection_reasons.keys(), len(facts.value_errors) + len(reasons), held_back)
+
+
+def _changes_ports(decision: ServiceDecision) -> bool:
+    return decision.stored is not None and decision.stored.spec.endpoint_spec != decision.spec.endpoint_spec
 
 
 class _PlanAgain(Exception):

@@ -22,7 +22,7 @@ from swarmtui.commands.apply.steps import Action, ServiceDecision
 from swarmtui.commands.framework.refusal import CommandRefusal, RefusalReason
 from swarmtui.commands.ports.foreign_ports import ForeignPort
 from swarmtui.commands.ports.taken_ports import TakenPort, dependents_of
-from swarmtui.health.port_waits import taken_port_choices
+from swarmtui.health.port_advice import taken_port_choices
 from swarmtui.objects.port_waits import guarded_dependencies, index_by_name
 from swarmtui.objects.records import Service
 from swarmtui.objects.run_state import RunState

@@ -38,6 +38,7 @@ from swarmtui.commands.waiting.polling import POLL_S, STALL_TIMEOUT_S, Poller
 from swarmtui.commands.waiting.stop_start import report_stopped
 from swarmtui.datadir.markers.for_run import run_marker
 from swarmtui.health.obstacles import diagnose_unmet
+from swarmtui.health.port_advice import other_port_choices
 from swarmtui.health.troubles import stopped_container_trouble
 from swarmtui.health.verdict import judge_service
 from swarmtui.objects.dependencies import describe_waiting, make_lookup, unmet_dependencies
@@ -215,17 +216,15 @@ class _Dependencies:
             stored = [verdict for verdict in tables.verdicts() if verdict.service.name in needed_names]
             needed = [verdict for verdict in stored if not self._may_be_replaced(verdict.service)]
             failed = [verdict.service.spec for verdict in needed if verdict.trouble(context.wall())]
-            foreign_ports = await find_foreign_ports(
-                context, [verdict.service.spec for verdict in needed], tables.services
+            forwarded = await find_foreign_ports(context, [verdict.service.spec for verdict in needed], tables.services)
+            bound = await find_foreign_bound_ports(context, failed)
+        for foreign in (*forwarded, *bound):
+            choices = (
+                "free the port and repeat this command",
+                other_port_choices(can_move=bool(forwarded)),
+                f"or, to use that server on purpose, run: {self._options.run_without_dependencies}",
             )
-            foreign_ports += await find_foreign_bound_ports(context, failed)
-        if foreign_ports:
-            foreign = foreign_ports[0]
-            alone = f"swarmtui run --no-deps {self._name}"
-            stop = f"while the project is up: swarmtui stop {foreign.service} && swarmtui up"
-            on_purpose = f"to use that server on purpose, run: {alone}, or {stop}"
-            advice = f"free the port and repeat this command; or, {on_purpose}"
-            raise CommandFailed(f"{self._name} is held back, because {foreign}; {advice}")
+            raise CommandFailed(f"{self._name} is held back, because {foreign}; {'; '.join(choices)}")
 
     def _may_be_replaced(self, dependency: Service) -> bool:
         """Whether the user has asked for another server in its place. A `stop` of the whole project does not."""
@@ -237,7 +236,7 @@ class _Dependencies:
         """If another cluster holds a dependency's port, --no-deps would run the command on that cluster's data."""
         dependencies = [self._services[name] for name in sorted(self._all_dependency_names(self._direct_dependencies))]
         advice = await taken_port_advice(self._context, self._project, dependencies)
-        return CommandFailed(f"{problem}; {advice or f'run it alone with: swarmtui run --no-deps {self._name}'}")
+        return CommandFailed(f"{problem}; {advice or f'run it alone with: {self._options.run_without_dependencies}'}")
 
     def _all_dependency_names(self, dependencies: tuple[Dependency, ...]) -> set[str]:
         return set(select_services(self._services, [dependency.service for dependency in dependencies]))

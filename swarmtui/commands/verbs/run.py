@@ -59,7 +59,7 @@ async def run_run(context: Context, arguments: Arguments) -> None:
     from swarmtui.commands.run.earlier_jobs import keeping_input_and_output, run_earlier_jobs  # slow to import
 
     name = arguments.get_text("service")
-    options = attrs.evolve(UpOptions.from_arguments(arguments), with_manual_jobs=True)
+    options = attrs.evolve(UpOptions.from_arguments(arguments), with_manual_jobs=True, run_words=arguments.words)
     project = _load_with_service(context, options, name)
 
     async def run_earlier_job(job: str) -> int:

@@ -25,12 +25,12 @@ from swarmtui.commands.framework.output import Failure, Note, ProgressLine
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.progress.starting import UpProgress, nodes_line, service_line, trouble_line
 from swarmtui.commands.query.port_notes import describe_ipv6_holders, pending_ports
+from swarmtui.commands.waiting.blocked_starts import BlockedStarts, is_about_to_wait, waiting_failures
 from swarmtui.commands.waiting.cluster_poll import ClusterPoll, complete_poll, poll_cluster
 from swarmtui.commands.waiting.dependencies import is_any_service_running, unfinished_one_shots
 from swarmtui.commands.waiting.env_notes import outdated_env_notes
 from swarmtui.commands.waiting.jobs import next_run_text
 from swarmtui.commands.waiting.polling import NewExits, Poller, ReadyTimer
-from swarmtui.commands.waiting.port_waits import PortWaits, is_about_to_wait, waiting_failures
 from swarmtui.commands.waiting.ports import PortFindings, PortWait, starting_webs, wait_until_started
 from swarmtui.commands.waiting.startup import OFF, explain_lost_node, fail_if_cluster_stopped, is_retryable
 from swarmtui.commands.waiting.stop_start import start_lost_services
@@ -149,14 +149,14 @@ class HealthWait:
     _ports: PortFindings = attrs.field(factory=PortFindings, init=False)  # of the last poll that looked at them
     # When each trouble with a published port was first seen, keyed by its text.
     _port_trouble_since: dict[str, float] = attrs.field(factory=dict, init=False)
-    _dependency_ports: PortWaits = attrs.field(init=False)
+    _dependency_ports: BlockedStarts = attrs.field(init=False)
     _new_exits: NewExits = attrs.field(init=False)
     _restarted_services: set[str] = attrs.field(factory=set, init=False)  # by name
 
     def __attrs_post_init__(self) -> None:
         self._poller = Poller(allows_slow_starts=self._options.allows_slow_starts)
         self._port_wait = PortWait(self._context)
-        self._dependency_ports = PortWaits(self._began_at)
+        self._dependency_ports = BlockedStarts(self._began_at)
         self._new_exits = NewExits(self._began_at)
 
     async def wait(self, *, has_written: bool = True) -> HealthOutcome:

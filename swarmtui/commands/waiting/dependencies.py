@@ -11,8 +11,8 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import WaitProgress
 from swarmtui.commands.query.views import TableSnapshot, fetch
+from swarmtui.commands.waiting.blocked_starts import BlockedStarts
 from swarmtui.commands.waiting.polling import STALL_TIMEOUT_S, Poller
-from swarmtui.commands.waiting.port_waits import PortWaits
 from swarmtui.health.obstacles import diagnose_unmet, unmet_services
 from swarmtui.health.troubles import TroubleKind
 from swarmtui.objects.dependencies import (
@@ -30,7 +30,7 @@ _FATAL_KINDS = (TroubleKind.PAUSED, TroubleKind.CRASHING, TroubleKind.NOT_STARTI
 async def wait_for_one_shots(context: Context, service_ids: Sequence[str], *, quiet: bool) -> None:
     """Wait for the one-shot services in `service_ids` that others in the list depend on. Raises CommandFailed."""
     poller = Poller()
-    port_waits = PortWaits(context.wall())
+    blocked_starts = BlockedStarts(context.wall())
     async for _ in poller:
         tables = await fetch(context, "service", "task", "node")
         lookup = make_lookup(tables.services, tables.tasks, tables.nodes, context.wall())
@@ -42,7 +42,7 @@ async def wait_for_one_shots(context: Context, service_ids: Sequence[str], *, qu
         first_name = min(names)
         _raise_if_failed(one_shots, tables, lookup)
         for one_shot in one_shots:
-            port_waits.fail_if_waiting(one_shot, lookup, tables.nodes)
+            blocked_starts.fail_if_waiting(one_shot, lookup, tables.nodes)
         if not quiet:
             context.out.show(
                 WaitProgress(first_name, (), 0, 1, text=f"waiting for {first_name} to complete", word="completed")

@@ -17,12 +17,12 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note, WaitProgress
 from swarmtui.commands.query.views import fetch
+from swarmtui.commands.waiting.blocked_starts import BlockedStarts
 from swarmtui.commands.waiting.confirmed_tables import fetch_confirmed
 from swarmtui.commands.waiting.dependencies import observe_with_dependencies, wait_for_one_shots
 from swarmtui.commands.waiting.ending import AwaitedService
 from swarmtui.commands.waiting.jobs import wait_for_job
 from swarmtui.commands.waiting.polling import STALL_TIMEOUT_S, STUCK_S, NewExits, Poller, ReadyTimer
-from swarmtui.commands.waiting.port_waits import PortWaits
 from swarmtui.health.convergence import Convergence
 from swarmtui.health.readiness import CHANGE, describe_replaced_script, is_fatal, why_not_ready
 from swarmtui.health.troubles import Trouble, TroubleKind, explain_delay, paused_update_trouble, stuck_advice
@@ -77,7 +77,7 @@ async def wait_for_service(
 ) -> AwaitedService:
     """Wait for one service. With a `slot`, such as `web.1`, other replicas that have failed for good are no error."""
     wait = _ServiceWait(outcome, until_updated, stall_timeout_s)
-    port_waits = PortWaits(context.wall())
+    blocked_starts = BlockedStarts(context.wall())
     only_service_id = service_id
     while True:
         tables = await fetch_confirmed(context, only_service_id)
@@ -110,7 +110,7 @@ async def wait_for_service(
             return _conclude(context, verdict, outcome, None if quiet else progress)
         if not quiet:
             context.out.show(progress)
-        port_waits.fail_if_waiting(service, lookup, tables.nodes)
+        blocked_starts.fail_if_waiting(service, lookup, tables.nodes)
         observe_with_dependencies(wait.poller, service, tables, lookup)
         wait.fail_if_stalled(verdict, tables.why_stale or wait_reason)
         await wait.poller.pause()

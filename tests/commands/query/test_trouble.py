@@ -312,7 +312,10 @@ async def test_status_names_a_port_that_does_not_listen(run_command, cluster, we
     cluster.host.published = (PublishedPort(8080, "web", 2, trouble="Address already in use"),)
     lines, _ = await status_of(run_command)
     assert lines[0] == "dev: web UNREACHABLE, leader n1, term 7"
-    assert "  port 8080 of web is not listening: Address already in use; free it, or publish another one" in lines
+    assert (
+        "  port 8080 of web is not listening: Address already in use; "
+        "free it; or publish another port, and change every address that has the old one" in lines
+    )
 
 
 async def test_a_service_that_is_unhealthy_and_not_restarted_is_in_trouble(run_command, cluster, web):

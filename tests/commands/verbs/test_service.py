@@ -82,7 +82,7 @@ async def test_create_says_that_its_published_port_is_taken(run_command, cluster
     out = await run_command("service create -q --name web -p 8080:auto -- sleep 100")
     assert [item.text for item in out.items if isinstance(item, Note)] == [
         "port 8080 of web is not listening: Address already in use; tried again every second; "
-        "free it, or publish another one",
+        "free it; or publish another port, and change every address that has the old one",
         "done, but not healthy (web UNREACHABLE)",
     ]
 

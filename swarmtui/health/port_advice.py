@@ -1,4 +1,4 @@
-"""Describes the processes that wait because another program has held the port of a dependency."""
+"""Says what to do about a taken port, and about the processes that wait because of one."""
 
 from __future__ import annotations
 
@@ -10,6 +10,15 @@ from swarmtui.objects.records import Service, Task
 from swarmtui.objects.slots.account import SlotAccount
 from swarmtui.objects.states import TaskCause
 
+# An address that does not follow the new port leads to the program that holds the old one.
+PUBLISH_ANOTHER = "publish another port, and change every address that has the old one"
+USE_FREE_PORTS = "if the address is in a variable or a command, run: swarmtui down && swarmtui up --free-ports"
+
+
+def other_port_choices(*, can_move: bool) -> str:
+    """Name the ways out that leave the port to its holder. `can_move` says whether --free-ports would replace it."""
+    return f"or, {USE_FREE_PORTS}; or {PUBLISH_ANOTHER}" if can_move else f"or {PUBLISH_ANOTHER}"
+
 
 def find_waiting_task(slots: Iterable[SlotAccount]) -> Task | None:
     """Return a task of the current version that waits for a port, or for the command that follows such a wait."""
@@ -19,7 +28,8 @@ def find_waiting_task(slots: Iterable[SlotAccount]) -> Task | None:
 def waiting_advice(service: Service, task: Task) -> str:
     start = f"swarmtui start {service.name}"
     if task.status.cause == TaskCause.AWAITS_COMMAND:
-        return f"run: {start}"
+        # `start` would keep the stored spec, which may have the address of a dependency that has moved.
+        return "run: swarmtui up" if is_from_project(service) else f"run: {start}"
     dependency = task.status.detail
     if is_from_project(service):
         return taken_port_choices(dependency, [service.name])

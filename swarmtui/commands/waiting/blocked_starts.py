@@ -9,9 +9,10 @@ import trio
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Failure
 from swarmtui.health.obstacles import diagnose_unmet, unmet_services
-from swarmtui.health.port_waits import taken_port_choices
+from swarmtui.health.port_advice import other_port_choices, taken_port_choices
 from swarmtui.health.troubles import Trouble, TroubleKind
 from swarmtui.objects.dependencies import RecordLookup, waits_for_port
+from swarmtui.objects.file_labels import is_from_project
 from swarmtui.objects.port_waits import guarded_dependencies
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.slots.lifecycle import is_runnable
@@ -21,7 +22,7 @@ from swarmtui.wire.host_calls import HostReport
 RESUME_S = 3.0  # a waiting task notices within this time that the port is free
 
 
-class PortWaits:
+class BlockedStarts:
     """The state of one command's wait, which began at the Unix time `since`."""
 
     def __init__(self, since: float) -> None:
@@ -44,7 +45,14 @@ class PortWaits:
             if waiting and not self.may_resume(waiting):
                 trouble = diagnose_unmet(other, lookup, list(nodes))
                 if trouble is not None and trouble.kind is TroubleKind.WAITING:
-                    raise CommandFailed(trouble.text, advice=trouble.see)
+                    raise CommandFailed(trouble.text, advice=_with_other_choices(trouble, other))
+
+
+def _with_other_choices(trouble: Trouble, service: Service) -> str:
+    """`up` and `status` name these on the line about the port, which other commands do not print."""
+    if not trouble.awaited:
+        return trouble.see
+    return f"{trouble.see}; {other_port_choices(can_move=is_from_project(service))}"
 
 
 def waiting_failures(troubles: Iterable[Trouble]) -> Iterator[Failure]:

@@ -11,30 +11,24 @@ from swarmtui.objects.records import Service
 from swarmtui.objects.states import TaskState
 from tests.system.virtual.patches import FOREIGN_PID
 from tests.system.virtual.projects import compose, running
+from tests.system.virtual.taken_ports.project import (
+    AFTER_MIGRATION,
+    ALWAYS,
+    DB,
+    MIGRATE,
+    PORT,
+    SETTLE_S,
+    WORKER,
+    free_port,
+    starts,
+    take_port,
+)
 from tests.system.virtual.world import World, simulated
 
 pytestmark = pytest.mark.slow
 
-PORT = 5432
 WAITS = f"waits for db: port {PORT} is taken by postgres (pid {FOREIGN_PID})"
 PROMPT_S = 5.0
-SETTLE_S = 20.0  # in virtual time: long enough for any task that would start by itself
-DB = {"ports": [f"{PORT}:auto"]}
-MIGRATE = {"command": "true", "depends_on": ["db"]}
-AFTER_MIGRATION = {"depends_on": {"migrate": {"condition": "service_completed_successfully"}}}
-WORKER = {"depends_on": ["db"]}
-
-
-def take_port(world: World) -> None:
-    world.network.foreign_servers[PORT] = "postgres"
-
-
-def free_port(world: World) -> None:
-    world.network.foreign_servers.clear()
-
-
-def starts(world: World, *names: str) -> list[str]:
-    return [task.service for task in world.tasks if task.service in names]
 
 
 async def up_beside_foreign_server(world: World, **services: dict) -> str:
@@ -321,3 +315,49 @@ async def test_only_a_task_with_a_port_to_check_waits_for_a_silent_host(world: W
     assert any("waits for the host process" in task.status.error for task in world.store.tasks())
     host.resume()
     await world.until(lambda: world.running("worker"), 2 * PROMPT_S, "the worker")
+
+
+@pytest.mark.parametrize("line", ["stop cache", "scale cache=0", "service rm --yes cache"])
+@simulated
+async def test_a_server_starts_by_itself_although_another_dependency_was_given_up(world: World, line: str):
+    await up_beside_foreign_server(world, cache={"ports": ["6379:auto"]}, worker={"depends_on": ["db", "cache"]})
+    await world.must(line)
+    await trio.sleep(PROMPT_S)
+    free_port(world)
+    await world.until(lambda: world.running("worker"), PROMPT_S, "the worker")
+
+
+@simulated
+async def test_replacing_a_waiting_task_is_neither_a_failure_nor_an_attempt(world: World):
+    deploy = {"restart_policy": {"max_attempts": 1}, "update_config": {"failure_action": "rollback"}}
+    worker = WORKER | {"deploy": deploy}
+    await up_beside_foreign_server(world, worker=worker)
+    compose(world, db=DB, worker=worker | {"environment": {"V": "2"}})
+    for _ in range(3):
+        assert WAITS in await world.must_fail("up -d")
+    free_port(world)
+    await trio.sleep(SETTLE_S)
+    assert "worker" not in await world.must("status")
+    world.running("worker")[0].process.kill()
+    await trio.sleep(SETTLE_S)
+    assert [task.environment["V"] for task in world.running("worker")] == ["2"]
+
+
+@pytest.mark.parametrize("is_taken", [True, False])
+@pytest.mark.parametrize(
+    "line", ["restart", "restart db worker", "restart worker db", "restart worker.1 db", "restart db"]
+)
+@simulated
+async def test_a_restart_that_starts_the_dependency_leaves_its_caller_running(world: World, line: str, is_taken: bool):
+    depends_on = {"db": {"condition": "service_started", "restart": line == "restart db"}}
+    compose(world, db=DB, worker={"depends_on": depends_on} | ALWAYS)
+    await world.must("up -d")
+    await world.must("stop db")
+    if is_taken:
+        take_port(world)
+        assert "cannot restart worker: it would stay down" in await world.must_fail(line)
+    else:
+        await world.must(line)
+    await trio.sleep(SETTLE_S)
+    assert world.running("worker")
+    assert len(starts(world, "worker")) == (1 if is_taken else 2)
