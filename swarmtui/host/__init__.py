@@ -16,7 +16,7 @@ The host takes no part in consensus or failure detection. It restarts a node on 
    main, process, host     the process and its main nursery
    late_directory          how a host that was started early learns its directory
    answers, node_client    the calls that the host serves, and those that it makes to nodes
-   feed                    the host's copy of the services, tasks and nodes, read from the managers
+   feed                    the host's copy of the services, tasks and nodes, read from the managers (`task_table`)
    node_control, faults    control of all nodes, and the injected faults (`pacing`: slow motion)
    task_timers             the time limits of killed and paused tasks
    supervisor, node_run    one node's process (`processes`: signals to its whole process tree)

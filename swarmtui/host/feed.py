@@ -7,7 +7,7 @@ known view.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, MutableMapping
 from functools import partial
 from typing import Any, Protocol
 
@@ -15,6 +15,7 @@ import attrs
 import trio
 
 from swarmtui.host.supervisor import STOP_GRACE_S, NodeCallFailed
+from swarmtui.host.task_table import TaskTable
 from swarmtui.objects.manifest import NodeEntry
 from swarmtui.objects.records import AnyRecord, Cluster, Node, Service, Task
 from swarmtui.objects.states import TaskState
@@ -39,7 +40,7 @@ class ManagerView:
 
     index: int = 0
     services: dict[str, Service] = attrs.field(factory=dict)
-    tasks: dict[str, Task] = attrs.field(factory=dict)
+    tasks: TaskTable = attrs.field(factory=TaskTable)
     nodes: dict[str, Node] = attrs.field(factory=dict)
     cluster: Cluster | None = None
     _parts: list[RecordsChanged] = attrs.field(factory=list, init=False)
@@ -58,7 +59,7 @@ class ManagerView:
     def _apply_change_part(self, change: RecordsChanged) -> None:
         if change.reset:
             self.services = {}
-            self.tasks = {}
+            self.tasks = TaskTable()
             self.nodes = {}
         self.index = change.index
         for record in change.records:
@@ -66,8 +67,8 @@ class ManagerView:
         for table, id in change.removed:
             self._records_in_table(table).pop(id, None)
 
-    def _records_in_table(self, table: str) -> dict[str, Any]:
-        tables: dict[str, dict[str, Any]] = {
+    def _records_in_table(self, table: str) -> MutableMapping[str, Any]:
+        tables: dict[str, MutableMapping[str, Any]] = {
             Service.TABLE: self.services,
             Task.TABLE: self.tasks,
             Node.TABLE: self.nodes,

@@ -105,7 +105,7 @@ class TaskTimers:
             return False  # the leader has yet to learn of the kill, and to apply the restart policy
         view = self._view()
         service = view.services.get(task.service_id)
-        tasks = [other for other in view.tasks.values() if other.service_id == task.service_id]
+        tasks = list(view.tasks.of_service(task.service_id))
         if service is None or task not in killed_for_good(service, tasks, view.nodes.values()):
             return True
         change = Update(with_slots_revived(service, tasks, only_slot=task.name), version=service.version)

@@ -143,3 +143,12 @@ def checks_task_port(health: HealthConfig | None) -> bool:
 def needs_task_port(ports: Sequence[PortConfig], container: ContainerSpec) -> bool:
     """Whether a task needs a port of its own, because it publishes one or uses `Task.Port`."""
     return bool(ports) or any("Task.Port" in text for text in (*container.args, *container.env, container.dir))
+
+
+def is_running_but_not_healthy(task: Task) -> bool:
+    """Whether the task runs and is not being stopped, but its health check has not passed yet or fails."""
+    return task.desired_state <= TaskState.RUNNING and (awaits_first_check(task) or fails_health_check(task))
+
+
+def awaits_first_check(task: Task) -> bool:
+    return task.status.state is TaskState.STARTING and not is_unhealthy(task)

@@ -70,16 +70,18 @@ def process_ports(view: ManagerView, stack: str = "") -> set[int]:
     A service's target port is omitted while one of its tasks is stopping. The replacement task may bind that port on
     all addresses, which would fail if the host were listening on it at a bridge address.
     """
-    started = (task for task in view.tasks.values() if task.status.state in (TaskState.STARTING, TaskState.RUNNING))
-    stopping_service_ids = {task.service_id for task in started if task.desired_state > TaskState.RUNNING}
     ports: set[int] = set()
     for service in _process_services(view, stack):
         for port in service.spec.endpoint_spec.ports:
             numbers = {port.published_port, port.target_port} - {0}
-            if service.id in stopping_service_ids:
+            if any(map(_is_stopping, view.tasks.of_service(service.id))):
                 numbers.discard(port.target_port)
             ports |= numbers
     return ports
+
+
+def _is_stopping(task: Task) -> bool:
+    return task.status.state in (TaskState.STARTING, TaskState.RUNNING) and task.desired_state > TaskState.RUNNING
 
 
 def with_old_numbers(ports: Collection[int], table: PortTable) -> dict[int, int]:
@@ -102,7 +104,9 @@ class _Forwarding(NamedTuple):
 
 def _listening_tasks(view: ManagerView, port: int) -> list[Task]:
     """Return the process tasks that may be listening on this fixed port, with started tasks first."""
-    processes = (task for task in view.tasks.values() if not (task.spec.is_container or task.status.state.is_terminal))
+    processes = (
+        task for task in view.tasks.with_ports if not (task.spec.is_container or task.status.state.is_terminal)
+    )
     tasks = [task for task in processes if any(config.target_port == port for config in task.ports)]
     return sorted(tasks, key=lambda task: task.status.state, reverse=True)
 

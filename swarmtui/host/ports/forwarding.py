@@ -89,7 +89,7 @@ class PortForwarder:
         return select_unhealthy_targets(self._usable_tasks(published), published.config)
 
     def _usable_tasks(self, published: PortState) -> list[Task]:
-        tasks = (task for task in self._view().tasks.values() if task.service_id == published.service.id)
+        tasks = self._view().tasks.of_service(published.service.id)
         return [task for task in tasks if self._is_node_usable(task.node_id) and not self.is_drained(task)]
 
     def _is_node_usable(self, node_id: str) -> bool:
@@ -111,7 +111,7 @@ class PortForwarder:
     def on_change(self) -> None:
         """React to a change of services, tasks or a node's power state, closing connections to nodes that are down."""
         if any(service.spec.endpoint_spec.ports for service in self._view().services.values()):
-            self._unhealthy.update(self._view().tasks.values(), trio.current_time())
+            self._unhealthy.update(self._view().tasks.running_but_not_healthy, trio.current_time())
         for (node_id, _), scopes in self._forwarded.items():
             if not self._is_node_usable(node_id):
                 for scope in scopes:

@@ -7,7 +7,7 @@ from collections.abc import Callable, Collection, Iterable
 from msgspec import Struct
 
 from swarmtui.objects.compose_containers import is_compose_container
-from swarmtui.objects.health import fails_health_check, is_unhealthy
+from swarmtui.objects.health import awaits_first_check, is_running_but_not_healthy, is_unhealthy
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import PortConfig
 from swarmtui.objects.stacks import stack_of
@@ -30,7 +30,7 @@ class PortTarget(Struct, frozen=True):
     @property
     def is_starting(self) -> bool:
         """Whether the task's health check has no result yet, so that it may not be listening."""
-        return _is_starting(self.task)
+        return awaits_first_check(self.task)
 
     @property
     def is_for_tasks_only(self) -> bool:
@@ -73,15 +73,6 @@ def select_unhealthy_targets(tasks: Iterable[Task], config: PortConfig) -> list[
         if port := _local_port_of_task(task, config):
             targets.append(PortTarget(task, port))
     return targets
-
-
-def is_running_but_not_healthy(task: Task) -> bool:
-    """Whether the task runs and is not being stopped, but its health check has not passed yet or fails."""
-    return task.desired_state <= TaskState.RUNNING and (_is_starting(task) or fails_health_check(task))
-
-
-def _is_starting(task: Task) -> bool:
-    return task.status.state is TaskState.STARTING and not is_unhealthy(task)
 
 
 def is_usable(power: Power | None) -> bool:

@@ -12,7 +12,7 @@ from __future__ import annotations
 import math
 from collections.abc import Iterable, Sequence
 
-from swarmtui.host.ports.targets import PortTarget, is_running_but_not_healthy
+from swarmtui.host.ports.targets import PortTarget
 from swarmtui.objects.records import Task
 
 
@@ -24,7 +24,8 @@ class UnhealthyCallers:
         self._given_up: set[tuple[str, str]] = set()  # the IDs of a caller and of its target
 
     def update(self, tasks: Iterable[Task], now: float) -> None:
-        self._since = {task.id: self._since.get(task.id, now) for task in tasks if is_running_but_not_healthy(task)}
+        """`tasks` are those that run without being healthy now."""
+        self._since = {task.id: self._since.get(task.id, now) for task in tasks}
         self._given_up = {pair for pair in self._given_up if all(id in self._since for id in pair)}
 
     @property

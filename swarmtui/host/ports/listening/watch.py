@@ -24,9 +24,9 @@ from swarmtui.host.poller import RECENT_S, Poller
 from swarmtui.host.ports.listening import tcp_probe
 from swarmtui.host.ports.listening.container_sockets import ContainerSockets
 from swarmtui.host.ports.listening.process_sockets import ProcessSockets
-from swarmtui.host.ports.targets import PortTarget, is_running_but_not_healthy, is_usable
+from swarmtui.host.ports.targets import PortTarget, is_usable
 from swarmtui.objects.addresses import slot_port
-from swarmtui.objects.health import is_paused
+from swarmtui.objects.health import is_paused, is_running_but_not_healthy
 from swarmtui.objects.records import Task
 from swarmtui.objects.slots.lifecycle import is_running
 from swarmtui.platforms import sock_diag
@@ -133,7 +133,7 @@ class ListenerWatch:
         if self._nursery is None or not self._has_new_records:
             return
         self._has_new_records = False
-        tasks = {task.id: task for task in self._view().tasks.values() if _has_program(task)}
+        tasks = {task.id: task for task in self._view().tasks.with_ports if _has_program(task)}
         for task_id in self._watched.keys() - tasks.keys():
             ended = self._watched.pop(task_id)
             ended.scope.cancel()

@@ -126,7 +126,9 @@ class WrongServerWatch:
 
     def _taken_ports_of_failed_tasks(self) -> Iterable[tuple[int, str]]:
         """Without `sock_diag`, only a poll can tell whether they are taken."""
-        ports = ports_of_failed_tasks(self._view().tasks.values())
+        tasks = self._view().tasks
+        service_ids = dict.fromkeys(task.service_id for task in tasks.with_ports)  # a successor may have no port
+        ports = ports_of_failed_tasks([task for id in service_ids for task in tasks.of_service(id)])
         if ports and sock_diag.is_available():
             with suppress(OSError):
                 held_ports = {listener.port for listener in sock_diag.listeners()}

@@ -7,6 +7,7 @@ from swarmtui.health.port_history import PortFacts, TaskFacts
 from swarmtui.host.feed import ManagerView
 from swarmtui.host.ports.listening import watch
 from swarmtui.host.ports.targets import PortTarget
+from swarmtui.host.task_table import TaskTable
 from swarmtui.objects.records import Task, TaskStatus
 from swarmtui.objects.specs import PortConfig, TaskSpec
 from swarmtui.objects.states import Runtime, TaskState
@@ -44,7 +45,7 @@ async def test_a_poll_that_began_before_a_suspicion_does_not_end_it(tmp_path, mo
 
     monkeypatch.setattr(watch, "ContainerSockets", Sockets)
     tasks = [make_task(1), make_task(2)]
-    view = ManagerView(tasks={task.id: task for task in tasks})
+    view = ManagerView(tasks=TaskTable(tasks))
     listeners = watch.ListenerWatch(tmp_path, lambda: view, lambda node_id: Power.RUNNING)
     nursery.start_soon(listeners.run, lambda: None)
     suspected, other = targets = [PortTarget(task, 80) for task in tasks]
