@@ -76,6 +76,8 @@ class PaneNeeds:
     notice: int
     screen_height: int = TALL  # with the header, the key bar and any lesson panel
     task_rows: int = 0  # how many rows the cards can use for tasks, beyond the greatest height in `nodes`
+    full_node_rows: int = 0  # the height of the node strip in a lesson's step about the nodes
+    is_at_log: bool = False  # whether the log has the focus
     has_connections: bool = False  # whether the chart has a row for connections to published ports
 
 

@@ -51,7 +51,7 @@ from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.console.panes.list_pane import ListPane
 from swarmtui.console.panes.log_grid import LogGrid
 from swarmtui.console.panes.node_cards import has_fresh_election
-from swarmtui.console.panes.node_strip import NodeStrip, strip_heights
+from swarmtui.console.panes.node_strip import NodeStrip, full_strip_height, strip_heights
 from swarmtui.console.panes.output_view import OutputView
 from swarmtui.console.panes.program_list import program_list_width
 from swarmtui.console.panes.service_list import ServiceList
@@ -212,9 +212,9 @@ class ClusterScreen(Screen[None]):
         if self._view is None or self._view.story is not None:
             return
         current_pane = self.current_pane if next_focus is None else next_focus
-        self.arranger.place_panes(self._pane_needs(self._view, is_at_nodes=current_pane is self.nodes))
+        self.arranger.place_panes(self._pane_needs(self._view, current_pane))
 
-    def _pane_needs(self, view: View, *, is_at_nodes: bool) -> PaneNeeds:
+    def _pane_needs(self, view: View, current_pane: FocusablePane) -> PaneNeeds:
         snapshot = view.snapshot
         navigation = self.navigation
         screen = self.app.size
@@ -231,9 +231,11 @@ class ClusterScreen(Screen[None]):
             is_full=navigation.is_full,
             nodes=node_heights,
             task_rows=task_rows,
+            full_node_rows=full_strip_height(snapshot, width, screen.height),
             has_connections=snapshot.has_connections,
             shows_nodes=len(snapshot.nodes) > 1 and self.facts.shows_raft,
-            is_at_nodes=is_at_nodes,
+            is_at_nodes=current_pane is self.nodes,
+            is_at_log=current_pane is self.log_grid,
             managers=len(snapshot.managers),
             lists_entries=self.log_grid.shows_list,
             services=None if self._hides_services else len(snapshot.services),

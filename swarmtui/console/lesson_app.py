@@ -30,6 +30,7 @@ from swarmtui.console.actions.context import KeyContext
 from swarmtui.console.actions.dispatch import ERROR_SECONDS
 from swarmtui.console.actions.lesson_commands import LessonDispatcher, has_solution_notation, second_terminal_advice
 from swarmtui.console.app import ConsoleApp
+from swarmtui.console.arrangement import NODES
 from swarmtui.console.backend import NOT_CONNECTED, Backend
 from swarmtui.console.keys.table import CHANGING_ACTIONS
 from swarmtui.console.layouts import RAFT
@@ -224,7 +225,10 @@ class LessonApp(ConsoleApp):
         messages = self.course.page.messages
         self.message_pane.set_messages(messages)
         place_panes = partial(
-            arrange_lesson, shows_what_happened=shows_alarms, topic=messages.topic if messages else None
+            arrange_lesson,
+            shows_what_happened=shows_alarms,
+            topic=messages.topic if messages else None,
+            puts_nodes_first=self._page_pane == NODES,
         )
         self.main_screen.arranger.use_arrangement(place_panes, shows_tabs=is_over or self.course.lesson.is_exercise)
 
@@ -381,12 +385,20 @@ class LessonApp(ConsoleApp):
         except OSError as error:
             self.notify(f"cannot record that this lesson is done: {error.strerror}", severity="warning")
 
+    @property
+    def _page_pane(self) -> int:
+        return PANES.index(self.course.pane)
+
     def _show_page(self) -> None:
         self._hide_distractions()
         page = self.course.page
         if self._is_filtered:
             self.main_screen.panes[self._pane].set_filter("")
-        pane = PANES.index(self.course.pane) + 1
+        pane = self._page_pane
+        if pane == NODES:
+            pane = RAFT  # it stays below the nodes if there is room
+            if self.main_screen.current_pane is self.main_screen.log_grid:
+                self.main_screen.show_pane(NODES)
         if page.pane or page.messages or pane != self._pane:
             self._pane = pane
             self.main_screen.show_pane(self._pane, focus=False)

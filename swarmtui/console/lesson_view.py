@@ -12,6 +12,7 @@ from swarmtui.console.arrangement import (
     LIST_ROWS_MIN,
     MESSAGES,
     NODES,
+    SHORT_WHAT_HAPPENED_ROWS,
     TABLE_EDGES,
     WHAT_HAPPENED,
     WHAT_HAPPENED_ROWS,
@@ -36,7 +37,9 @@ MESSAGE_ROWS = TABLE_EDGES + 4
 NARROW_LOG_WIDTH = 39  # enough for its newest three entries
 
 
-def arrange_lesson(needs: PaneNeeds, *, shows_what_happened: bool, topic: MessageTopic | None = None) -> Regions:
+def arrange_lesson(
+    needs: PaneNeeds, *, shows_what_happened: bool, topic: MessageTopic | None = None, puts_nodes_first: bool = False
+) -> Regions:
     """Place the cards and the lesson's pane, plus the log and "What happened" if they fit.
 
     The chart is shown only in a lesson whose service has users, and then comes before "What happened".
@@ -45,6 +48,8 @@ def arrange_lesson(needs: PaneNeeds, *, shows_what_happened: bool, topic: Messag
         return arrange(needs)
     log_rows = needs.managers + TABLE_EDGES
     shows_log_diagram = needs.active == RAFT and not needs.lists_entries
+    if puts_nodes_first and shows_log_diagram and not needs.is_at_log and needs.height >= needs.nodes[0]:
+        return _arrange_nodes_first(needs, shows_what_happened=shows_what_happened)
     if topic is not None and shows_log_diagram and needs.height - needs.nodes[0] >= PANE_ROWS_MIN:
         return _arrange_messages(needs, topic)
     pane_rows = log_rows if shows_log_diagram else LIST_ROWS_MIN
@@ -78,6 +83,24 @@ def arrange_lesson(needs: PaneNeeds, *, shows_what_happened: bool, topic: Messag
         above = [(RAFT, spaced_log_rows)] if needs.active != RAFT and spaced_log_rows <= spare - banner_rows else []
         heights = [*above, (WRITES, chart_rows), (WHAT_HAPPENED, banner_rows), (needs.active, needs.height)]
     return stack_panes(Region(0, 0, needs.width, needs.height), [(NODES, node_rows), *heights])[0]
+
+
+def _arrange_nodes_first(needs: PaneNeeds, *, shows_what_happened: bool) -> Regions:
+    """Give the cards the rows that their tasks need. The chart, "What happened" and the log follow if they fit."""
+    spare = needs.height - needs.full_node_rows
+    wanted = {
+        WRITES: BRIEF_CHART_ROWS if needs.has_connections else 0,
+        WHAT_HAPPENED: SHORT_WHAT_HAPPENED_ROWS if shows_what_happened else 0,
+        RAFT: needs.managers + TABLE_EDGES,
+    }
+    heights = {NODES: needs.full_node_rows, RAFT: 0, WRITES: 0, WHAT_HAPPENED: 0}
+    for pane, rows in wanted.items():
+        if rows <= spare:
+            heights[pane] = rows
+            spare -= rows
+    growing_pane = next((pane for pane in (WHAT_HAPPENED, RAFT) if heights[pane]), NODES)
+    heights[growing_pane] += spare
+    return stack_panes(Region(0, 0, needs.width, needs.height), list(heights.items()))[0]
 
 
 def _arrange_messages(needs: PaneNeeds, topic: MessageTopic) -> Regions:

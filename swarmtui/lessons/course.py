@@ -8,7 +8,7 @@ from itertools import zip_longest
 import attrs
 
 from swarmtui.lessons.answers import is_same_answer
-from swarmtui.lessons.lesson import PANES, Exercise, Lesson, LessonStep, Messages
+from swarmtui.lessons.lesson import DEFAULT_PANE, Exercise, Lesson, LessonStep, Messages
 from swarmtui.lessons.syllabus import command_for
 from swarmtui.lessons.variables import NONE, Variables, fill_placeholders
 
@@ -86,7 +86,7 @@ class Course:
     @property
     def pane(self) -> str:
         """The pane that this page names, or else the last page before it that names one."""
-        return next((page.pane for page in self._seen_pages[self.page_index :: -1] if page.pane), PANES[0])
+        return next((page.pane for page in self._seen_pages[self.page_index :: -1] if page.pane), DEFAULT_PANE)
 
     @property
     def is_at_newest(self) -> bool:

@@ -10,7 +10,8 @@ from swarmtui.lessons.answers import is_same_answer
 from swarmtui.lessons.variables import NONE, LessonCondition, Variables, fill_placeholders
 from swarmtui.project.cluster_file import ClusterFile
 
-PANES = ("raft", "services", "tasks", "output", "events")  # in the console's order, numbered from 1
+PANES = ("nodes", "raft", "services", "tasks", "output", "events")  # in the console's order, numbered from 0
+DEFAULT_PANE = "raft"
 WITHIN_S = 30.0
 
 

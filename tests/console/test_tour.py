@@ -10,6 +10,7 @@ from swarmtui.commands.teaching.catalogue import load_tour
 from swarmtui.commands.teaching.player import Player
 from swarmtui.console.share.presenter import Share
 from swarmtui.console.tour_app import TourApp
+from tests.console.support.driver import press
 from tests.console.support.fake_cluster import ScriptedCluster
 from tests.console.support.raw_input import MODIFIERS_ALONE, SHIFT_K, type_burst
 
@@ -82,6 +83,35 @@ def test_the_key_that_stops_the_tour_is_not_typed(bursts):
             assert not app.autoplay.is_playing
 
     asyncio.run(take_over())
+
+
+def test_the_steps_about_tasks_give_the_rows_of_the_log_to_the_cards():
+    app = playing_tour()
+
+    async def turn_to(text, pilot) -> str:
+        while text not in app.course.page.text:
+            app.action_turn_page(1)
+            await app.workers.wait_for_complete()
+        return await press(app, pilot)
+
+    async def watch():
+        async with app.run_test(size=(80, 24)) as pilot:
+            await app.state.backend.wait_until_started()
+            app.state.backend.open()
+            await press(app, pilot, "x", "1")
+            assert "Replicated log" in await turn_to("catches up", pilot)
+            usual_height = app.main_screen.nodes.size.height
+            for text in ("Watch its task leave", "Watch it spread"):
+                assert "Replicated log" not in await turn_to(text, pilot)
+                assert app.main_screen.nodes.size.height >= usual_height + 3
+            assert "Replicated log" in await press(app, pilot, "1")
+            assert "Replicated log" not in await press(app, pilot, "0")
+            await pilot.resize_terminal(80, 40)
+            assert "Replicated log" in await press(app, pilot)
+            await pilot.resize_terminal(80, 24)
+            assert "Replicated log" in await turn_to("A partition", pilot)
+
+    asyncio.run(watch())
 
 
 def test_a_modifier_alone_does_not_stop_the_tour():

@@ -62,6 +62,7 @@ class Card:
     zone: str = ""  # shown beside the name if it fits
     tasks: tuple[Span, ...] = ()  # words that are wrapped, if there is no `body`
     body: tuple[Line, ...] = ()
+    more_tasks: int = 0  # those that `body` leaves out, counted in the bottom edge
     arrow_ink: str = ""
     follows: str = ""
     link_label: str = ""
@@ -80,17 +81,20 @@ def node_card(card: Card, width: int, task_rows: int = 0) -> Sequence[Line]:
     for row in card.body or wrap_words(card.tasks, room, task_rows):
         edge = margin, row[0][1] if len(row) == 1 else ""  # a task's background reaches the border
         rows.append((edge, *row, edge))
-    footer: Line = ()
-    term = _term_spans(card, width)
+    count = f"+{card.more_tasks}" if card.more_tasks else ""
+    term = _term_spans(card, width - len(count))
+    footer = Pen(max(0, width - FOOTER_EDGES - line_width(term)))
+    if count:
+        footer.write(next((text for text in (f" {count} more ", f" {count} ") if len(text) <= footer.room), count))
     if card.timer is not None and card.votes and card.standing is CardStyle.CANDIDATE:
         if task_rows and not any(card.body) and not card.tasks:
             rows.insert(2, ((margin, ""), *_timer_row(card.timer, card.timer_text, room)))
         else:
-            footer = _gauge(Pen(max(0, width - FOOTER_EDGES - line_width(term))), card.timer, card.timer_text)
+            _gauge(footer, card.timer, card.timer_text)
     height = CARD_ROWS + task_rows
     head = [("▼", card.arrow_ink)] if card.arrow_ink else []
     title = _title(card, width, "strong" if ink == "frame" else ink)
-    return framed(rows, width, height, title, head, footer=footer, footer_detail=term, strokes=strokes, ink=ink)
+    return framed(rows, width, height, title, head, footer=footer.line(), footer_detail=term, strokes=strokes, ink=ink)
 
 
 def _title(card: Card, width: int, name_ink: str) -> list[Span]:

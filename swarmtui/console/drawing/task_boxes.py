@@ -1,12 +1,13 @@
-"""Fits a node's tasks into a card or a line: by name if there is room, else as one cell each, else as counts.
+"""Fits a node's tasks into a card or a line: by name if there is room, else as counts.
 
-The selected task and those that have changed are the last to lose their names. Every task is drawn or counted.
+The selected task and those that have changed are the last to lose their names. Every task on the node is named or
+counted, and no mark stands without a name or a count.
 """
 
 from __future__ import annotations
 
 import enum
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from functools import lru_cache
 from typing import NamedTuple
@@ -17,6 +18,7 @@ from swarmtui.console.drawing.ink import Line, fit_name, fit_to_width, spans_up_
 
 NAME_WIDTH_MIN = 5
 TAG_INDENT_MAX = 2  # for a tag on a row of its own
+EDGE_CHANGES_MAX = 9  # with more changed tasks left over, a row that counts their states says more than one more name
 LAYOUTS_CACHED = 128
 
 
@@ -26,7 +28,10 @@ class Rank(enum.IntEnum):
     SELECTED = enum.auto()
     FAILING = enum.auto()
     MOVED = enum.auto()
+    LEFT = enum.auto()
     CHANGED = enum.auto()
+    NEW_VERSION = enum.auto()
+    OLD_VERSION = enum.auto()
     STEADY = enum.auto()
     GLOBAL = enum.auto()
 
@@ -35,21 +40,28 @@ class TaskBox(NamedTuple):
     """One task as it is drawn. `id` is "" for a task that has left, which cannot be selected.
 
     `tags`, such as `new` and `from n2`, get rows of their own if they do not fit beside the name. If no rows are free,
-    `brief` replaces them. `state` is the word for the `glyph`, shown if there is room. `cell` is the one character that
-    is drawn if there is no room for the name.
+    `brief` replaces them. `state` is the word for the `glyph`, shown if there is room.
     """
 
     id: str
     name: str
     service: str
     glyph: str
-    cell: str
     ink: str
     rank: Rank
     tags: tuple[str, ...] = ()
     brief: str = ""
     state: str = ""
     is_global: bool = False
+
+    @property
+    def is_notable(self) -> bool:
+        return self.rank < Rank.STEADY
+
+    @property
+    def is_counted(self) -> bool:
+        """Whether a count includes it. A task that an update has moved away is shown only if there is room."""
+        return bool(self.id) or self.is_notable
 
     @property
     def description(self) -> str:
@@ -68,6 +80,13 @@ Row = tuple[Piece, ...]
 SPACE = Piece(" ")
 
 
+class CardTasks(NamedTuple):
+    """The rows of a card, and the number of further tasks, which its bottom edge shows."""
+
+    rows: tuple[Row, ...]
+    more: int = 0
+
+
 def line_of(row: Iterable[Piece]) -> Line:
     return tuple([(piece.text, piece.ink) for piece in row])
 
@@ -83,23 +102,35 @@ def task_at(row: Row, column: int) -> str:
 
 
 @lru_cache(LAYOUTS_CACHED)
-def boxes_on_card(boxes: tuple[TaskBox, ...], width: int, height: int) -> tuple[Row, ...]:
-    """Return at most `height` rows. Global tasks, which come last in `boxes`, stay at the bottom of the card."""
+def boxes_on_card(boxes: tuple[TaskBox, ...], width: int, height: int) -> CardTasks:
+    """Fill at most `height` rows. Global tasks, which come last in `boxes`, stay at the bottom of the card."""
     if height <= 0:
-        return ()
+        return CardTasks(())
     if len(boxes) <= height:
-        return _named_rows(boxes, width, height)
-    if height == 1:
-        return (boxes_on_line(boxes, width),)
+        return CardTasks(_named_rows(boxes, width, height))
     by_rank = sorted(boxes, key=lambda box: box.rank)
-    named_count = height - 1
-    if len(boxes) - named_count > height:  # with so many unnamed tasks, a few more names would be of little use
-        named_count = min(named_count, sum(box.rank < Rank.STEADY for box in boxes))
-    if named_count == height - 1:
-        rest = [boxes_on_line(tuple(by_rank[named_count:]), width)]
-    else:
-        rest = _unnamed_rows(by_rank[named_count:], width, height - named_count)
-    return *_named_rows(sorted(by_rank[:named_count], key=boxes.index), width, height - len(rest)), *rest
+    notable_count = sum(box.is_notable for box in boxes)
+
+    def names_above(count: int, below: Sequence[Row] = ()) -> tuple[Row, ...]:
+        named = sorted(by_rank[:count], key=boxes.index)
+        return *_named_rows(named, width, height - len(below)), *below
+
+    # A count never takes the row of one of a few notable tasks.
+    more = len(_counted(by_rank[height:]))
+    needs_every_row = notable_count >= height
+    is_name_better = height == 1 or notable_count - height <= EDGE_CHANGES_MAX
+    if not more or (needs_every_row and is_name_better):
+        return CardTasks(names_above(height), more)
+
+    # Of many steady tasks, the number for each service says more than a few names.
+    steady = _counted(by_rank[notable_count:])
+    if more >= height > notable_count:
+        counts = _wrap(_counts_by_service(steady), width)
+        if len(counts) <= height - notable_count and max(map(row_width, counts)) <= width:
+            return CardTasks(names_above(notable_count, counts))
+
+    last_row = _names_and_count(by_rank[height - 1 :], width, follows_names=height > 1)
+    return CardTasks(names_above(height - 1, [last_row]))
 
 
 @lru_cache(LAYOUTS_CACHED)
@@ -108,21 +139,38 @@ def boxes_on_line(boxes: tuple[TaskBox, ...], width: int) -> Row:
     row = _join_with_spaces(_inline_piece(box, box.description) for box in boxes[:width])
     if row_width(row) <= width:
         return row
-    rest = sorted(boxes, key=lambda box: box.rank)
-    named: list[Piece] = []
-    while rest and (rest[0].rank < Rank.STEADY or len(boxes) * NAME_WIDTH_MIN <= width):
-        piece = _inline_piece(rest[0], rest[0].brief)
-        rest_width = min(len(rest) - 1, len(f"+{len(rest)}"))
-        gap = 1 if rest_width else 0
-        if row_width([*named, piece]) + gap + rest_width > width:
-            if rest[0].rank is not Rank.SELECTED:
+    return _names_and_count(sorted(boxes, key=lambda box: box.rank), width, follows_names=False)
+
+
+def _counted(boxes: Iterable[TaskBox]) -> list[TaskBox]:
+    return [box for box in boxes if box.is_counted]
+
+
+def _names_and_count(by_rank: Sequence[TaskBox], width: int, *, follows_names: bool) -> Row:
+    """Return a row that names the first tasks, and counts the others."""
+    names_steady = len(by_rank) * NAME_WIDTH_MIN <= width
+    unnamed_count = len(_counted(by_rank))
+    pieces: list[Piece] = []
+    room = width
+    for box in by_rank:
+        if box.is_counted:
+            unnamed_count -= 1
+        name_room = room - len(f" +{unnamed_count}") if unnamed_count else room
+        piece = _inline_piece(box, box.brief)
+        if cell_len(piece.text) > name_room:
+            is_first_notable = box.is_notable and not pieces and not follows_names
+            if box.rank is not Rank.SELECTED and not (is_first_notable and _fits(box, "", name_room)):
                 break
-            piece = piece._replace(text=fit_to_width(piece.text, max(1, width - rest_width - 1)))
-        del rest[0]
-        named += [piece, SPACE]
-    if not rest:
-        return tuple(named[:-1])
-    return *named, *_unnamed_rows(rest, width - row_width(named), 1)[0]
+            piece = piece._replace(text=_box_text(box, box.brief, max(1, name_room)).rstrip())
+        elif not box.is_notable and not names_steady:
+            break
+        pieces.append(piece)
+        room -= row_width([piece, SPACE])
+    if unnamed := _counted(by_rank[len(pieces) :]):
+        forms = _counts(unnamed, follows_names=follows_names or bool(pieces))
+        shortest = [Piece(fit_to_width(f"+{len(unnamed)}", room).rstrip(), "quiet")]
+        pieces += next((form for form in forms if row_width(_join_with_spaces(form)) <= room), shortest)
+    return _join_with_spaces(pieces)
 
 
 def _inline_piece(box: TaskBox, tag: str) -> Piece:
@@ -169,35 +217,41 @@ def _fits(box: TaskBox, tag: str, width: int) -> bool:
 def _box_text(box: TaskBox, tag: str, width: int) -> str:
     """Return the task's first row. If space is short, the tag is left out before a name or a number is truncated."""
     ending = f" {tag}" if tag[:1].isalpha() else tag  # an arrow or a count needs no space to stand apart
-    for start, end in ((f"{box.glyph} ", f" {tag}".rstrip()), (box.glyph, ending), (f"{box.glyph} ", "")):
+    forms = [(f"{box.glyph} ", f" {tag}".rstrip()), (box.glyph, ending)]
+    if tag and not box.state and box.rank > Rank.FAILING:  # the tag says more than the mark of a task that is well
+        forms.append(("", ending))
+    forms.append((f"{box.glyph} ", ""))
+    for start, end in forms:
         if cell_len(start + box.name + end) <= width:
             return start + fit_to_width(box.name, width - cell_len(start + end)) + end
     return fit_to_width(box.glyph + fit_name(box.name, max(1, width - cell_len(box.glyph))), width)
 
 
-def _unnamed_rows(boxes: Sequence[TaskBox], width: int, height: int) -> list[Row]:
-    """Draw the tasks as one cell each or, if they are too many for that, as counts."""
-    if len(boxes) <= width * height:
-        cells = [Piece(box.cell, box.ink, box.id) for box in boxes]
-        if len(spaced := _wrap(cells, width)) <= height:
-            return spaced
-        return [tuple(cells[start : start + width]) for start in range(0, len(cells), width)]
-    for counts in _counts(boxes):
-        rows = _wrap(counts, width)
-        if len(rows) <= height and max(map(row_width, rows)) <= width:
-            return rows
-    return [(Piece(fit_to_width(f"+{len(boxes)}", width), "quiet"),)]
+def _counts_by_service(boxes: Sequence[TaskBox]) -> list[Piece]:
+    """Count the tasks of each service that look alike. A single one gets its name instead."""
+    groups: dict[tuple[str, str, str], list[TaskBox]] = defaultdict(list)
+    for box in boxes:
+        groups[box.glyph, box.service, box.ink].append(box)
+    pieces = []
+    for (glyph, service, ink), group in groups.items():
+        if len(group) == 1:
+            pieces.append(_inline_piece(group[0], group[0].brief))
+        else:
+            pieces.append(Piece(f"{glyph} {service}×{len(group)}".lstrip(), ink))
+    return pieces
 
 
-def _counts(boxes: Sequence[TaskBox]) -> Iterator[list[Piece]]:
-    """Yield ever shorter counts: by service and state, by state, and then of the first states only."""
-    by_service = Counter((box.cell, box.service, box.ink) for box in boxes)
-    yield [Piece(f"{cell} {service}×{count}", ink) for (cell, service, ink), count in by_service.items()]
-    by_state = Counter(box.cell for box in boxes)
-    pieces = [Piece(f"{cell}{count}", "strong") for cell, count in by_state.items()]
-    yield pieces
-    for shown_count in range(len(pieces) - 1, 0, -1):
-        yield [*pieces[:shown_count], Piece(f"+{sum(list(by_state.values())[shown_count:])}", "quiet")]
+def _counts(boxes: Sequence[TaskBox], *, follows_names: bool) -> Iterator[list[Piece]]:
+    """Yield ever shorter counts: by service, by state if any task is notable, and then of all tasks together."""
+    yield _counts_by_service(boxes)
+    if any(box.is_notable and box.glyph for box in boxes):
+        by_state = Counter(box.glyph for box in boxes)
+        pieces = [Piece(f"{glyph}{count}", "strong") for glyph, count in by_state.items()]
+        yield pieces
+        for shown_count in range(len(pieces) - 1, 0, -1):
+            yield [*pieces[:shown_count], Piece(f"+{sum(list(by_state.values())[shown_count:])}", "quiet")]
+    noun = "task" if len(boxes) == 1 else "tasks"
+    yield [Piece(f"+{len(boxes)} more" if follows_names else f"{len(boxes)} {noun}", "quiet")]
 
 
 def _wrap(pieces: Iterable[Piece], width: int) -> list[Row]:

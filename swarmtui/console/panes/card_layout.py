@@ -47,19 +47,23 @@ def wanted_rows(snapshot: ClusterSnapshot, screen_height: int) -> StripRows:
     """Return the rows that the strip would use if the screen had room for them."""
     if snapshot.has_records and not snapshot.services:
         return StripRows(1, 1)
-    replicas = [service.wanted for service in snapshot.services if not service.mode.startswith("global")]
-    # Each node runs a task of every global service, and its share of the replicas.
-    per_node = len(snapshot.services) - len(replicas) + math.ceil(sum(replicas) / len(snapshot.nodes))
-    task_rows = max(TASK_ROWS_MIN, per_node) + ARRIVAL_ROWS
-    tasks = min(task_rows, screen_height // TASK_ROWS_SHARE)
+    tasks = min(rows_for_all_tasks(snapshot), screen_height // TASK_ROWS_SHARE)
     return StripRows(2 if screen_height >= TWO_ROWS_ABOVE_HEIGHT else 1, tasks)
 
 
+def rows_for_all_tasks(snapshot: ClusterSnapshot) -> int:
+    """Return the rows that a card needs to name its share of the tasks, and some that arrive."""
+    replicas = [service.wanted for service in snapshot.services if not service.mode.startswith("global")]
+    # Each node runs a task of every global service, and its share of the replicas.
+    per_node = len(snapshot.services) - len(replicas) + math.ceil(sum(replicas) / len(snapshot.nodes))
+    return max(TASK_ROWS_MIN, per_node) + ARRIVAL_ROWS
+
+
 def divide_rows(spare: int, wanted: StripRows) -> StripRows:
-    """Divide the `spare` rows between the two parts, one at a time and in order of need."""
-    order = ["tasks", "tasks", "above", "tasks", "tasks", "tasks", "above", *["tasks"] * wanted.tasks]
+    """Divide the `spare` rows between the two parts, one at a time and in order of need. Tasks get any surplus."""
+    order = ["tasks", "tasks", "above", "tasks", "tasks", "tasks", "above"]
     allotted = dict.fromkeys(StripRows._fields, 0)
     for part in order:
         if sum(allotted.values()) < spare and allotted[part] < getattr(wanted, part):
             allotted[part] += 1
-    return StripRows(**allotted)
+    return StripRows(allotted["above"], max(0, spare - allotted["above"]))

@@ -19,6 +19,7 @@ class TaskArea(NamedTuple):
     x: int
     y: int
     rows: Sequence[Row]
+    more: int = 0  # the tasks that only the bottom edge of the card counts
 
 
 class DrawnStrip(NamedTuple):

@@ -36,6 +36,7 @@ def build_card(
     snapshot: ClusterSnapshot,
     body: tuple[Line, ...] = (),
     *,
+    more_tasks: int = 0,
     is_selected: bool = False,
     arrow_ink: str = "",
 ) -> Card:
@@ -63,6 +64,7 @@ def build_card(
         note=_status_note(node, snapshot),
         zone=_zone(node, snapshot),
         body=body,
+        more_tasks=more_tasks,
         arrow_ink=arrow_ink,
         follows="" if source is None else one_line(source.name),
         link_label=link_label,

@@ -19,7 +19,13 @@ from swarmtui.console.drawing.task_boxes import boxes_on_line, line_of
 from swarmtui.console.keys.commands import KeyTarget
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot, NodeRow
 from swarmtui.console.panes.broken_nodes import broken_counts, broken_first, changed_nodes
-from swarmtui.console.panes.card_layout import TASK_ROWS_MIN, divide_rows, nodes_with_cards, wanted_rows
+from swarmtui.console.panes.card_layout import (
+    TASK_ROWS_MIN,
+    divide_rows,
+    nodes_with_cards,
+    rows_for_all_tasks,
+    wanted_rows,
+)
 from swarmtui.console.panes.drawn_strip import INLINE_TASKS_WIDTH_MIN, NOT_DRAWN, DrawnStrip, TaskArea
 from swarmtui.console.panes.framed_pane import FramedPane
 from swarmtui.console.panes.node_selection import NO_NODE, NOTHING, Cursor, Item, NodeScroll, NodeSelection, item_after
@@ -92,8 +98,6 @@ class NodeStrip(FramedPane, can_focus=True):
 
     def _draw_cards(self, snapshot: ClusterSnapshot, sides: Sides, width: int, height: int) -> DrawnStrip:
         wanted = wanted_rows(snapshot, self.placement.screen_height)
-        if self.placement.is_full:
-            wanted = wanted._replace(tasks=height)
         rows = divide_rows(height - _fixed_card_rows(snapshot, sides), wanted)
         cursor = self._shown_cursor()
         tasks = self._node_tasks.get(snapshot, cursor.highlighted_task)
@@ -143,7 +147,7 @@ class NodeStrip(FramedPane, can_focus=True):
 
     @property
     def drawn_tasks(self) -> set[str]:
-        """The IDs of the tasks that have a name or a cell on the screen."""
+        """The IDs of the tasks that have a name on the screen."""
         return self._drawn.task_ids()
 
     # -------------------------------------------------------------------------------------------------------- selecting
@@ -233,6 +237,15 @@ def strip_heights(snapshot: ClusterSnapshot, width: int, screen_height: int) -> 
     wanted_strip_rows = wanted_rows(snapshot, screen_height)
     usual = min(TASK_ROWS_MIN, wanted_strip_rows.tasks) + 1  # with the row for the arrow
     return range(rows_min, rows_min + usual + 1), sum(wanted_strip_rows) - usual
+
+
+def full_strip_height(snapshot: ClusterSnapshot, width: int, screen_height: int) -> int:
+    """Return the height that the strip needs if it does not have to share the screen."""
+    sides = nodes_with_cards(snapshot, width, screen_height)
+    if not sides:
+        return TABLE_EDGES + max(1, len(snapshot.nodes))
+    above = wanted_rows(snapshot, screen_height).above
+    return above + _fixed_card_rows(snapshot, sides) + rows_for_all_tasks(snapshot)
 
 
 def _fixed_card_rows(snapshot: ClusterSnapshot, sides: Sides) -> int:

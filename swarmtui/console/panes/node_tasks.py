@@ -31,8 +31,8 @@ OVERRIDE_LOOKS = {
     Override.UNKNOWN: Look("?", "unknown", "unsure"),
 }
 OLD_GLYPH = "◎"
-ARRIVED_GLYPH = "▼"
 LEFT_GLYPH = "↑"
+VERSION_RANKS = {Generation.NEW: Rank.NEW_VERSION, Generation.OLD: Rank.OLD_VERSION}
 
 
 class Arrival(NamedTuple):
@@ -74,7 +74,7 @@ def with_selection(box: TaskBox, selected_id: str) -> TaskBox:
     if not selected_id or box.id != selected_id:
         return box
     glyph = f"▸{box.glyph}" if box.state else "▸"
-    return box._replace(glyph=glyph, cell="▸", ink="task-focus", rank=Rank.SELECTED)
+    return box._replace(glyph=glyph, ink="task-focus", rank=Rank.SELECTED)
 
 
 class NodeTasks:
@@ -148,6 +148,8 @@ def _task_box(task: TaskRow, node: NodeRow, snapshot: ClusterSnapshot, moves: Ma
     if look is RUNNING and task.restarts and task.id not in moves and snapshot.now - task.since < MOVE_SHOWN_S:
         tags += ("restarted",)
     rank = Rank.GLOBAL if task.is_global else Rank.STEADY
+    if task.generation:
+        rank = VERSION_RANKS[task.generation]
     has_other_tags = len(tags) > (1 if task.generation else 0)  # besides `old` or `new`
     if state or has_other_tags:
         rank = Rank.CHANGED
@@ -158,7 +160,6 @@ def _task_box(task: TaskRow, node: NodeRow, snapshot: ClusterSnapshot, moves: Ma
         name=one_line(task.service if task.is_global else task.name),  # the rest of a global task's name is the node's
         service=one_line(task.service),
         glyph=glyph,
-        cell=glyph,
         ink=_box_ink(task, look, has_arrived=task.id in moves and moves[task.id].new_id == task.id),
         rank=rank,
         tags=tags,
@@ -203,7 +204,7 @@ def _departed_box(move: TaskMove, successor: TaskRow) -> TaskBox:
     if move.reason is MoveReason.UPDATED:
         ink = "quiet"  # so that only the tasks that exist are counted as old or new
     # The task is no longer here, so it has no ID, and the lowest rank unless `_with_move` raises it.
-    box = TaskBox("", one_line(move.name), one_line(move.service), LEFT_GLYPH, LEFT_GLYPH, ink, Rank.GLOBAL)
+    box = TaskBox("", one_line(move.name), one_line(move.service), LEFT_GLYPH, ink, Rank.GLOBAL)
     return _with_move(box, move)
 
 
@@ -217,6 +218,4 @@ def _with_move(box: TaskBox, move: TaskMove) -> TaskBox:
     box = box._replace(tags=(*box.tags, one_line(tag)))
     if move.reason is MoveReason.UPDATED:  # an update moves many tasks, and their version matters more
         return box._replace(brief=box.brief or one_line(brief))
-    if box.id == move.new_id and box.cell == RUNNING.glyph:
-        box = box._replace(cell=ARRIVED_GLYPH)
-    return box._replace(brief=one_line(brief), rank=Rank.MOVED)
+    return box._replace(brief=one_line(brief), rank=Rank.MOVED if box.id else Rank.LEFT)

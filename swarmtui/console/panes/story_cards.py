@@ -62,15 +62,16 @@ def story_card(node: NodeRow, snapshot: ClusterSnapshot, frame: StoryFrame, widt
     room = text_width(width)
     if task_rows == UPDATE_TASK_ROWS:  # `old` or `new` before a name needs the right margin too
         room = max(room, width - FRAME_CELLS - 1)
-    body = tuple(map(line_of, boxes_on_card(boxes, room, task_rows)))
+    tasks = boxes_on_card(boxes, room, task_rows)
+    body = tuple(map(line_of, tasks.rows))
     note = frame.scene.notes.get(node.name)
     if not frame.has_history:
         if node.name == frame.story.leader:
-            return Card(one_line(node.name), CardStyle.LEADER, "◆ LEADER", note=note, body=body)
+            return Card(one_line(node.name), CardStyle.LEADER, "◆ LEADER", note=note, body=body, more_tasks=tasks.more)
         is_manager = node.name in frame.story.members if frame.story.members else node.is_manager
         role = "manager" if is_manager else "worker"
-        return Card(one_line(node.name), CardStyle.FOLLOWER, role, note=note, body=body)
-    card = build_card(node, snapshot, body)
+        return Card(one_line(node.name), CardStyle.FOLLOWER, role, note=note, body=body, more_tasks=tasks.more)
+    card = build_card(node, snapshot, body, more_tasks=tasks.more)
     if note is None and card.standing is CardStyle.LEADER:
         note = "", ""  # the votes belong to the step of the win
     if note is None and node.condition.is_responding:
@@ -103,7 +104,7 @@ def task_boxes(
         if scene.task(box.id) is not None or box.id == followed.new_id:
             continue
         if box.id in lost_ids:
-            box = box._replace(glyph=LOST.glyph, cell=LOST.glyph, state=LOST.word, ink=LOST.ink)
+            box = box._replace(glyph=LOST.glyph, state=LOST.word, ink=LOST.ink)
         if box.service == followed.service and followed.is_update:
             boxes.append(_in_grey(_with_generation(box, generations[box.id])))
         elif box.id == followed.old_id:
@@ -140,7 +141,7 @@ def _told_box(task: ShownTask, followed: FollowedTask, snapshot: ClusterSnapshot
         ink = look.ink
     state = "new" if task.id == followed.new_id and look is RUNNING and not followed.is_update else look.word
     rank = Rank.SELECTED if look in (STARTING, RUNNING) else Rank.MOVED
-    box = TaskBox(task.id, one_line(task.name), task.service, look.glyph, look.glyph, ink, rank, state=state)
+    box = TaskBox(task.id, one_line(task.name), task.service, look.glyph, ink, rank, state=state)
     return _with_generation(box, task.generation)
 
 
@@ -149,7 +150,7 @@ def _with_generation(box: TaskBox, generation: Generation) -> TaskBox:
     if not generation:
         return box
     glyph = OLD_GLYPH if generation is Generation.OLD and box.glyph == RUNNING.glyph else box.glyph
-    return box._replace(name=f"{generation} {box.name}", glyph=glyph, cell=glyph)
+    return box._replace(name=f"{generation} {box.name}", glyph=glyph)
 
 
 def entry_rows(entry: EntryCopies | None, lifelines: Lifelines, card_width: int, height: int) -> list[Line]:

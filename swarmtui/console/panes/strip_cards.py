@@ -85,7 +85,8 @@ def _tasks_on_card(node: NodeRow, card: Region, tasks: NodeTasks) -> TaskArea | 
     width = text_width(card.width)
     x = card.x + (card.width - width) // 2
     y = card.y + CARD_ROWS - 1 + availability_rows  # CARD_ROWS includes the bottom edge
-    return TaskArea(x, y, boxes_on_card(tasks.boxes(node), width, height))
+    fitted = boxes_on_card(tasks.boxes(node), width, height)
+    return TaskArea(x, y, fitted.rows, fitted.more)
 
 
 def _card(
@@ -94,5 +95,11 @@ def _card(
     body: list[Line] = [(span,) for span in availability_spans(node)]
     if area is not None:
         body += map(line_of, area.rows)
-    is_selected = node.name == cursor.highlighted_node
-    return build_card(node, snapshot, tuple(body), is_selected=is_selected, arrow_ink=arrow_inks.get(node.name, ""))
+    return build_card(
+        node,
+        snapshot,
+        tuple(body),
+        more_tasks=0 if area is None else area.more,
+        is_selected=node.name == cursor.highlighted_node,
+        arrow_ink=arrow_inks.get(node.name, ""),
+    )

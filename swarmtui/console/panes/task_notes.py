@@ -14,11 +14,7 @@ from swarmtui.console.drawing.task_boxes import SPACE, Piece, Rank, Row, TaskBox
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
 from swarmtui.console.model.services import TaskRow
 from swarmtui.console.model.task_moves import MoveReason
-from swarmtui.console.panes.node_tasks import (
-    STARTING,
-    Arrival,
-    with_selection,
-)
+from swarmtui.console.panes.node_tasks import Arrival, with_selection
 from swarmtui.objects.causes import NO_NODE_FITS
 
 SCHEDULING_S = 1.0  # every new task is without a node for a moment, which is not worth a row
@@ -58,11 +54,13 @@ def move_arrow(arrivals: Sequence[Arrival], cards: Mapping[str, Region]) -> tupl
     targets = {move.target for move, _ in drawn}
     columns = {cards[move.source].right - ARROW_TAIL_INSET for move, _ in drawn}
     columns |= {cards[target].right - ARROW_HEAD_INSET for target in targets}
+    names = ", ".join(task.name for _, task in drawn)
     if len(drawn) < len(moved):  # the other nodes have no cards
-        labels = [f"{len(drawn)} of {len(moved)} moves", f"{len(drawn)} of {len(moved)}"]
+        share = f"{len(drawn)} of {len(moved)}"
+        labels = [f"{names} ({share} moves)", f"{share} moves", share]
     else:
         count = f"{len(drawn)} tasks" if len(drawn) > 1 else "1 task"
-        labels = [", ".join(task.name for _, task in drawn), count]
+        labels = [names, count]
     ascii_labels = tuple(to_ascii(one_line(label)) for label in labels)
     return Arrow(tuple(sorted(columns)), ascii_labels, service_ink(drawn[0].task.ink)), targets
 
@@ -100,4 +98,4 @@ def _why_waiting(task: TaskRow) -> str:
 
 def _waiting_box(task: TaskRow) -> TaskBox:
     ink = f"{service_ink(task.ink)}-tint"
-    return TaskBox(task.id, one_line(task.name), one_line(task.service), "", STARTING.glyph, ink, Rank.CHANGED)
+    return TaskBox(task.id, one_line(task.name), one_line(task.service), "", ink, Rank.CHANGED)

@@ -17,6 +17,7 @@ from swarmtui.console.model.task_moves import MOVE_SHOWN_S
 from swarmtui.console.panes.node_strip import NodeStrip
 from swarmtui.console.panes.status_line import StatusLine
 from swarmtui.console.view import View
+from tests.console.support.cards import card_rows
 from tests.console.support.recordings import loaded_replay
 from tests.console.support.screen_helpers import text_of
 from tests.console.support.virtual_console import VirtualConsole, watching
@@ -129,6 +130,23 @@ async def test_the_cards_follow_drains_kills_and_scaling(world: World):
         await steps.run("stop web")
         await steps.run("service rm agent")
     steps.check_rewind_and_replay(2)
+
+
+@simulated
+async def test_a_narrow_card_with_one_row_names_the_task_that_has_moved_or_is_updated(world: World):
+    await world.must("up -d --managers 3 --workers 1")
+    await world.must("service create --name api --replicas 6 --constraint node.role==manager -- sleep infinity")
+    await world.must("service create --name web --env V=1 --update-monitor 1m -- sleep infinity")
+    async with watching(world) as console:
+
+        async def rows_after(command: str, version: str) -> list[str]:
+            await world.must(command)
+            await trio.sleep(MOVE_SHOWN_S - STEP_S)
+            ((node, _),) = really_running(world, version)
+            return card_rows(console.model.snapshot(time.time()), node, width=11, height=1)
+
+        assert await rows_after("drain n4", "1") == ["● web.1 ←n4"]
+        assert await rows_after("service update -d --env-add V=2 web", "2") == ["● web.1 new"]
 
 
 @simulated

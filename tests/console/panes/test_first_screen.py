@@ -230,7 +230,7 @@ def test_a_starting_task_is_not_shown_as_running(observed) -> None:
     snapshot = observed.snapshot()
     assert task_line(snapshot, "n2") == "◐ flaky.2 starting ● web.2 ● agent"
     assert card_rows(snapshot, "n2", 18, 3) == ["◐ flaky.2 starting", "● web.2", "● agent"]
-    assert card_rows(snapshot, "n2", 10) == ["◐ flaky.2", "● web.2 ●"]
+    assert card_rows(snapshot, "n2", 10) == ["◐ flaky.2", "● web.2 +1"]
 
 
 def test_a_task_on_a_cut_off_node_still_runs_while_its_process_is_measured(observed) -> None:
@@ -251,10 +251,10 @@ def test_a_dead_node_names_its_lost_tasks_after_they_are_replaced(observed) -> N
     assert card_rows(observed.snapshot(), "n2", 19) == ["✗ web.2 lost, to n5", "✗ agent lost"]
 
 
-def test_a_narrow_card_with_three_tasks_shows_all_of_them(observed) -> None:
+def test_a_narrow_card_with_three_tasks_names_two_and_counts_the_third(observed) -> None:
     observed.cluster.place("flaky", 2, "n2", observed.now)
     observed.cluster.emit_records()
-    assert card_rows(observed.snapshot(), "n2", 10) == ["● flaky.2", "● web.2 ●"]
+    assert card_rows(observed.snapshot(), "n2", 10) == ["● flaky.2", "● web.2 +1"]
 
 
 def test_a_global_service_names_every_dead_node(observed) -> None:

@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 from swarmtui.console.drawing.ink import to_ascii
 from swarmtui.console.drawing.move_arrows import Arrow, arrow_row
 from swarmtui.console.drawing.node_card import CARD_WIDTH_MIN, FOOTER_EDGES, Card, CardStyle, node_card
-from swarmtui.console.drawing.task_boxes import Rank, TaskBox, boxes_on_card, row_width
+from swarmtui.console.drawing.task_boxes import Rank, TaskBox, boxes_on_card, boxes_on_line, row_width
 from swarmtui.console.facts import ScreenFacts
 from swarmtui.console.panes.node_tasks import why_moved, with_selection
 from swarmtui.console.panes.task_list import TaskList
@@ -26,13 +26,11 @@ from tests.console.support.cards import card_rows, row_text
 from tests.console.support.driver import lines_after, on_cluster, press, settle, shown
 from tests.console.support.screen_helpers import text_of
 
-ARRIVED = TaskBox("db", "db.1", "db", "●", "▼", "", Rank.MOVED, ("from n2",), "←n2")
+ARRIVED = TaskBox("db", "db.1", "db", "●", "", Rank.MOVED, ("from n2",), "←n2")
 
 
 def steady(count: int, service: str = "web") -> tuple[TaskBox, ...]:
-    return tuple(
-        TaskBox(str(slot), f"{service}.{slot}", service, "●", "●", "", Rank.STEADY) for slot in range(1, count + 1)
-    )
+    return tuple(TaskBox(str(slot), f"{service}.{slot}", service, "●", "", Rank.STEADY) for slot in range(1, count + 1))
 
 
 @pytest.mark.parametrize(
@@ -40,27 +38,66 @@ def steady(count: int, service: str = "web") -> tuple[TaskBox, ...]:
     [
         (1, ["● web.1", "● db.1", "from n2"]),
         (2, ["● web.1", "● web.2", "● db.1 ←n2"]),
-        (6, ["● db.1", "from n2", "● ● ● ● ● ●"]),
-        (20, ["● db.1 ←n2", "●" * 11, "●" * 9]),
+        (3, ["● web.1", "● db.1 ←n2", "● web.2 +1"]),
+        (6, ["● db.1", "from n2", "● web×6"]),
         (500, ["● db.1", "from n2", "● web×500"]),
     ],
 )
-def test_crowded_tasks_become_cells_and_counts_but_a_moved_task_keeps_its_name(count, rows) -> None:
-    assert list(map(row_text, boxes_on_card((*steady(count), ARRIVED), 11, 3))) == rows
+def test_crowded_tasks_are_counted_but_a_moved_task_keeps_its_name(count, rows) -> None:
+    assert list(map(row_text, boxes_on_card((*steady(count), ARRIVED), 11, 3).rows)) == rows
+
+
+@pytest.mark.parametrize(
+    ("height", "rows", "more"),
+    [(1, ["● db.1 ←n2"], 4), (2, ["● db.1 ←n2", "ticker.1←n2"], 3), (3, ["● db.1 ←n2", "ticker.1←n2", "+3 more"], 0)],
+)
+def test_a_count_does_not_take_the_row_of_a_moved_task(height, rows, more) -> None:
+    second = ARRIVED._replace(id="ticker", name="ticker.1")
+    fitted = boxes_on_card((*steady(3, "newsletter"), ARRIVED, second), 11, height)
+    assert list(map(row_text, fitted.rows)) == rows
+    assert fitted.more == more
+
+
+@pytest.mark.parametrize(
+    ("width", "more", "edge"),
+    [
+        (11, 2, "╰─+2─ t3 ─╯"),
+        (15, 2, "╰─+2─ term 3 ─╯"),
+        (15, 120, "╰─ +120 ─ t3 ─╯"),
+        (22, 2, "╰─ +2 more ─ term 3 ─╯"),
+    ],
+)
+def test_the_bottom_edge_counts_the_tasks_that_have_no_row(width, more, edge) -> None:
+    card = Card("n1", CardStyle.FOLLOWER, "follower", term=3, more_tasks=more)
+    assert text_of(node_card(card, width))[-1] == edge
+
+
+@st.composite
+def mixed_boxes(draw) -> tuple[TaskBox, ...]:
+    """Return a few groups of tasks, each of one service, state and rank."""
+    services = st.sampled_from(["a", "web", "界" * 9, "long" * 9])
+    groups = st.tuples(services, st.sampled_from("●◐✗◎"), st.sampled_from(list(Rank)[1:]), st.integers(1, 20))
+    boxes = []
+    for service, glyph, rank, count in draw(st.lists(groups, min_size=1, max_size=4)):
+        box = ARRIVED._replace(service=service, glyph=glyph, rank=rank)
+        slots = range(len(boxes), len(boxes) + count)
+        boxes += [box._replace(id=str(slot), name=f"{service}.{slot}") for slot in slots]
+    return tuple(boxes)
 
 
 @pytest.mark.slow
-@given(st.integers(1, 90), st.integers(9, 24), st.integers(1, 8), st.sampled_from(["a", "web", "界" * 9, "long" * 9]))
-def test_every_task_is_drawn_or_counted_and_the_selected_one_is_marked(count, width, height, service) -> None:
-    boxes = tuple(with_selection(box, str(count)) for box in (*steady(count, service), ARRIVED))
-    rows = boxes_on_card(boxes, width, height)
-    assert len(rows) <= height
-    assert max(map(row_width, rows)) <= width
-    pieces = [piece for row in rows for piece in row]
-    ids = {piece.task_id for piece in pieces if piece.task_id}
-    counted = sum(int(number) for piece in pieces if not piece.task_id for number in re.findall(r"\d+", piece.text))
-    assert len(ids) + counted == len(boxes)
-    assert any(piece.task_id == str(count) and "▸" in piece.text for piece in pieces)
+@given(mixed_boxes(), st.integers(9, 24), st.integers(1, 8), st.sampled_from(["", "0"]))
+def test_every_task_is_named_or_counted_and_no_mark_stands_alone(boxes, width, height, selected_id) -> None:
+    boxes = tuple(with_selection(box, selected_id) for box in boxes)
+    for rows, more in (boxes_on_card(boxes, width, height), ([boxes_on_line(boxes, width)], 0)):
+        assert len(rows) <= height
+        assert max(map(row_width, rows)) <= width
+        pieces = [piece for row in rows for piece in row if piece.text.strip()]
+        assert all(re.search(r"\w", piece.text) for piece in pieces)
+        ids = {piece.task_id for piece in pieces if piece.task_id}
+        counts = [int(re.search(r"\d+", piece.text)[0]) for piece in pieces if not piece.task_id]
+        assert len(ids) + sum(counts) + more == len(boxes)
+        assert {piece.task_id for piece in pieces if "▸" in piece.text} == {selected_id} - {""}
 
 
 def test_one_arrow_row_points_to_every_destination() -> None:
@@ -76,8 +113,8 @@ def test_a_term_is_shown_whole_or_not_at_all(term, width) -> None:
 
 @given(st.integers(1, 9999), st.integers(9, 16), st.sampled_from(["web", "ticker", "long" * 9]))
 def test_no_number_on_a_card_is_cut(slot, width, service) -> None:
-    box = TaskBox("t", f"{service}.{slot}", service, "↑", "↑", "", Rank.MOVED, ("to n12",), "→n12")
-    (row,) = boxes_on_card((box,), width, 1)
+    box = TaskBox("t", f"{service}.{slot}", service, "↑", "", Rank.MOVED, ("to n12",), "→n12")
+    (row,) = boxes_on_card((box,), width, 1).rows
     assert re.findall(r"\d+", row_text(row)) in ([str(slot)], [str(slot), "12"])
 
 

@@ -11,7 +11,7 @@ def row_text(row: Row) -> str:
 
 def card_rows(snapshot: ClusterSnapshot, name: str, width: int, height: int = 2) -> list[str]:
     boxes = NodeTasks(snapshot).boxes(snapshot.node(name))
-    return [row_text(row) for row in boxes_on_card(boxes, width, height) if row]
+    return [row_text(row) for row in boxes_on_card(boxes, width, height).rows if row]
 
 
 def task_line(snapshot: ClusterSnapshot, name: str) -> str:
