@@ -6,6 +6,7 @@ An ink names a meaning (`leader`, `down`, `term-3-fill`), never a colour. `style
 from __future__ import annotations
 
 import os
+import re
 import sys
 from collections.abc import Iterable
 from itertools import groupby
@@ -13,6 +14,7 @@ from operator import itemgetter
 
 from rich.cells import cell_len, set_cell_size
 
+from swarmtui.console.drawing.emoji_width import without_modifiers
 from swarmtui.util import screen_text
 
 Span = tuple[str, str]
@@ -180,11 +182,15 @@ ASCII_GLYPHS = str.maketrans(
 )  # fmt: skip
 """The ASCII replacement for each glyph. Every replacement is one cell wide, like the glyph."""
 
+_NOT_ASCII = re.compile(r"[^\x00-\x7f]+")
+
 
 def to_ascii(text: str) -> str:
+    """Replace each glyph, and fill the cells of any other character outside ASCII with question marks."""
     if text.isascii():
         return text
-    return text.translate(ASCII_GLYPHS).encode("ascii", "replace").decode("ascii")
+    translated = without_modifiers(text).translate(ASCII_GLYPHS)
+    return _NOT_ASCII.sub(lambda match: "?" * cell_len(match[0]), translated)
 
 
 def needs_ascii() -> bool:

@@ -10,6 +10,7 @@ from textual.binding import Binding, BindingType
 from textual.events import Ready
 from textual.filter import LineFilter
 
+from swarmtui.console.drawing.emoji_width import PLAIN_EMOJI
 from swarmtui.console.terminal.sixteen_colours import filters_for_terminal
 from swarmtui.console.terminal.textual_internals import BaseApp, rebind
 
@@ -27,7 +28,7 @@ class ShareableApp(BaseApp):
     share: Share | None = None
 
     def get_line_filters(self) -> Sequence[LineFilter]:
-        return [*super().get_line_filters(), *filters_for_terminal(self)]
+        return [*super().get_line_filters(), *filters_for_terminal(self), PLAIN_EMOJI]
 
     @on(Ready)
     async def _start_sharing(self) -> None:
