@@ -31,7 +31,6 @@ from swarmtui.console.keys.commands import KeyTarget
 from swarmtui.console.keys.table import MOVE_KEYS
 from swarmtui.console.keys.user_keys import CustomKey, key_hints
 from swarmtui.console.layouts import OUTPUT, RAFT, SERVICES, TASKS, ScreenLayout
-from swarmtui.console.model.cluster_snapshot import ConnectionState
 from swarmtui.console.navigation import (
     entered_output,
     focused,
@@ -273,7 +272,6 @@ class ClusterScreen(Screen[None]):
         return BarMode.NO_TARGET
 
     def _draw_rest(self, view: View, selection: SelectionFacts) -> None:
-        self.set_class(view.snapshot.connection is ConnectionState.STALE, "-stale")
         for widget in (self.status, self.writes, self.too_small, self.menu):
             widget.show(view)
         self.what_happened.show_with_selection(view, selection)

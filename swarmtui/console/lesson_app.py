@@ -299,6 +299,9 @@ class LessonApp(ConsoleApp):
         self._history_keys.replay_change(self.page_entry)
 
     def action_hint(self) -> None:
+        if not self.course.lesson.is_exercise:
+            self.developer_keys.show_heal_hint()
+            return
         self.panel.show_next_help()
         self.paint()
 

@@ -45,8 +45,8 @@ VARIABLE_DEFAULTS: Mapping[str, str] = {
     "term-1": "#2db2ff",
     "term-2": "#4cf6ff",
     "term-3": "#ed50ea",
-    "term-4": "#6271f3",
-    "term-5": "#279391",
+    "term-4": "#7c86ff",
+    "term-5": "#2aa79c",
     **{
         f"service-{number}": colour
         for number, colour in enumerate(

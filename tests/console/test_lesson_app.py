@@ -52,6 +52,8 @@ def test_a_lesson_is_played_to_its_end_with_keys():
             await cluster.wait_until_started()
             cluster.open()
             assert "─ Kill the leader ─" in await after()
+            await after("h")
+            assert any("H heals all faults" in note.message for note in app._notifications)
             await after("?")
             assert "delete the lesson's cluster" in app.screen.text
             assert "by page" not in app.screen.text

@@ -12,6 +12,7 @@ from pathlib import Path
 import pytest
 from textual.color import Color, Lab, rgb_to_lab
 
+from swarmtui.console.drawing.contrast import contrast_ratio
 from swarmtui.console.drawing.ink import TERM_INKS, term_ink
 from swarmtui.console.drawing.styles import CELL_STRENGTH, INKS, nearest_of_256, resolve_style
 from swarmtui.console.terminal.sixteen_colours import in_16_colours
@@ -32,15 +33,7 @@ READ_AT_ONCE = ("role-leader", "role-follower", "role-candidate", "role-down", "
 
 
 def contrast(one: str, other: str) -> float:
-    """Return the WCAG 2 contrast ratio."""
-
-    def luminance(colour: str) -> float:
-        parts = [value / 255 for value in Color.parse(colour).rgb]
-        linear = [part / 12.92 if part <= 0.03928 else ((part + 0.055) / 1.055) ** 2.4 for part in parts]
-        return 0.2126 * linear[0] + 0.7152 * linear[1] + 0.0722 * linear[2]
-
-    lighter, darker = sorted((luminance(one), luminance(other)), reverse=True)
-    return (lighter + 0.05) / (darker + 0.05)
+    return contrast_ratio(Color.parse(one), Color.parse(other))
 
 
 def test_all_shipped_themes_load_and_the_default_comes_first() -> None:
@@ -63,7 +56,7 @@ def test_text_has_enough_contrast(name: str) -> None:
     for number in range(6):
         term = values[f"term-{number}"]
         assert contrast(values["term-ink"], term) >= 4.5, (name, number)
-        assert contrast(term, theme.background) >= 3.0, (name, number)
+        assert contrast(term, theme.background) >= 4.5, (name, number)
     for number in range(8):
         assert contrast(values["chip"], values[f"service-{number}"]) >= 4.5, (name, number)
     for fill in (theme.success, theme.warning, theme.error, theme.accent):

@@ -10,6 +10,7 @@ from swarmtui.console.actions.dispatch import CommandDispatcher
 from swarmtui.console.actions.programs import open_in_browser, run_on_terminal
 from swarmtui.console.keys.commands import Invocation, KeyTarget, target_argument
 from swarmtui.console.keys.remedies import service_to_roll_back
+from swarmtui.console.keys.table import KEY_BY_ID
 from swarmtui.console.keys.user_keys import CustomKey
 from swarmtui.console.layouts import OUTPUT, ScreenLayout, remember_layout
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
@@ -73,6 +74,7 @@ class DeveloperKeys:
             "clear": self.clear_output,
             "as_in_k9s": self.scale_shell_or_follow,
             "restart_hint": self.show_restart_hint,
+            "heal_hint": self.show_heal_hint,
             "browse": self.open_service_url,
             "previous": self.show_last_exited_output,
             "wrap": self.toggle_wrap,
@@ -156,13 +158,19 @@ class DeveloperKeys:
             self.prompt_for_replicas()
 
     def show_restart_hint(self) -> None:
-        key = self._context.hint.shown["target.restart"]
+        self._say_which_key("target.restart", "restarts it", ":restart and its name")
+
+    def show_heal_hint(self) -> None:
+        self._say_which_key("fault.heal", "heals all faults", ":heal")
+
+    def _say_which_key(self, key_id: str, effect: str, command: str) -> None:
+        key = self._context.hint.shown[key_id]
         if not key:
-            self._app.notify("no key restarts it: type :restart and its name")
-        elif key == "R":
-            self._app.notify("R restarts it: keys that change something are upper case")
+            self._app.notify(f"no key {effect}: type {command}")
+        elif key == KEY_BY_ID[key_id].shown:
+            self._app.notify(f"{key} {effect}: keys that change something are upper case, so hold Shift")
         else:
-            self._app.notify(f"{key} restarts it")
+            self._app.notify(f"{key} {effect}")
 
     async def run_custom_key(self, key: CustomKey) -> None:
         variables = self._target_variables()

@@ -39,6 +39,7 @@ class Ink:
     bold: bool = False
     strike: bool = False
     strength: float = 1.0
+    is_text: bool = True  # false for lines and bars, which need less contrast
 
 
 def _styles_for_service(service: str) -> dict[str, Ink]:
@@ -56,15 +57,15 @@ def _styles_for_term(term: str) -> dict[str, Ink]:
         f"{term}-fill": Ink("term-ink", term, bold=True),
         f"{term}-cell": Ink("foreground", term, strength=CELL_STRENGTH),
         f"{term}-tint": Ink(term, term, bold=True, strength=TINT_STRENGTH),
-        f"{term}-dim": Ink(term, strength=DIM_STRENGTH),
+        f"{term}-dim": Ink(term, strength=DIM_STRENGTH, is_text=False),
         f"{term}-faded": Ink(term, strength=FADED_STRENGTH),
     }
 
 
 INKS: Mapping[str, Ink] = {
     "quiet": Ink("quiet"),
-    "faint": Ink("faint"),
-    "frame": Ink("quiet", strength=0.6),
+    "faint": Ink("faint", is_text=False),
+    "frame": Ink("quiet", strength=0.6, is_text=False),
     "frame-focus": Ink("primary"),
     "strong": Ink(bold=True),
     "struck": Ink("quiet", strike=True),
@@ -93,6 +94,13 @@ INKS: Mapping[str, Ink] = {
     **{name: ink for number in range(TERM_INKS) for name, ink in _styles_for_term(f"term-{number}").items()},
     **{name: ink for number in range(SERVICE_INKS) for name, ink in _styles_for_service(f"service-{number}").items()},
 }
+
+
+def is_themed_text(name: str) -> bool:
+    """Whether the ink is for text in the theme's colours. A program's own colours are shown as it chose them."""
+    if name in INKS:
+        return INKS[name].is_text
+    return not name.startswith(LITERAL_INK)
 
 
 def resolve_style(name: str, variables: Mapping[str, str], *, has_256_colours: bool = False) -> Style:

@@ -183,6 +183,7 @@ OTHER_KEYS: tuple[Key, ...] = (
     Key("view.sort", "greater_than_sign", "", "sort(1)", "", ""),
     Key("habit.k9s", "s", "s", "dev_key('as_in_k9s')", "", "as in k9s: scale a service, shell in a task, follow"),
     Key("habit.restart", "r", "", "dev_key('restart_hint')", "", ""),
+    Key("habit.heal", "h", "", "dev_key('heal_hint')", "", ""),
     Key("view.save", "ctrl+s", "ctrl+s", "save", "", "save the screen as SVG and text; :save FILE names the file"),
     Key("view.back", "escape", "esc", "escape", "", "close a message, selection, search, filter or full screen"),
 )
@@ -241,7 +242,7 @@ def unavailable_actions(capabilities: Capabilities) -> frozenset[str]:
     ids: list[str] = []
     if not capabilities.injects_faults:
         ids += ("target.kill", "target.stop", "target.pause", "node.partition")
-        ids += ("fault.undo", "fault.heal", "pace.slower", "pace.faster")
+        ids += ("fault.undo", "fault.heal", "habit.heal", "pace.slower", "pace.faster")
     if not capabilities.shows_raft:
         ids += ("view.why", "view.election", "time.election", "time.change", "pane.raft", "pane.happened")
     if not capabilities.is_local:

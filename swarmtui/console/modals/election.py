@@ -12,9 +12,10 @@ from textual import on
 from textual.binding import Binding, BindingType
 from textual.events import Mount, Resize
 
+from swarmtui.console.drawing.contrast import readable
 from swarmtui.console.drawing.ink import Line, to_ascii
 from swarmtui.console.drawing.sequence_diagram import sequence_diagram, text_width
-from swarmtui.console.drawing.styles import resolve_style
+from swarmtui.console.drawing.styles import is_themed_text, resolve_style
 from swarmtui.console.modals.text import PageKey, TextPage
 from swarmtui.console.modals.why import FRAME
 from swarmtui.console.model.exchange import Exchange
@@ -70,6 +71,8 @@ class ElectionPage(TextPage):
         styled = Text()
         for text, ink in line:
             style = resolve_style(ink, self.app.theme_variables) if ink else None
+            if style is not None and is_themed_text(ink):
+                style = readable(self._content.rich_style + style)
             styled.append(to_ascii(text) if self.ascii_only else text, style)
         return styled
 

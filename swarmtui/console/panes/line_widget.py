@@ -3,16 +3,20 @@
 from __future__ import annotations
 
 from itertools import zip_longest
+from typing import ClassVar
 
 from rich.segment import Segment
 from rich.style import Style
+from textual.color import Color
 from textual.geometry import Region, Size
 from textual.strip import Strip
 from textual.widget import Widget
 
+from swarmtui.console.drawing.contrast import faded, readable
 from swarmtui.console.drawing.ink import LITERAL_INK, Line, spans_up_to, to_ascii
-from swarmtui.console.drawing.styles import resolve_style
+from swarmtui.console.drawing.styles import is_themed_text, resolve_style
 from swarmtui.console.facts import Placement, ScreenFacts
+from swarmtui.console.model.cluster_snapshot import ConnectionState
 from swarmtui.console.theming import has_256_colours
 from swarmtui.console.view import View
 
@@ -25,6 +29,7 @@ class LineWidget(Widget):
     """
 
     ALLOW_SELECT = False
+    FADES_WHEN_STALE: ClassVar[bool] = False  # whether it is paler while the console is disconnected
 
     def __init__(self, *, id: str | None = None) -> None:
         super().__init__(id=id)
@@ -34,7 +39,8 @@ class LineWidget(Widget):
         self.placement = Placement()
         self._lines: list[Line] = []
         self._strips: dict[tuple[Line, bool], Strip] = {}
-        self._styles_by_ink: dict[str, Style] = {}
+        self._styles_by_ink: dict[tuple[str, Style], Style] = {}  # by the ink and the style below it
+        self._is_faded = False
         self._base_style: Style | None = None
         self._drawn_size = Size()
         self._is_outdated = False  # whether `_lines` must be drawn again for the next frame
@@ -71,6 +77,11 @@ class LineWidget(Widget):
     def show(self, view: View) -> None:
         self.view = view
         self.ascii = view.ascii
+        is_faded = self.FADES_WHEN_STALE and view.snapshot.connection is ConnectionState.STALE
+        if is_faded != self._is_faded:
+            self._is_faded = is_faded
+            self._forget_styles()
+            self.refresh()
         if not self.display:
             return
         width, height = self.planned_size
@@ -145,25 +156,36 @@ class LineWidget(Widget):
         segments = []
         for text, ink in line:
             base = style if ink.startswith("frame") else line_style  # the cursor's highlight excludes the frame
-            if ink:
-                base += self._style_for(ink)
-            segments.append(Segment(to_ascii(text) if self.ascii else text, base))
+            segments.append(Segment(to_ascii(text) if self.ascii else text, self._style_for(ink, base)))
         return Strip(segments)
 
     def _line_style(self, is_cursor: bool, style: Style) -> Style:
-        return style + self._style_for("cursor") if is_cursor and self.is_current_pane else style
+        return self._style_for("cursor", style) if is_cursor and self.is_current_pane else style
 
-    def _style_for(self, name: str) -> Style:
-        style = self._styles_by_ink.get(name)
+    def _style_for(self, ink: str, base: Style) -> Style:
+        style = self._styles_by_ink.get((ink, base))
         if style is None:
-            style = resolve_style(name, self.app.theme_variables, has_256_colours=has_256_colours(self.app))
-            if not name.startswith(LITERAL_INK):  # not cached, because task output can use millions of colours
-                self._styles_by_ink[name] = style
+            style = self._make_style(ink, base)
+            if not ink.startswith(LITERAL_INK):  # not cached, because task output can use millions of colours
+                self._styles_by_ink[ink, base] = style
         return style
+
+    def _make_style(self, ink: str, base: Style) -> Style:
+        variables = self.app.theme_variables
+        is_256 = has_256_colours(self.app)
+        style = base
+        if ink:
+            style += resolve_style(ink, variables, has_256_colours=is_256)
+        if self._is_faded and ink != "cursor":  # the cursor's row fades with each span on it
+            style = faded(style, Color.parse(variables["background"]), has_256_colours=is_256)
+        return readable(style, has_256_colours=is_256) if is_themed_text(ink) else style
 
     def notify_style_update(self) -> None:
         """Drop the cached styles, because the theme may have changed."""
         super().notify_style_update()
+        self._forget_styles()
+
+    def _forget_styles(self) -> None:
         self._styles_by_ink.clear()
         self._strips.clear()
         self._base_style = None

@@ -48,6 +48,7 @@ class ListPane(FramedPane, can_focus=True):
     the user moves the cursor, so that a key such as K cannot act on the wrong row. The others derive from `StreamPane`.
     """
 
+    FADES_WHEN_STALE = True
     HAS_CURSOR: ClassVar[bool] = False
     HAS_HEADER: ClassVar[bool] = True
     SORTS: ClassVar[bool] = False  # whether `load` applies `sorting`

@@ -112,8 +112,9 @@ def log_figure(view: View, width: int, height: int, previous_end: int = 0) -> Lo
     text_lines = _describe_conflicts(log_cache, snapshot, text_width - 1, height - NEWEST_ROWS_MIN)
     if own_line:
         text_lines.insert(0, (("yours: ", "quiet"), *own_line))
-    text_lines.append((("newest entries", "quiet"),))
-    text_lines += _describe_newest_entries(log_cache, snapshot, end, text_width - 1, height - len(text_lines))
+    rows_below_heading = max(0, height - len(text_lines) - 1)
+    if newest := _describe_newest_entries(log_cache, snapshot, end, text_width - 1, rows_below_heading):
+        text_lines += [(("newest entries", "quiet"),), *newest]
     lines += [()] * (len(text_lines) - len(lines))
     beside = [(*padded(line, boxes_width), *text) for line, text in zip(lines, text_lines, strict=False)]
     return LogFigure(indexes_to_fetch, indexes, rows, beside + lines[len(text_lines) :], ())

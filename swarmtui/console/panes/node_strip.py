@@ -50,6 +50,7 @@ class NodeStrip(FramedPane, can_focus=True):
     """Shows the nodes as cards or a table, or on a single line if the pane is one row high."""
 
     NUMBER = NODES
+    FADES_WHEN_STALE = True
 
     class Chosen(Message):
         """The selection has changed."""

@@ -281,3 +281,18 @@ def test_without_a_desktop_no_browser_is_started(monkeypatch):
 def test_the_linux_console_gets_ascii(monkeypatch):
     monkeypatch.setenv("TERM", "linux")
     assert needs_ascii()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("key", "hint"), [("h", "H heals all faults"), ("r", "R restarts it")])
+def test_a_lower_case_key_only_says_to_hold_shift(ui, key, hint):
+    async def scene(app, cluster, pilot):
+        cluster.apply_command("kill", "n1")
+        app.paint()
+        await pilot.press(key)
+        await pilot.pause()
+        (note,) = app._notifications
+        assert note.message == f"{hint}: keys that change something are upper case, so hold Shift"
+        assert not cluster.ran
+
+    ui(scene)

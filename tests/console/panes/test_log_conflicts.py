@@ -64,6 +64,19 @@ def test_no_node_is_behind_the_uncommitted_entries_of_a_deposed_leader(observed,
     assert ("leader" in notes) is has_leader
 
 
+def test_the_heading_of_the_newest_entries_waits_for_their_texts(observed):
+    book = LogCache()
+    book.update_bounds("n1", term=5, first=1, last=10, commit=10)
+
+    def has_heading() -> bool:
+        view = View(observed.snapshot(), book, (), observed.model.output, observed.now)
+        return any(("newest entries", "quiet") in line for line in log_figure(view, 140, 8, 10).lines)
+
+    assert not has_heading()
+    book.add_entries("n1", lines(8, 10, 5, 10))
+    assert has_heading()
+
+
 def test_an_overwritten_entry_is_struck_out_and_the_cursor_stays_in_place(ui):
     async def scene(app, cluster, pilot):
         grid, last = app.main_screen.log_grid, app.state.model.log.last_index

@@ -111,6 +111,7 @@ ACTIONS = {
     "pane.events": "go to Events",
     "habit.k9s": "as in k9s: scale a service, open a shell in a task, or toggle following in the output",
     "habit.restart": "say which key restarts",
+    "habit.heal": "say which key heals",
 }
 VARIABLE_IN_SOURCE = re.compile(r'"((?:SWARMTUI|COMPOSE|DOCKER|XDG|WATCHFILES)_[A-Z_]*[A-Z]|NO_COLOR|COLORFGBG)"')
 READ_BY_LIBRARIES = {"XDG_CONFIG_HOME"}

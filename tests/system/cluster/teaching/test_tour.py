@@ -10,7 +10,7 @@ pytestmark = pytest.mark.cluster
 PORT_ALARMS = ("NOT ANSWERING", "nothing is listening")  # each running task of the tour listens
 CLAIMS = {
     r"(n\d) won the election": ["{0} leads", "✗ n1 .*killed"],
-    "n5 still votes": ["drained"],
+    "n5 still votes": ["drained", r"(?s)\A(?!.*Replicated log)"],
     r"(n\d) still has blue": ["{0}: blue", r"{0} .*!\d+!", "red at {0}: pending", "green at n.: acknowledged"],
     "Red was never": [r"(?s)\A(?!.*!\d+!)", "(n[1-5]: green +){{5}}"],
     "keep serving": ["NO QUORUM", "black at n4: refused", r"200 OK from web\.\d on n[456]"],
