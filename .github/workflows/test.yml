@@ -15,10 +15,13 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        tier: ${{ fromJSON(github.event_name == 'schedule' && '["checks", "release", "soak", "mutations"]' || '["checks"]') }}
+        stage: >-
+          ${{ fromJSON(github.event_name == 'schedule'
+          && '["static", "readme", "slow", "engine", "release", "soak", "mutations"]'
+          || '["static", "readme", "slow", "engine"]') }}
     # .ci/run installs only what is missing. This image has Docker and Chromium, and the rest has Debian's package names.
     runs-on: ubuntu-24.04
-    timeout-minutes: ${{ matrix.tier == 'checks' && 60 || 240 }}
+    timeout-minutes: ${{ (matrix.stage == 'release' || matrix.stage == 'mutations') && 240 || 60 }}
     steps:
       - uses: actions/checkout@v5
         with:
@@ -43,7 +46,7 @@ jobs:
         run: sudo cp -r "$GITHUB_WORKSPACE" /srv/swarmtui
       - name: Run .ci/run as root
         # sudo resets PATH and CI. Without CI=true, a test whose server is missing would be skipped.
-        run: sudo env --ignore-environment HOME=/root LANG=C.UTF-8 PATH="$RUNNER_TEMP/bin:$PATH" CI=true /srv/swarmtui/.ci/run ${{ matrix.tier }}
+        run: sudo env --ignore-environment HOME=/root LANG=C.UTF-8 PATH="$RUNNER_TEMP/bin:$PATH" CI=true /srv/swarmtui/.ci/run ${{ matrix.stage }}
 
   readme:
     strategy:
