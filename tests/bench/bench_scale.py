@@ -68,7 +68,7 @@ def figure(name: str, cpu_s: Callable[[], list[float]]) -> Iterator[list[float]]
     yield times
     leader, agents, host = (1000 * (now - then) / len(times) for now, then in zip(cpu_s(), before, strict=True))
     took = f"{1000 * statistics.median(times):7.0f} ms, at worst {1000 * max(times):.0f}"
-    print(f"{name:<48}{took}; processor: leader {leader:.0f} ms, agents {agents:.0f}, host {host:.0f}", flush=True)
+    print(f"{name:<48}{took}; processor: leader {leader:.0f} ms, agents {agents:.0f}, host {host:.1f}", flush=True)
 
 
 async def scale_up(cluster: swarmtui.Cluster, running: Running, name: str, times: list[float]) -> None:

@@ -337,7 +337,7 @@ async def test_replacing_a_waiting_task_is_neither_a_failure_nor_an_attempt(worl
         assert WAITS in await world.must_fail("up -d")
     free_port(world)
     await trio.sleep(SETTLE_S)
-    assert "worker" not in await world.must("status")
+    assert world.store.by_name(Service, "worker").update_status.state.value == "completed"
     world.running("worker")[0].process.kill()
     await trio.sleep(SETTLE_S)
     assert [task.environment["V"] for task in world.running("worker")] == ["2"]
@@ -361,3 +361,20 @@ async def test_a_restart_that_starts_the_dependency_leaves_its_caller_running(wo
     await trio.sleep(SETTLE_S)
     assert world.running("worker")
     assert len(starts(world, "worker")) == (1 if is_taken else 2)
+
+
+@simulated
+async def test_watch_leaves_a_process_running_until_its_successor_can_start(world: World, monkeypatch):
+    world.write("worker.py", "")
+    changed = [world.project / "worker.py"]
+    monkeypatch.setattr("swarmtui.commands.watch.actions.follow_changes", lambda _, report, __: report(changed))
+    compose(world, db=DB, worker=WORKER | {"develop": {"watch": ["worker.py"]}})
+    await world.must("up -d")
+    await world.must("stop db")
+    take_port(world)
+    await world.must("start db")
+    assert "it would stay down" in (await world.run("watch --no-up")).error
+    await trio.sleep(SETTLE_S)
+    assert world.running("worker")
+    free_port(world)
+    assert "restarted worker" in await world.must("watch --no-up")
