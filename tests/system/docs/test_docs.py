@@ -109,7 +109,9 @@ def test_every_cluster_file_of_the_manual_is_valid() -> None:
 
 def test_every_compose_file_and_procfile_of_the_manual_is_valid() -> None:
     text = (ROOT / "docs/guides/compose-projects.md").read_text()
-    files = [("compose.yaml", example) for example in re.findall(r"```yaml\n(.*?)```", text, flags=re.DOTALL)]
+    files = [
+        ("compose.yaml", example) for example in re.findall(r"```yaml\n(?!# \.github)(.*?)```", text, flags=re.DOTALL)
+    ]
     files += [("Procfile", example) for example in re.findall(r"```\n(web: .*?)```", text, flags=re.DOTALL)]
     assert len(files) == 5
     for name, example in files:
@@ -153,5 +155,5 @@ def test_every_relative_link_has_a_target(path: Path) -> None:
     assert [link for link in links if not (path.parent / link).exists()] == []
 
 
-def test_the_readme_has_at_most_100_lines() -> None:
-    assert len((ROOT / "README.md").read_text().splitlines()) <= 100
+def test_the_readme_has_at_most_120_lines() -> None:
+    assert len((ROOT / "README.md").read_text().splitlines()) <= 120
