@@ -11,7 +11,7 @@
     credentials  recognises a credential by its name or notation
     redaction    hides credentials, environment values and join tokens
     fields       reads Engine JSON in which any field may be missing
-    specs        converts that JSON to specs
+    specs        converts that JSON to specs (`other_fields`: what they have no place for)
     records      converts it to nodes, services and tasks
     end_causes   adds why a task's container has ended, which `container_ends` asks its node
     addresses    adds the networks in which a new task waits for an address

@@ -17,6 +17,7 @@ import attrs
 import msgspec
 
 from swarmtui.docker_swarm.fields import JsonFields
+from swarmtui.docker_swarm.other_fields import with_other_fields
 from swarmtui.docker_swarm.specs import read_node_spec, read_ports, read_resources, read_service_spec, read_task_spec
 from swarmtui.objects.causes import brief_error
 from swarmtui.objects.jobs import run_progress
@@ -271,7 +272,8 @@ def _spec_with_assigned_ports(service: JsonFields, name: str) -> ServiceSpec:
         port if port.published_port else assigned.get((port.target_port, port.protocol), port)
         for port in spec.endpoint_spec.ports
     )
-    return attrs.evolve(spec, endpoint_spec=EndpointSpec(ports))
+    template, _ = _read_template_and_checksum(service[name]["TaskTemplate"])
+    return attrs.evolve(spec, task_template=template, endpoint_spec=EndpointSpec(ports))
 
 
 def _read_template_and_checksum(spec: JsonFields) -> tuple[TaskSpec, int]:
@@ -282,7 +284,8 @@ def _read_template_and_checksum(spec: JsonFields) -> tuple[TaskSpec, int]:
 @lru_cache(TEMPLATES_CACHED_MAX)
 def _decode_template_cached(encoded: bytes) -> tuple[TaskSpec, int]:
     template = msgspec.json.decode(encoded)
-    return read_task_spec(JsonFields(template)), zlib.crc32(msgspec.json.encode({**template, "Placement": None}))
+    spec = with_other_fields(read_task_spec(JsonFields(template)), template)
+    return spec, zlib.crc32(msgspec.json.encode({**template, "Placement": None}))
 
 
 def _job_run_number(owner: JsonFields) -> int:

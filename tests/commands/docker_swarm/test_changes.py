@@ -6,6 +6,7 @@ import pytest
 
 from swarmtui.commands.docker_swarm.removal import delays_removal
 from tests.commands.docker_swarm.shell import writes
+from tests.commands.docker_swarm.stack_files import templates
 from tests.docker_swarm.fake_engine import NO_LEADER
 from tests.docker_swarm.fake_state import now
 from tests.support.waiting import wait_for
@@ -41,7 +42,8 @@ def test_each_change_asks_for_confirmation_and_declining_writes_nothing(shell, f
 def test_a_scale_changes_one_field_at_the_engines_version(shell, fake_swarm):
     fake_swarm.api_version = "1.99"
     service = fake_swarm.find("services", "shop_web")
-    service["Spec"]["TaskTemplate"]["FromTheFuture"] = {"Empty": {}, "Large": 2**63 - 1}
+    for template in templates(fake_swarm):
+        template["FromTheFuture"] = {"Empty": {}, "Large": 2**63 - 1}
     expected, tasks = copy.deepcopy(service["Spec"]), set(fake_swarm.tasks)
     shell("--write service scale shop_web=5")
     expected["Mode"]["Replicated"]["Replicas"] = 5

@@ -1,0 +1,56 @@
+"""Keeps the fields of Docker's task spec for which ours has no place, such as the size of a tmpfs mount.
+
+Without them, two releases that differ only in such a field would have equal records. They become engine options, each
+under its path in Docker's spec, as in `ContainerSpec.Mounts.0.TmpfsOptions.SizeBytes`. That includes any field that a
+later engine adds. They are only compared, and never sent.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+import attrs
+
+from swarmtui.objects.engine_options import SWARM_NAMES
+from swarmtui.objects.specs import TaskSpec
+
+# What `specs.read_task_spec` reads, by the path of the object that has it. These paths omit the indexes of lists.
+_READ_FIELDS = {
+    "": ("ForceUpdate", "Runtime", "LogDriver"),
+    "ContainerSpec.": (
+        *("Image", "Command", "Args", "Env", "Dir", "User", "Labels", "Hosts"),
+        *("StopSignal", "StopGracePeriod", "TTY", "OpenStdin"),
+        *SWARM_NAMES.values(),
+    ),
+    "ContainerSpec.Healthcheck.": ("Test", "Interval", "Timeout", "Retries", "StartPeriod", "StartInterval"),
+    "ContainerSpec.Mounts.": ("Type", "Source", "Target", "ReadOnly", "VolumeOptions.DriverConfig"),
+    "ContainerSpec.Secrets.": ("SecretID", "SecretName", "File"),
+    "ContainerSpec.Configs.": ("ConfigID", "ConfigName", "File"),
+    "Networks.": ("Target", "Aliases"),
+    "Placement.": ("Constraints", "Preferences", "MaxReplicas"),
+    "Resources.Limits.": ("NanoCPUs", "MemoryBytes", "Pids"),
+    "Resources.Reservations.": ("NanoCPUs", "MemoryBytes"),
+    "RestartPolicy.": ("Condition", "Delay", "MaxAttempts", "Window"),
+}
+_READ_PATHS = {parent + name for parent, names in _READ_FIELDS.items() for name in names}
+
+
+def with_other_fields(spec: TaskSpec, template: Mapping[str, Any]) -> TaskSpec:
+    """Return the spec that was read from Docker's `template`, with the fields that were left out."""
+    options = dict(spec.container_spec.engine_options)
+    options.update(_find_other_fields(template, ()))
+    return attrs.evolve(spec, container_spec=attrs.evolve(spec.container_spec, engine_options=options))
+
+
+def _find_other_fields(value: Any, path: tuple[str | int, ...]) -> Iterator[tuple[str, Any]]:
+    if ".".join(part for part in path if isinstance(part, str)) in _READ_PATHS:
+        return
+    if isinstance(value, dict):
+        for name, item in value.items():
+            yield from _find_other_fields(item, (*path, name))
+    elif isinstance(value, list):
+        for index, item in enumerate(value):
+            yield from _find_other_fields(item, (*path, index))
+    elif value is not None and value is not False:  # some clients send these for a field that others omit
+        yield ".".join(map(str, path)), value
