@@ -36,6 +36,10 @@ _RESOURCES = {
 }
 _KEYS = (*SERVICE_KEYS, "cgroupns_mode")  # `cgroupns_mode` exists only in Docker's stack files
 _SWARMTUI_CHECKS = ("http", "tcp", "output")
+_PRE_START_NOTE = (
+    "pre_start is left out: its steps do not run on Docker Swarm; move them to a migration service, "
+    "wait for that with depends_on, and deploy with swarmtui's stack deploy --ordered"
+)
 _COMMAND_ADVICE = "Docker drops comments and backslashes from a command; write it as a list to keep them"
 
 
@@ -48,9 +52,11 @@ def translate_service(name: str, service: Located, translation: Translation) -> 
     translation.problems.errors += service_restriction_errors(service, key)
     translation.ignored_restrictions.extend((name, restriction) for restriction in ignored_restrictions(service))
     service = _with_commands(name, with_environment(name, service, table, translation), translation)
-    if table.raw("restart", None) == "no" and not (service.get("deploy") or service).get("restart_policy"):
-        translation.conversions.append(Conversion(name, "restart", ConversionReason.RESTART, "any", "none"))
     awaited = {dependency.service for _, dependency in completion_dependencies(translation.dependencies)}
+    has_restart_policy = (service.get("deploy") or service).get("restart_policy")
+    # Nobody expects a migration to be restarted, so it needs no note.
+    if table.raw("restart", None) == "no" and not has_restart_policy and name not in awaited:
+        translation.conversions.append(Conversion(name, "restart", ConversionReason.RESTART, "any", "none"))
     service = _move_keys_under_deploy(service, table, name in awaited, notes)
     service = _with_ports(name, _with_mounts(name, service, translation), translation)
     if networks := service.get("networks"):
@@ -67,8 +73,10 @@ def translate_service(name: str, service: Located, translation: Translation) -> 
         )
     if service.get("depends_on") and not translation.is_ordered:
         notes.append(_depends_on_note(translation.dependencies.get(name, ())))
+    if table.raw("pre_start", None):
+        notes.append(_PRE_START_NOTE)
     translation.notes.extend(f"{name}: {text}" for text in notes)
-    return service.without("build", "depends_on")
+    return service.without("build", "depends_on", "pre_start")
 
 
 def _depends_on_note(dependencies: Iterable[Dependency]) -> str:

@@ -76,3 +76,14 @@ def test_an_empty_variable_that_docker_fills_is_named_without_its_value(shell, m
     warned = [line.split()[1] for line in result.err.splitlines() if "value from this shell" in line]
     assert warned == ["DEBUG", "TOKEN"]
     assert "of-the-runner" not in result.out + result.err
+
+
+@pytest.mark.parametrize("command", ["stack config", DRY_RUN, f"{DRY_RUN} --ordered"])
+def test_pre_start_steps_are_left_out_with_one_warning(shell, command):
+    write({"web": WEB | {"pre_start": [{"command": ["migrate"]}]}, "api": WEB | {"pre_start": []}})
+    result = shell(command)
+    (warning,) = (line for line in result.err.splitlines() if "pre_start" in line)
+    assert warning.startswith("web: pre_start is left out: its steps do not run on Docker Swarm")
+    assert "a migration service" in warning
+    assert "--ordered" in warning
+    assert "migrate" not in result.out
