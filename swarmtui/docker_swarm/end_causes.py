@@ -94,4 +94,9 @@ def may_hide_cause(task: Task) -> bool:
     """Whether the kernel or Docker may have ended the task. Any other exit is the program's own, and in its output."""
     if task.status.state is TaskState.COMPLETE:
         return enabled_health_check(task.spec.container_spec) is not None
-    return task.status.exit_code == KILLED or DOCKER_UNHEALTHY in task.status.error
+    return task.status.exit_code == KILLED or is_called_unhealthy(task)
+
+
+def is_called_unhealthy(task: Task) -> bool:
+    """Whether the managers' own record says that Docker has stopped the task for its health check."""
+    return DOCKER_UNHEALTHY in task.status.error

@@ -9,6 +9,7 @@ Callers bring the facts, which they get by polling, from event streams or from a
     stalled_update whether an update on a Docker swarm waits for a dead node (`update_progress`: how far one is)
     swarm_advice   the next step for a service on a Docker swarm (`manager_repair`: for its managers)
     swarm_rollback whether a rollback on a Docker swarm leads to a version that works
+    swarm_migration  whether Docker has stopped a migration, or lost a job with its node
     slot_text      one slot's `slot_progress`, in words
     troubles       what is wrong with a service
     ports          what is wrong with its ports

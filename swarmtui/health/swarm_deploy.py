@@ -7,6 +7,7 @@ time to fail, or the deploy saw it healthy. A task that ended before the deploy 
 START_AND_STOP_S longer than a failing check would have allowed.
 
 A *migration* is a service that another needs to complete. If the deploy has started its run, running is not enough.
+One that Docker has stopped for its health check has failed, whatever its exit code, but that is never assumed.
 """
 
 from __future__ import annotations
@@ -20,6 +21,7 @@ from swarmtui.health.notes import describe_new_tasks
 from swarmtui.health.readiness import CHANGE, why_not_ready
 from swarmtui.health.slot_progress import SlotMark, SlotProgress
 from swarmtui.health.swarm_advice import KEEP_MIGRATION_ADVICE, migration_advice, with_swarm_advice
+from swarmtui.health.swarm_migration import DISABLE_CHECK_ADVICE, STOPPED_FOR_CHECK, last_checked_runs
 from swarmtui.health.swarm_rollback import START_AND_STOP_S
 from swarmtui.health.troubles import (
     Trouble,
@@ -73,9 +75,10 @@ class DeployedService:
         self.is_migrating = False  # at the last poll, a run that the deploy started had neither completed nor failed
         self.trouble: Trouble | None = None  # why it has failed, or will have if the wait ends now
         self.healthy_at: float | None = None  # when the service first became healthy
+        self.stopped_run: Task | None = None  # a migration's last task, if Docker has stopped it for its health check
+        self.is_migration = is_migration
         self._earlier_exit_ids = earlier_exit_ids
         self._earlier_live_ids = earlier_live_ids
-        self._is_migration = is_migration
         self._earlier_run_slots: set[int | str] = set()  # kept here because Docker deletes old tasks
         self._own_run: list[Task] = []  # the tasks of a migration's run that the deploy started
         self._last_own_ends: dict[int | str, Task] = {}  # the last of those that has ended, by slot
@@ -98,8 +101,17 @@ class DeployedService:
         self._live_tasks = None
 
     def tasks_to_inspect(self, verdict: ServiceVerdict) -> list[Task]:
-        """Return the tasks that may be dead servers, and whose containers have not been asked yet."""
-        return [task for task in _exited_servers(verdict) if task.id not in self._inspected_ids]
+        """Return the tasks that may be dead servers or stopped migrations, and have not been inspected yet."""
+        tasks = last_checked_runs(verdict) if self.is_migration else _exited_servers(verdict)
+        return [task for task in tasks if task.id not in self._inspected_ids]
+
+    def tasks_of_release(self, verdict: ServiceVerdict) -> list[Task]:
+        """Return the tasks of the version that the deploy has applied. Those of an older one may still be crashing."""
+        service = verdict.service
+        if not is_rolled_back(service):
+            return [task for task in verdict.tasks if matches_spec(task, service)]
+        earlier_ids = {*self._earlier_exit_ids, *self._earlier_live_ids}
+        return [task for task in verdict.tasks if task.id not in earlier_ids and not matches_spec(task, service)]
 
     def record_inspection(self, tasks: Collection[Task], check_failures: Mapping[str, bool]) -> None:
         """Record whether each task failed its check. `check_failures` lacks those whose containers were not read."""
@@ -118,10 +130,12 @@ class DeployedService:
             self._unchanged_since = now
         self._record_states(verdict, now)
         self._record_exits(verdict, now)
-        if self._is_migration and not verdict.service.is_job:
+        if self.is_migration and not verdict.service.is_job:
             self._record_run(verdict)
+        self.stopped_run = self._find_stopped_run(verdict)
         mark, reason, kind = self._decide(verdict, now - self._unchanged_since, others_healthy_at)
-        text = "; ".join(filter(None, (_describe_counts(verdict), reason)))
+        counts = "" if self._is_falsely_complete else _describe_counts(verdict)
+        text = "; ".join(filter(None, (counts, reason)))
         self.trouble = self._make_trouble(kind, text, verdict) if kind else None
         is_progressing = mark is SlotMark.MOVING and kind is None and not is_rolling_back(verdict.service)
         self.is_migrating = bool(self._own_run) and is_progressing
@@ -133,15 +147,28 @@ class DeployedService:
         """Record a poll that has not found the service."""
         text = "the service was removed"
         self.is_migrating = False
+        self.stopped_run = None
         advice = f"see: swarmtui events --no-follow --filter text={self.name}"
         self.trouble = Trouble(self.name, TroubleKind.FAILED, text, advice, Wording.NAMED)
         return SlotProgress(self.name, SlotMark.FAILED, text)
+
+    def _find_stopped_run(self, verdict: ServiceVerdict) -> Task | None:
+        if not self.is_migration or is_rolled_back(verdict.service):
+            return None
+        return next((task for task in last_checked_runs(verdict) if self._check_failures.get(task.id)), None)
+
+    @property
+    def _is_falsely_complete(self) -> bool:
+        """Whether Docker counts the stopped run as a success, and therefore never retries it."""
+        return self.stopped_run is not None and self.stopped_run.status.state is TaskState.COMPLETE
 
     def _make_trouble(self, kind: TroubleKind, text: str, verdict: ServiceVerdict) -> Trouble:
         service = verdict.service
         if self._was_success_rolled_back(verdict):
             advice = f"{KEEP_MIGRATION_ADVICE}, and deploy again"
-        elif self._is_migration:
+        elif self.stopped_run:
+            advice = DISABLE_CHECK_ADVICE
+        elif self.is_migration:
             advice = migration_advice(kind, service, verdict.convergence)
         elif kind is TroubleKind.ROLLED_BACK and self._last_advice:
             advice = self._last_advice
@@ -152,12 +179,9 @@ class DeployedService:
 
     def _was_success_rolled_back(self, verdict: ServiceVerdict) -> bool:
         """Whether Docker has rolled a migration back, although every run of the new release has exited with code 0."""
-        status = verdict.service.update_status
-        if not self._is_migration or status is None or not status.state.is_rollback:
+        if not self.is_migration or not is_rolled_back(verdict.service):
             return False
-        earlier_ids = {*self._earlier_exit_ids, *self._earlier_live_ids}
-        new_tasks = (task for task in verdict.tasks if task.id not in earlier_ids)
-        states = {task.status.state for task in new_tasks if not matches_spec(task, verdict.service)}
+        states = {task.status.state for task in self.tasks_of_release(verdict)}
         return TaskState.COMPLETE in states and states.isdisjoint((TaskState.FAILED, TaskState.REJECTED))
 
     def _record_states(self, verdict: ServiceVerdict, now: float) -> None:
@@ -171,7 +195,7 @@ class DeployedService:
 
     def _record_exits(self, verdict: ServiceVerdict, now: float) -> None:
         slots = {task_exit.task_id: slot.name for slot in verdict.slots for task_exit in slot.exits}
-        for task in sorted(verdict.tasks, key=creation_order):
+        for task in sorted(self.tasks_of_release(verdict), key=creation_order):
             task_exit = unrequested_exit(task)
             if task.id in self._seen_exit_ids or task_exit is None:
                 continue
@@ -206,6 +230,8 @@ class DeployedService:
         service = verdict.service
         error = f": {self._last_error}" if self._last_error else ""
         state = service.update_status.state if service.update_status else None
+        if self._is_falsely_complete:
+            return _Decision(SlotMark.FAILED, STOPPED_FOR_CHECK, TroubleKind.UNHEALTHY)
         if message := _why_update_failed(verdict):
             if self._was_success_rolled_back(verdict):
                 return _Decision(SlotMark.FAILED, SUCCESS_ROLLED_BACK, TroubleKind.ROLLED_BACK)
@@ -267,6 +293,11 @@ class DeployedService:
         """Return how long an ended task ran at most. Docker's own times include the pull of the image."""
         between_polls_s = self._ended_at[task.id] - self._unstarted_at.get(task.id, -math.inf)
         return min(task.status.healthy_s, between_polls_s)
+
+
+def is_rolled_back(service: Service) -> bool:
+    """Whether Docker has returned to the previous spec. A deploy clears the status of any earlier update."""
+    return service.update_status is not None and service.update_status.state.is_rollback
 
 
 def _advice(kind: TroubleKind, verdict: ServiceVerdict) -> str:

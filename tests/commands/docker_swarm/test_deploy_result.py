@@ -64,3 +64,30 @@ async def test_a_migration_that_waits_for_its_retry_fails_with_its_output(fake_s
     assert result["Headline"] == "shop_db FAILED"
     assert "non-zero exit (1)" in result["Problems"][0]["cause"]
     assert Note("  | duplicate column") in shown
+
+
+@pytest.mark.parametrize(("stack", "headline"), [("shop", "worker CRASHING"), ("other", "HEALTHY")])
+async def test_a_service_of_the_stack_counts_although_it_is_not_in_the_file(fake_swarm, stack, headline):
+    database = fake_swarm.add_service("shop_db", stack="shop")
+    database["Spec"]["UpdateConfig"] = {"Monitor": 1}
+    fake_swarm.add_service("worker", stack=stack)
+    fake_swarm.add_crashes("worker", run_s=2, delay_s=60, ended_in_s=-1)
+    result, shown = await wait(60, fails=False)
+    assert result["Headline"] == headline
+    assert (shown[-1].text == "stack shop is healthy") is result["Healthy"] is (stack == "other")
+
+
+@pytest.mark.parametrize("state", ["paused", "rollback_completed"])
+async def test_a_crash_of_the_previous_release_is_not_quoted(fake_swarm, state):
+    service = fake_swarm.add_service("shop_db", 2, stack="shop")
+    service["UpdateStatus"] = {"State": state, "Message": "the update has failed"}
+    new, old = fake_swarm.tasks_of("shop_db")
+    outdated = old if state == "paused" else new
+    outdated["Spec"] = outdated["Spec"] | {"ContainerSpec": {"Image": "box:2"}}
+    for task, release in ((new, "this release"), (old, "the previous release")):
+        fake_swarm.log(task, f"output of {release}")
+        fake_swarm.set_task(task, "failed", f"error of {release}")
+    result, shown = await wait(60, fails=True)
+    assert Note("  | output of this release") in shown
+    assert "error of this release" in result["Problems"][0]["cause"]
+    assert "the previous release" not in str(shown)

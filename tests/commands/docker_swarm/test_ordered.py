@@ -10,7 +10,7 @@ from swarmtui.health.swarm_deploy import STUCK_S, DeployedService
 from swarmtui.objects.specs import Dependency
 from swarmtui.objects.states import DependencyCondition
 from tests.commands.docker_swarm.shell import writes
-from tests.commands.docker_swarm.stack_files import DRY_RUN, write
+from tests.commands.docker_swarm.stack_files import DRY_RUN, WEB, templates, write
 from tests.commands.docker_swarm.stack_files import shell as shell
 from tests.docker_swarm.listed_objects import ON_FAILURE, service_json, task, verdict
 
@@ -57,6 +57,41 @@ def test_the_question_shows_the_stages_and_a_no_changes_nothing(shell, fake_swar
     (question,) = shell.questions
     assert "stage 3: shop_web" in question
     assert not writes(fake_swarm)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("change", "text"),
+    [
+        ({}, "shop_web does not run again, so its last run decides"),
+        ({"image": "box:2"}, "waits for shop_web to complete"),
+        ({"deploy": {"replicas": 4}}, "waits for shop_web to complete"),
+    ],
+)
+def test_the_preview_says_whether_a_migration_runs_and_has_no_note_on_its_restart(shell, fake_swarm, change, text):
+    for template in templates(fake_swarm):
+        template["RestartPolicy"] = {"Condition": "none", "MaxAttempts": 0}
+    write({"web": WEB | {"restart": "no"} | change, "api": box(restart="no", depends_on={"web": COMPLETED})})
+    preview = shell(f"{DRY_RUN} --ordered").out
+    assert f"  stage 2: shop_api; {text}" in preview.splitlines()
+    of_api, _, of_migration = preview.partition("service shop_web")
+    assert "must not restart" in of_api
+    assert "must not restart" not in of_migration
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("state", "is_under_way"), [("preparing", True), ("starting", True), ("complete", False)])
+def test_a_job_that_is_under_way_is_not_run_again(shell, fake_swarm, state, is_under_way):
+    mode = {"ReplicatedJob": {"MaxConcurrent": 3, "TotalCompletions": 3}}
+    fake_swarm.find("services", "shop_web")["Spec"]["Mode"] = mode
+    for template in templates(fake_swarm):
+        template["RestartPolicy"] = {"Condition": "on-failure", "MaxAttempts": 0}
+    for job_task in fake_swarm.tasks_of("shop_web"):
+        fake_swarm.set_task(job_task, state)
+        job_task["DesiredState"] = "complete"
+    job = WEB | {"deploy": {"mode": "replicated-job", "replicas": 3}}
+    write({"web": job, "api": box(depends_on={"web": COMPLETED})})
+    assert ("wait for the run of shop_web" in shell(f"{DRY_RUN} --ordered").out) is is_under_way
 
 
 def test_detach_is_refused(shell, fake_swarm):

@@ -8,7 +8,7 @@ import pytest
 from tests.docker_swarm.advice.following import Operator, eventually
 from tests.docker_swarm.projects import PASSWORD, REGISTRY, box, private_registry
 from tests.docker_swarm.real_swarm import real_swarm
-from tests.support.real_engine.container_engine import busybox_archive, why_unavailable
+from tests.support.real_engine.container_engine import IMAGE, busybox_archive, why_unavailable
 
 pytestmark = pytest.mark.release
 
@@ -212,3 +212,67 @@ def test_every_stage_gets_the_login_for_a_private_image(shop, swarm):
         shop.result()
         swarm.docker("logout", REGISTRY)
     assert set(swarm.docker("service", "ps", "--format={{.Node}}", "app_web").split()) == {"n1", "n2", "n3"}
+
+
+def image_with_check(swarm, name, options):
+    """Give each node an image whose check passes once /db/up exists."""
+    for node in swarm.nodes:
+        container = node.docker("create", IMAGE, "true")
+        node.docker("commit", f"--change=HEALTHCHECK --interval=1s {options} CMD test -e /db/up", container, name)
+    return name
+
+
+@pytest.mark.parametrize("migration", [NOT_RETRIED, JOB], ids=["service", "job"])
+def test_a_migration_that_its_images_check_stops_holds_web_back_until_that_is_disabled(shop, swarm, migration):
+    shop.options = ("--docker", "n1,n2,n3", "--write")
+    migrate = {
+        "image": image_with_check(swarm, "checked:1", "--retries=2"),
+        "command": ["sh", "-c", f"trap 'exit 0' TERM; {MIGRATE}"],
+        "stop_grace_period": "1m",
+    }
+    (shop.database / "slow").touch()
+    shop.release(1, migration, migrate=migrate)
+    for _ in range(2):
+        result, errors = shop.result(expect=1)
+        assert (result["Headline"], result["NotUpdated"]) == ("app_migrate UNHEALTHY", ["app_web"])
+        assert "healthcheck: {disable: true}" in errors
+    (shop.database / "slow").unlink()
+    shop.release(1, migration, migrate=migrate | {"healthcheck": {"disable": True}})
+    shop.result()
+    assert shop.lines("served") == ["1 on 1"] * 3
+
+
+@pytest.mark.parametrize("node", ["n1", "n2"], ids=["with-a-context", "without-one"])
+def test_service_started_does_not_wait_for_the_images_check(shop, swarm, node):
+    volumes = [f"{shop.database}:/db"]
+    image = image_with_check(swarm, "patient:1", "--start-period=1h")
+    cache = box(deploy={"placement": {"constraints": [f"node.hostname=={node}"]}}, image=image, volumes=volumes)
+    shop.write({"cache": cache, "web": box("touch /db/up; exec sleep 1000", volumes=volumes, depends_on=["cache"])})
+    result, _ = shop.result()
+    assert result["Healthy"]
+
+
+def test_the_advice_for_a_job_on_a_dead_node_ends_the_wait(tmp_path):
+    if reason := why_unavailable():
+        pytest.skip(reason)
+    with real_swarm(workers=1) as swarm:
+        shop = Shop(tmp_path, swarm)
+        (shop.database / "slow").touch()
+        migrate = box(MIGRATE, JOB | NOT_RETRIED, environment=["RELEASE=1"], volumes=[f"{shop.database}:/db"])
+        shop.write({"migrate": migrate, "web": box(depends_on={"migrate": COMPLETED})})
+        swarm.docker("node", "update", "--availability=pause", "n1")
+        with shop.deploying(*ORDERED) as process:
+            eventually(lambda: shop.lines("runs"), "the migration to begin")
+            swarm.docker("node", "update", "--availability=active", "n1")
+            swarm.nodes[1].kill()
+            assert any("app_migrate: its run is on n2, which is down" in line for line in process.stdout)
+        (shop.database / "slow").unlink()
+        result, _ = shop.result("--timeout=20s", expect=1)
+        assert result["NotUpdated"] == ["app_web"]
+        assert any("run it again with:" in problem["next_step"] for problem in result["Problems"])
+        assert shop.lines("runs") == ["1"]
+        with shop.deploying(*ORDERED) as process:
+            shop.follow(next(line for line in process.stdout if "which is down" in line), "run it again with:")
+            output = process.stdout.read()
+            assert process.wait() == 0, output
+        assert shop.lines("runs") == ["1", "1"]

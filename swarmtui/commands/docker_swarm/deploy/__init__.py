@@ -9,6 +9,7 @@ preview, diff  the specs that a deploy would post, and how they differ from the 
 report         that diff as text and JSON
 send           gives the services to the docker command
 ordered        the deploy of --ordered (`stages`: their order; `gate`: when the next may be sent)
+starts         whether the program of a task that is not healthy yet has started
 wait           the wait after a deploy (`stack_poll`: what it reads)
 result         the last line of that wait, for scripts
 exits          the output and the health check of a task that made it fail

@@ -16,6 +16,7 @@ from swarmtui.docker_swarm.end_causes import may_hide_cause
 from swarmtui.docker_swarm.errors import SwarmError
 from swarmtui.docker_swarm.logs import SwarmLogLine, open_logs
 from swarmtui.docker_swarm.redaction import redacted_output
+from swarmtui.health.swarm_migration import disables_health_check
 from swarmtui.health.troubles import Trouble, TroubleKind
 from swarmtui.objects.records import Task
 from swarmtui.objects.states import TaskState
@@ -35,7 +36,7 @@ class TaskExits:
         self._once_healthy_ids: set[str] = set()
 
     def observe(self, tasks: Iterable[Task]) -> None:
-        """Record one poll of all the stack's tasks."""
+        """Record one poll of the tasks that have the deployed version of their service."""
         running_ids = set()
         for task in tasks:
             if task.status.state is TaskState.RUNNING:
@@ -54,7 +55,7 @@ class TaskExits:
     def describe_health_check(self, task: Task, *, is_proven: bool = False) -> str:
         """Name the task's health check as the cause of its exit, or return "" if it has none or passed it."""
         check = task.spec.container_spec.healthcheck
-        if check is None or check.test[:1] == ("NONE",) or task.id in self._once_healthy_ids:
+        if check is None or disables_health_check(task) or task.id in self._once_healthy_ids:
             return ""
         command = " ".join(check.test[1:]) or "that of the image"
         cause = "the cause" if is_proven else "unless it exited by itself, the likely cause"

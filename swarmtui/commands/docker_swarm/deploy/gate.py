@@ -15,11 +15,10 @@ from collections.abc import Collection, Iterable
 import attrs
 from msgspec.structs import replace
 
-from swarmtui.commands.docker_swarm.deploy.migrations import is_rolled_back
 from swarmtui.health.slot_progress import SlotMark, SlotProgress
+from swarmtui.health.swarm_deploy import is_rolled_back
 from swarmtui.health.troubles import Trouble, TroubleKind, Wording
 from swarmtui.health.verdict import ServiceVerdict
-from swarmtui.objects.health import enabled_health_check
 from swarmtui.objects.matching import matches_spec
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.slots.exits import unrequested_exit
@@ -41,30 +40,50 @@ class Gate:
         """Return the service's state, corrected if an ordinary deploy is content with it and a dependent is not."""
         if state.mark is not SlotMark.RUNNING or verdict.service.is_job:  # a job is ready only once it has completed
             return state
-        conditions = {dependency.condition for dependency in self._dependencies_on(state.name)}
-        if DependencyCondition.COMPLETED in conditions and not verdict.has_completed:
+        if self.awaits(state.name, DependencyCondition.COMPLETED) and not verdict.has_completed:
             return SlotProgress(state.name, SlotMark.MOVING, f"{state.text}; waiting for it to complete")
-        if DependencyCondition.HEALTHY in conditions and verdict.has_completed:
+        if self.awaits(state.name, DependencyCondition.HEALTHY) and verdict.has_completed:
             return SlotProgress(state.name, SlotMark.FAILED, f"{state.text}; it has exited, so it cannot be healthy")
         return state
 
+    def awaits(self, name: str, condition: DependencyCondition) -> bool:
+        return any(dependency.condition is condition for dependency in self._dependencies_on(name))
+
+    def starting_tasks(self, verdicts: Iterable[ServiceVerdict]) -> list[Task]:
+        """Return the `starting` tasks that meet a dependency if their programs already run."""
+        awaited = (verdict for verdict in verdicts if self.awaits(verdict.service.name, DependencyCondition.STARTED))
+        tasks = (task for verdict in awaited for task in _tasks_of_release(verdict, ()))
+        return [task for task in tasks if task.status.state is TaskState.STARTING]
+
     def is_open(
-        self, states: Iterable[SlotProgress], verdicts: Iterable[ServiceVerdict], earlier_exit_ids: Collection[str]
+        self,
+        states: Iterable[SlotProgress],
+        verdicts: Iterable[ServiceVerdict],
+        earlier_exit_ids: Collection[str],
+        started_ids: Collection[str] = (),
     ) -> bool:
-        """Whether there is a next stage, and it may be sent. The `states` have passed `review`."""
+        """Whether there is a next stage, and it may be sent.
+
+        The `states` have passed `review`. `started_ids` are those of the `starting_tasks` whose programs run.
+        """
         marks = {state.name: state.mark for state in states}
         tasks = {verdict.service.name: _tasks_of_release(verdict, earlier_exit_ids) for verdict in verdicts}
         return bool(self.held) and all(
-            _is_met(dependency, marks[dependency.service], tasks.get(dependency.service, ()))
+            _is_met(dependency, marks[dependency.service], tasks.get(dependency.service, ()), started_ids)
             for dependency in self.dependencies
         )
 
-    def with_next_step(self, trouble: Trouble, service: Service | None) -> Trouble:
-        """Add to the trouble of a dependency how the held services get their release."""
+    def with_next_step(self, trouble: Trouble, service: Service | None, *, has_remedy: bool) -> Trouble:
+        """Add to the trouble of a dependency how the held services get their release.
+
+        With `has_remedy`, the cause is known, and the trouble's own advice removes it.
+        """
         conditions = {dependency.condition for dependency in self._dependencies_on(trouble.service)}
         if not conditions:
             return trouble
-        if service is not None and service.is_job:  # a deploy runs it again, so any other retry would run it twice
+        if has_remedy:
+            see = f"{trouble.see}; then {self.next_step}"
+        elif service is not None and service.is_job:  # a deploy runs it again, so any other retry would run it twice
             see = f"see: swarmtui logs {trouble.service}; once the cause is fixed, {self.next_step}"
         elif service is not None and DependencyCondition.COMPLETED in conditions:
             see = f"{trouble.see}; once it has completed, {self.next_step}"
@@ -93,14 +112,16 @@ def _tasks_of_release(verdict: ServiceVerdict, earlier_exit_ids: Collection[str]
     return [task for task in verdict.tasks if matches_spec(task, verdict.service) and task.id not in earlier_exit_ids]
 
 
-def _is_met(dependency: Dependency, mark: SlotMark, tasks: Collection[Task]) -> bool:
+def _is_met(dependency: Dependency, mark: SlotMark, tasks: Collection[Task], started_ids: Collection[str]) -> bool:
     if mark is SlotMark.RUNNING:
         return True
     if mark is SlotMark.FAILED:
         return not dependency.required
     if not dependency.required and any(map(_has_failed, tasks)):
         return True
-    return dependency.condition is DependencyCondition.STARTED and any(map(_has_started, tasks))
+    if dependency.condition is not DependencyCondition.STARTED:
+        return False
+    return any(_has_started(task, started_ids) for task in tasks)
 
 
 def _has_failed(task: Task) -> bool:
@@ -108,8 +129,8 @@ def _has_failed(task: Task) -> bool:
     return task_exit is not None and task_exit.failed
 
 
-def _has_started(task: Task) -> bool:
+def _has_started(task: Task, started_ids: Collection[str]) -> bool:
     """Whether the task's program runs or has completed. Docker calls a task `starting` until it is healthy."""
     if task.status.state is TaskState.STARTING:
-        return enabled_health_check(task.spec.container_spec) is not None
+        return task.id in started_ids
     return task.status.state in (TaskState.RUNNING, TaskState.COMPLETE)

@@ -10,13 +10,14 @@ from msgspec.structs import replace
 from swarmtui.commands.docker_swarm.deploy.diff import Deployed, ServiceDiff
 from swarmtui.commands.docker_swarm.deploy.plan import DeployPlan
 from swarmtui.commands.docker_swarm.moves import local_volumes
+from swarmtui.docker_swarm.records import read_task_state
 from swarmtui.docker_swarm.replacement import Replacement
 from swarmtui.health.swarm_advice import KEEP_MIGRATION_ADVICE
+from swarmtui.health.swarm_deploy import is_rolled_back
 from swarmtui.health.swarm_rollback import judge_rollback
 from swarmtui.health.troubles import Trouble
 from swarmtui.health.verdict import ServiceVerdict
-from swarmtui.objects.records import Service
-from swarmtui.objects.states import DependencyCondition
+from swarmtui.objects.states import DependencyCondition, TaskState
 from swarmtui.project.export.dependencies import completion_dependencies
 from swarmtui.project.export.stack_file import SwarmFile
 
@@ -48,9 +49,15 @@ def find_running_jobs(plan: DeployPlan, diffs: Iterable[ServiceDiff], deployed: 
     names = set()
     for name in unchanged_jobs & _needed_migrations(plan):
         tasks = deployed.tasks.get(deployed.services[name]["ID"], ())
-        if any(task["DesiredState"] == "complete" and task["Status"]["State"] == "running" for task in tasks):
+        if any(map(_is_under_way, tasks)):
             names.add(name)
     return names
+
+
+def _is_under_way(task: Mapping[str, Any]) -> bool:
+    """Whether a node has this task of a job. With a health check, it may be `starting` for its whole run."""
+    state = read_task_state(task["Status"]["State"])
+    return task["DesiredState"] == "complete" and TaskState.ASSIGNED <= state <= TaskState.RUNNING
 
 
 def _needed_migrations(plan: DeployPlan) -> set[str]:
@@ -95,11 +102,6 @@ def with_new_release(
             f"for example: swarmtui service rollback {revertible[0]}"
         )
     return replace(trouble, see=advice)
-
-
-def is_rolled_back(service: Service) -> bool:
-    """Whether Docker has returned to the previous spec. A deploy clears the status of any earlier update."""
-    return service.update_status is not None and service.update_status.state.is_rollback
 
 
 def _may_roll_back(verdict: ServiceVerdict) -> bool:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any
 
 import attrs
@@ -12,6 +12,7 @@ from swarmtui.commands.docker_swarm.deploy.plan import Stage
 from swarmtui.docker_swarm.replacement import Replacement
 from swarmtui.docker_swarm.spec_fields import value_text
 from swarmtui.objects.dependencies import describe_waiting
+from swarmtui.objects.states import DependencyCondition
 
 REPLACEMENT_TEXTS = {
     Replacement.NONE: "no task is replaced",
@@ -41,7 +42,8 @@ class DeployReport:
         lines = [f"read {', '.join(self.files)}", *self.changes]
         for service in self.services:
             lines += [_heading(service), *(f"  {line}" for line in self._detail_lines(service))]
-        lines += [describe_stage(number, stage) for number, stage in enumerate(self.stages, start=1)]
+        kept = {service.name for service in self.services if _gets_no_new_task(service)}
+        lines += [describe_stage(number, stage, kept) for number, stage in enumerate(self.stages, start=1)]
         if any(service.replacement for service in self.services):
             lines.append(ROLLBACK_NOTE)
         return lines
@@ -66,10 +68,21 @@ class DeployReport:
         yield from self.conversions.get(service.name, ())
 
 
-def describe_stage(number: int, stage: Stage) -> str:
-    heading = f"stage {number}: {', '.join(stage.services)}"
+def describe_stage(number: int, stage: Stage, kept: Collection[str]) -> str:
+    """Say what the stage waits for. The services in `kept` get no new task, so such a migration does not run again."""
     dependencies = dict.fromkeys(attrs.evolve(dependency, required=True) for dependency in stage.dependencies)
-    return f"{heading}; {describe_waiting(dependencies)}" if dependencies else heading
+    migrations = (dependency for dependency in dependencies if dependency.condition is DependencyCondition.COMPLETED)
+    not_run = [dependency for dependency in migrations if dependency.service in kept]
+    parts = [f"stage {number}: {', '.join(stage.services)}"]
+    if awaited := [dependency for dependency in dependencies if dependency not in not_run]:
+        parts.append(describe_waiting(awaited))
+    parts += [f"{dependency.service} does not run again, so its last run decides" for dependency in not_run]
+    return "; ".join(parts)
+
+
+def _gets_no_new_task(service: ServiceDiff) -> bool:
+    is_scaled = any(change.field[0] == "Mode" for change in service.fields)
+    return service.replacement is Replacement.NONE and not is_scaled
 
 
 def _action_name(service: ServiceDiff) -> str:

@@ -10,22 +10,23 @@ import attrs
 from swarmtui.docker_swarm.client import DockerSwarm
 from swarmtui.docker_swarm.end_causes import with_end_causes
 from swarmtui.docker_swarm.snapshot import Snapshot, SnapshotBuilder
-from swarmtui.health.verdict import ServiceVerdict, judge_service
+from swarmtui.health.verdict import ServiceVerdict, judge_service, judge_services
 from swarmtui.objects.records import Service, Task
-from swarmtui.objects.stacks import STACK_LABEL
+from swarmtui.objects.stacks import STACK_LABEL, stack_of
 from swarmtui.objects.states import NodeState
 
 NO_VERSION = -1
 
 
 async def poll_stack(swarm: DockerSwarm, stack: str, names: Collection[str]) -> tuple[Snapshot, list[ServiceVerdict]]:
-    """Return the swarm with the tasks of the named services, and a verdict on each of them that exists."""
+    """Return the swarm with the tasks of the whole stack, and a verdict on each named service that exists."""
     builder = SnapshotBuilder()
     await swarm.read_nodes(builder)
     await swarm.read_services(builder, with_counts=False)
     all_services = builder.build(swarm.cluster, swarm.now()).services
     service_ids = {service.id for service in all_services if service.name in names}
-    await swarm.refresh_tasks(builder, service_ids)
+    stack_ids = {service.id for service in all_services if stack_of(service.spec.labels) == stack}
+    await swarm.refresh_tasks(builder, service_ids | stack_ids)
     query = {"label": [f"{STACK_LABEL}={stack}"], "_up-to-date": ["true"]}
     current_ids = {task["ID"] for task in await swarm.get("/tasks", {"filters": json.dumps(query)})}
     # Read the services again, so that a rollback is noticed: it makes old tasks look up to date.
@@ -35,6 +36,13 @@ async def poll_stack(swarm: DockerSwarm, stack: str, names: Collection[str]) -> 
     snapshot = with_end_causes(snapshot, swarm.container_ends)
     services = (service for service in snapshot.services if service.id in service_ids)
     return snapshot, [judge_deployed_service(service, snapshot, current_ids) for service in services]
+
+
+def judge_other_services(snapshot: Snapshot, stack: str, names: Collection[str]) -> list[ServiceVerdict]:
+    """Judge the stack's services that are not among the `names`, as `status` does."""
+    services = (service for service in snapshot.services if stack_of(service.spec.labels) == stack)
+    others = (service for service in services if service.name not in names)
+    return judge_services(others, snapshot.tasks, snapshot.nodes)
 
 
 def judge_deployed_service(service: Service, snapshot: Snapshot, current_ids: Collection[str]) -> ServiceVerdict:

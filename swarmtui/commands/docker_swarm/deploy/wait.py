@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from contextlib import suppress
 
 import trio
@@ -17,12 +17,14 @@ from swarmtui.commands.docker_swarm.deploy.exits import (
 from swarmtui.commands.docker_swarm.deploy.gate import Gate, exited_dependency_trouble
 from swarmtui.commands.docker_swarm.deploy.migrations import with_new_release
 from swarmtui.commands.docker_swarm.deploy.result import Rollout, outage_problem, result_line, unfinished_problem
-from swarmtui.commands.docker_swarm.deploy.stack_poll import poll_stack
+from swarmtui.commands.docker_swarm.deploy.stack_poll import judge_other_services, poll_stack
+from swarmtui.commands.docker_swarm.deploy.starts import find_started_tasks
 from swarmtui.commands.docker_swarm.status import judge_swarm, list_notes
 from swarmtui.commands.docker_swarm.waiting import OUTAGE_MAX_S
 from swarmtui.commands.framework.errors import CommandFailed, TryLater
 from swarmtui.commands.framework.output import Failure, Line, Note, Output
 from swarmtui.docker_swarm.client import DockerSwarm, filters
+from swarmtui.docker_swarm.end_causes import is_called_unhealthy
 from swarmtui.docker_swarm.errors import SwarmError
 from swarmtui.docker_swarm.records import read_task_state
 from swarmtui.docker_swarm.snapshot import Snapshot
@@ -31,12 +33,13 @@ from swarmtui.health.problems import Problem, worst_problems_first
 from swarmtui.health.slot_progress import SlotMark, SlotProgress
 from swarmtui.health.stalled_update import stalled_update_trouble, unreported_update_note
 from swarmtui.health.swarm_deploy import DeployedService
+from swarmtui.health.swarm_migration import describe_unverified_runs, lost_run_trouble
 from swarmtui.health.troubles import Trouble
 from swarmtui.health.verdict import ServiceVerdict
 from swarmtui.objects.records import Task
 from swarmtui.objects.slots.crash_loops import RECOVERED_AFTER_S, find_crash_loop
 from swarmtui.objects.stacks import STACK_LABEL
-from swarmtui.objects.states import NodeState, TaskState
+from swarmtui.objects.states import DependencyCondition, NodeState, TaskState
 
 POLL_S = 0.5
 
@@ -61,6 +64,9 @@ class StackWatch:
         self._earlier_live_ids: set[str] = set()
         self._stalled_names: set[str] = set()  # of the services whose stall has been reported
         self._stalls: dict[str, Trouble] = {}  # by service, at the last successful poll
+        self._lost_runs: dict[str, Trouble] = {}  # the same for the jobs that wait for a node that is down
+        self._unverified_names: set[str] = set()  # of the migrations whose lack of a context has been reported
+        self._started_ids: set[str] = set()  # of the `starting` tasks whose programs are known to run
         self._exits = TaskExits(())
         self._services: dict[str, DeployedService] = {}  # all that have been sent, by name
         self._deadline = math.inf
@@ -121,7 +127,9 @@ class StackWatch:
         return self._gate.held if self._gate else ()
 
     def _is_gate_open(self) -> bool:
-        return self._gate is not None and self._gate.is_open(self._states, self._verdicts, self._earlier_exit_ids)
+        if self._gate is None:
+            return False
+        return self._gate.is_open(self._states, self._verdicts, self._earlier_exit_ids, self._started_ids)
 
     def _make_rollout(self, failed_names: Collection[str] = ()) -> Rollout | None:
         if self._gate is None:
@@ -129,11 +137,14 @@ class StackWatch:
         return Rollout([name for name in self._services if name not in failed_names], self._held)
 
     def _find_trouble(self, state: SlotProgress) -> Trouble | None:
-        trouble = self._services[state.name].trouble or self._stalls.get(state.name) or exited_dependency_trouble(state)
+        deployed = self._services[state.name]
+        lost_run = self._lost_runs.get(state.name)
+        trouble = lost_run or deployed.trouble or self._stalls.get(state.name) or exited_dependency_trouble(state)
         if trouble is None or self._gate is None:
             return trouble
         services = {verdict.service.name: verdict.service for verdict in self._verdicts}
-        return self._gate.with_next_step(trouble, services.get(state.name))
+        has_remedy = bool(lost_run or deployed.stopped_run)
+        return self._gate.with_next_step(trouble, services.get(state.name), has_remedy=has_remedy)
 
     def _list_unfinished(self, limit_s: float) -> list[Problem]:
         """Return a problem for each service that is neither ready nor in trouble."""
@@ -176,8 +187,11 @@ class StackWatch:
         problems: Sequence[Problem] = ()
         notes: Sequence[HealthNote] = ()
         if self._snapshot is not None:
-            _, problems = judge_swarm(self._swarm, self._snapshot, self._verdicts, troubles)
-            notes = list_notes(self._swarm, self._snapshot, self._verdicts)
+            # The held services are left out, because their problems are those of the previous release.
+            others = judge_other_services(self._snapshot, self._stack, {*self._services, *self._held})
+            verdicts = [*self._verdicts, *others]
+            _, problems = judge_swarm(self._swarm, self._snapshot, verdicts, troubles)
+            notes = list_notes(self._swarm, self._snapshot, verdicts)
         problems = worst_problems_first([*problems, *unfinished])
         for note in notes:
             if note.subject not in self._stalled_names:
@@ -190,7 +204,7 @@ class StackWatch:
             self._out.show(Failure(f"{state.name}: {state.text}"))
             if suspicion := suspicions.get(state.name):
                 self._out.show(Failure(suspicion.text))
-            if task := self._exits.last_exit(state.name) or self._find_earlier_failure(state.name):
+            if task := self._find_task_to_quote(state.name):
                 for line in await describe_last_output(self._swarm, task, self._credentials):
                     self._out.show(Note(line))
             if next_step := next_steps.get(state.name):
@@ -198,11 +212,19 @@ class StackWatch:
         rollout = self._make_rollout(failed_names)
         self._out.show(result_line(self._stack, problems, notes, has_failed=bool(failed), rollout=rollout))
 
+    def _find_task_to_quote(self, name: str) -> Task | None:
+        return self._services[name].stopped_run or self._exits.last_exit(name) or self._find_earlier_failure(name)
+
     def _find_earlier_failure(self, name: str) -> Task | None:
         """Return a task that has failed for good before this deploy, if that is what holds a stage back."""
         slots = (slot for verdict in self._verdicts if verdict.service.name == name for slot in verdict.slots)
+        release_ids = {task.id for task in self._tasks_of_release()}
         failed = (slot.final for slot in slots if slot.final and slot.final.status.state is TaskState.FAILED)
-        return next(failed, None) if self._held else None
+        return next((task for task in failed if task.id in release_ids), None) if self._held else None
+
+    def _tasks_of_release(self) -> Iterator[Task]:
+        for verdict in self._verdicts:
+            yield from self._services[verdict.service.name].tasks_of_release(verdict)
 
     def _report_new_stalls(self, snapshot: Snapshot) -> None:
         """Say at once why an update waits. The verdicts cannot tell, because they lack the tasks of lost nodes."""
@@ -263,7 +285,7 @@ class StackWatch:
     async def _poll_services(self, services: Collection[DeployedService]) -> list[SlotProgress]:
         snapshot, self._verdicts = await poll_stack(self._swarm, self._stack, {service.name for service in services})
         polled_at = trio.current_time()
-        self._exits.observe(snapshot.tasks)
+        self._exits.observe(self._tasks_of_release())
         self._report_new_stalls(snapshot)
         self._snapshot = snapshot
         verdicts = {verdict.service.name: verdict for verdict in self._verdicts}
@@ -276,11 +298,39 @@ class StackWatch:
             if has_new_leader:  # it has not heard from every node yet
                 service.restart_timers()
             verdict = verdicts[service.name]
-            if tasks := service.tasks_to_inspect(verdict):
-                service.record_inspection(tasks, await self._swarm.container_ends.read_check_failures(tasks))
+            await self._inspect_ended_tasks(service, verdict)
             state = service.observe(verdict, polled_at, _last_healthy_at(services))
+            state = self._review_lost_run(state, lost_run_trouble(verdict.service, snapshot.tasks, snapshot.nodes))
             states.append(self._gate.review(state, verdict) if self._gate else state)
+        if self._gate:
+            self._started_ids = await find_started_tasks(self._swarm, self._gate.starting_tasks(self._verdicts))
         return states
+
+    async def _inspect_ended_tasks(self, service: DeployedService, verdict: ServiceVerdict) -> None:
+        """Find out which tasks have failed their health check, and say so once if a migration's node cannot tell."""
+        ends = self._swarm.container_ends
+        tasks = service.tasks_to_inspect(verdict)
+        check_failures = await ends.read_check_failures(tasks)
+        check_failures |= {task.id: True for task in tasks if is_called_unhealthy(task)}
+        service.record_inspection(tasks, check_failures)
+        if not service.is_migration or service.name in self._unverified_names:
+            return
+        unverified = [task for task in tasks if task.status.state is TaskState.COMPLETE and task.id not in ends.answers]
+        if text := describe_unverified_runs(unverified, verdict.nodes):
+            self._unverified_names.add(service.name)
+            self._out.show(Note(text))
+
+    def _review_lost_run(self, state: SlotProgress, lost_run: Trouble | None) -> SlotProgress:
+        """Say at once that a job waits for a node that is down. It has not failed: the node may only be cut off."""
+        reported = self._lost_runs.pop(state.name, None)
+        is_awaited = self._gate is not None and self._gate.awaits(state.name, DependencyCondition.COMPLETED)
+        is_decided = state.mark in (SlotMark.RUNNING, SlotMark.FAILED)  # by its tasks on the other nodes
+        if lost_run is None or (is_decided and not is_awaited):
+            return state
+        self._lost_runs[state.name] = lost_run
+        if lost_run != reported:
+            self._out.show(Note(str(lost_run)))
+        return SlotProgress(state.name, SlotMark.WAITING, lost_run.detail)
 
 
 def _last_healthy_at(services: Collection[DeployedService]) -> float:

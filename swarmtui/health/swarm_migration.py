@@ -1,0 +1,66 @@
+"""Recognises two ways in which a migration on a Docker swarm stays unfinished, although Docker reports no failure.
+
+A migration often has a server's image, whose health check it cannot pass. Docker then stops it, and calls it complete
+if it exits with 0. Only its container tells that from a success.
+
+Docker does not replace a job's task if its node goes down, and lists it as running for another 24 hours.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+
+from swarmtui.health.troubles import Trouble, TroubleKind, Wording
+from swarmtui.health.verdict import ServiceVerdict, newest_tasks
+from swarmtui.objects.health import CheckKind
+from swarmtui.objects.jobs import run_progress
+from swarmtui.objects.matching import matches_spec
+from swarmtui.objects.records import Node, Service, Task
+from swarmtui.objects.slots.lifecycle import has_ended
+from swarmtui.objects.states import NodeState
+
+DISABLE_CHECK = "healthcheck: {disable: true}"
+STOPPED_FOR_CHECK = "Docker has stopped it for failing its health check, so it may be half done"
+DISABLE_CHECK_ADVICE = f"Docker applies a health check to a migration too, even the image's, so give it {DISABLE_CHECK}"
+
+
+def disables_health_check(task: Task) -> bool:
+    """Whether the task certainly has no check. If its spec merely has none, it gets that of its image."""
+    check = task.spec.container_spec.healthcheck
+    return check is not None and check.test[:1] == (CheckKind.NONE,)
+
+
+def last_checked_runs(verdict: ServiceVerdict) -> list[Task]:
+    """Return the task that has ended last in each slot, if it is up to date and may have had a health check."""
+    tasks = newest_tasks(filter(has_ended, verdict.tasks))
+    return [task for task in tasks if matches_spec(task, verdict.service) and not disables_health_check(task)]
+
+
+def describe_unverified_runs(tasks: Sequence[Task], nodes: Iterable[Node]) -> str:
+    """Say which contexts would tell whether these completed tasks have succeeded, or "" if their nodes are gone."""
+    node_ids = {task.node_id for task in tasks}
+    names = ", ".join(node.name for node in nodes if node.id in node_ids)
+    if not names:
+        return ""
+    return (
+        f"{tasks[0].service_name} exited with code 0; a context that reaches {names} in --docker would tell "
+        f"whether Docker stopped it for a health check; to rule that out, give it {DISABLE_CHECK}"
+    )
+
+
+def lost_run_trouble(service: Service, tasks: Iterable[Task], nodes: Iterable[Node]) -> Trouble | None:
+    """Return a trouble if a job's run waits for a task on a node that is down."""
+    if not service.is_job:
+        return None
+    node_ids = {task.node_id for task in run_progress(service, tasks).active}
+    down_names = [node.name for node in nodes if node.id in node_ids and node.status.state is NodeState.DOWN]
+    if not down_names:
+        return None
+    names = ", ".join(down_names)
+    verb = "is" if len(down_names) == 1 else "are"
+    detail = f"its run is on {names}, which {verb} down, and Docker does not replace a job's task"
+    advice = (
+        f"start or reconnect {names}; or, once you are sure that the job no longer runs there, "
+        f"run it again with: swarmtui service update --force --detach {service.name}"
+    )
+    return Trouble(service.name, TroubleKind.STUCK, detail, advice, Wording.NAMED)
