@@ -24,7 +24,7 @@ LABEL_OFFSET = 2  # columns from a lifeline to a label beside it
 STROKES = {Delivery.ARRIVED: "─▸◂", Delivery.UNKNOWN: "╌▹◃", Delivery.LOST: "┄✗✗"}  # the shaft and the two heads
 LARGE_ENDS = str.maketrans("▸◂▹◃├┼┤", "▶◀▷◁●●●")  # for lanes, where an audience must see who sent what
 MEANINGS = {Delivery.UNKNOWN: "╌▹ sent, but not known to have arrived", Delivery.LOST: "┄✗ dropped by a fault"}
-SECOND_ROW_LABELS = {Delivery.UNKNOWN: ("sent", "quiet"), Delivery.LOST: ("lost", "error")}
+SECOND_ROW_LABELS = {Delivery.UNKNOWN: ("(sent)", "quiet"), Delivery.LOST: ("(lost)", "error")}
 MOVING_INKS = {"good": "good-fill", "bad": "bad-fill", "error": "bad-fill", "quiet": "quiet-fill"}
 
 
@@ -105,8 +105,8 @@ def lane_rows(exchange: Exchange, lifelines: Lifelines, progress: float = 1.0) -
             continue
         part = attrs.evolve(exchange, arrows=arrows)
         if rows:
-            text, ink = SECOND_ROW_LABELS[delivery]
-            part = Exchange(text, ink=ink, arrows=arrows)
+            fate, ink = SECOND_ROW_LABELS[delivery]
+            part = Exchange(exchange.text.removesuffix(":"), fate, ink, arrows)
         rows += _labelled_arrows(part, lifelines, progress)
     return [merge_spans(row) for row in rows]
 

@@ -13,6 +13,7 @@ outcomes           what applying it did, such as a refused compare-and-swap
 members            the managers at an index of the log
 member_steps       a promotion or a demotion
 fault_steps        the faults of one command, and a manager that catches up
+fault_order        which side of a fault a step is shown on
 quorum_steps       a lost quorum, and its return
 leader_steps       an election in one step, and a paused leader that learns of it
 election_messages  every reported message of an election

@@ -13,6 +13,7 @@ from swarmtui.console.model.cluster_snapshot import Banner
 from swarmtui.console.model.exchange import Arrow, event_at, messages
 from swarmtui.console.stories.election_steps import ElectionSummary, summarise_election
 from swarmtui.console.stories.entry_facts import EntryFacts, entry_facts
+from swarmtui.console.stories.fault_order import in_order_with_faults
 from swarmtui.console.stories.fault_steps import (
     catch_up_steps,
     ends_fault,
@@ -88,6 +89,7 @@ def _story(
     for step in with_resumed_leader(steps):
         is_early = bool(ordered) and step.moment < ordered[-1].moment
         ordered.append(attrs.evolve(step, moment=ordered[-1].moment, is_timed=False) if is_early else step)
+    ordered = in_order_with_faults(ordered, reports.events)
     chosen = choose_steps(kind, with_earlier_tasks(with_deaths(ordered, reports), reports))
     bystanders = {shown.node for step in chosen for shown in step.scene.tasks if shown.stage is not TaskStage.GONE}
     if task is not None and leader:  # a change of a service concerns all of its tasks

@@ -41,7 +41,7 @@ from swarmtui.explain.event_fields import (
     winning_votes,
 )
 from swarmtui.explain.explanation import join_names, natural_order
-from swarmtui.explain.faults import REPORT_DELAY_S, fault_between, is_fault_or_repair, why_unreachable
+from swarmtui.explain.faults import REPORT_DELAY_S, blocking_fault, fault_between, is_fault_or_repair, why_unreachable
 from swarmtui.objects.events import Event, EventKind
 from swarmtui.objects.events.data import (
     EventName,
@@ -213,13 +213,27 @@ def _campaign_steps(campaign: Sequence[Event], win: Event, events: Sequence[Even
     if position is not None:
         steps[position] = _with_other_askers(steps[position], redundant_askers, campaign, events)
     steps[-1] = with_late_votes(steps[-1], win, events)
-    return steps
+    return [_without_held_requests(step, events) for step in steps]
+
+
+def _without_held_requests(step: Step, events: Sequence[Event]) -> Step:
+    """Draw a request as only sent if a fault kept it from a voter, which answered once the fault had ended."""
+    exchanges = []
+    for exchange in step.exchanges:
+        arrows = []
+        for arrow in exchange.arrows:
+            is_request = exchange.text in (PRE_VOTE, REQUEST_VOTE)
+            is_held = is_request and blocking_fault(arrow.source, arrow.target, step.moment, events) is not None
+            arrows.append(arrow._replace(delivery=Delivery.UNKNOWN) if is_held else arrow)
+        exchanges.append(attrs.evolve(exchange, arrows=tuple(arrows)))
+    return attrs.evolve(step, exchanges=tuple(exchanges))
 
 
 def _with_other_askers(step: Step, askers: set[str], campaign: Sequence[Event], events: Sequence[Event]) -> Step:
     """Name those of the askers that asked before the next repair, as the others may have been dead until then."""
     until = next((event.time for event in events if event.time > step.moment and ends_fault(event)), math.inf)
     names = askers.intersection(event.node for event in campaign if starts_pre_vote(event) and event.time < until)
+    names = {name for name in names if blocking_fault(name, name, step.moment, events) is None}
     if not names:
         return step
     why = f"{step.why} The other rounds led to no win.".lstrip()

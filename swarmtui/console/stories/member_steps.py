@@ -86,7 +86,7 @@ def _result(before: Sequence[str], after: Members, steps: Sequence[Step], report
     needed = share(majority(count), count)
     text = f"the voters are now {join_names(after.voters)}, so a majority is {needed}"
     spare = count - majority(count)
-    why = f"Writes now go on with {spare} of the voters down." if spare else "Writes now need every voter."
+    why = f"If {spare} of them failed, writes would still go on." if spare else "Writes now need every voter."
     if before and len(before) != count:
         why = f"Before, it was {share(majority(len(before)), len(before))}. {why}"
     if after.learners:

@@ -10,6 +10,7 @@ from swarmtui.console.stories.story import Step
 from swarmtui.explain.elections import votes_for_winner
 from swarmtui.explain.event_fields import recipient, voters_at_win, winning_votes
 from swarmtui.explain.explanation import join_names
+from swarmtui.explain.faults import blocking_fault
 from swarmtui.objects.events import Event
 from swarmtui.objects.events.data import EventName, RaftRole, ReasonCode, event_name, new_role, reason_code
 from swarmtui.objects.membership import majority
@@ -38,8 +39,12 @@ def with_vote_count(step: Step, events: Sequence[Event], told: Sequence[Event], 
 
 
 def with_late_votes(won: Step, win: Event, events: Sequence[Event]) -> Step:
-    """Name the voters whose votes had not reached the winner when it won."""
-    _, late = votes_for_winner(events, win)
+    """Name the voters whose votes had not reached the winner when it won.
+
+    A node that was paused or cut off then may answer the request long afterwards, which is no part of this step.
+    """
+    _, uncounted = votes_for_winner(events, win)
+    late = [name for name in uncounted if blocking_fault(win.node, name, won.moment, events) is None]
     if not late:
         return won
     notes = {**won.scene.notes, **dict.fromkeys(late, ("late vote", "quiet"))}

@@ -25,7 +25,7 @@ from swarmtui.console.stories.reports import Reports
 from swarmtui.console.stories.story import Copy, EntryCopies, Phase, Scene, Step
 from swarmtui.explain.elections import find_win
 from swarmtui.explain.explanation import join_names, natural_order
-from swarmtui.explain.faults import REPORT_DELAY_S, fault_between
+from swarmtui.explain.faults import REPORT_DELAY_S, blocking_fault, fault_between, is_fault_or_repair
 from swarmtui.objects.events import Event
 from swarmtui.objects.events.data import Truncation
 from swarmtui.objects.membership import majority
@@ -77,14 +77,14 @@ class _Narrator:
             self._store_uncounted()
             self._apply()
         elif entry.counted_term:
-            self._send(entry.receivers, EntryState.UNKNOWN)
+            self._send_uncounted()
             self._commit_in_later_term()
             self._apply_uncounted()
         elif entry.is_committed:
             self._commit_without_count()
             self._apply_uncounted()
         else:
-            self._send(entry.receivers, EntryState.UNKNOWN)
+            self._send_uncounted()
             self._answer([name for name in entry.receivers if name in replied])
             self._wait_for_majority()
             self._election()
@@ -132,7 +132,18 @@ class _Narrator:
         """
         events = [event for event in self._reports.events if event.time <= self._moment]
         faults = {name: fault_between(name, self._leader, self._moment, events) for name in self._followers}
-        return {name: fault.traits.power_state for name, fault in faults.items() if fault is not None}
+        return {
+            name: fault.traits.power_state
+            for name, fault in faults.items()
+            if fault is not None and not self._was_informed_before(name, fault.event)
+        }
+
+    def _was_informed_before(self, name: str, fault: Event) -> bool:
+        """Whether the follower knew of the commit when the fault began, although its mark is later."""
+        informed_at = self._entry.informed_at.get(name)
+        if informed_at is None or fault.time < self._entry.committed_at - REPORT_DELAY_S:
+            return False
+        return blocking_fault(self._leader, name, max(informed_at, fault.time), self._reports.events) is not None
 
     def _tell_unknown_origin(self) -> None:
         entry = self._entry
@@ -154,6 +165,13 @@ class _Narrator:
         text = f"the leader {self._leader} appended entry {entry.index} to its log: {entry.text}"
         why = "The leader and its followers, the managers, each keep a log of changes. This one is not safe yet."
         self._add(Phase.APPEND, text, why, event_at(self._leader, entry.text, "strong"))
+
+    def _send_uncounted(self) -> None:
+        """Send the entry to all that got it. A follower that was away got it only after its return."""
+        entry = self._entry
+        for name in self._absent_followers().keys() & set(entry.receivers):
+            self._moment = max(self._moment, entry.stored_by.get(name, NOT_REMEMBERED))
+        self._send(entry.receivers, EntryState.UNKNOWN)
 
     def _send(self, receivers: Sequence[str], state_of_others: EntryState) -> None:
         entry = self._entry
@@ -248,14 +266,24 @@ class _Narrator:
         absent = self._absent_followers()
         if prompt := natural_order(name for name in entry.informed_at if name not in absent):
             self._inform(prompt, f"{self._leader} told {join_names(prompt)} that the entry is committed")
-        if late := natural_order(name for name in entry.informed_at if name in absent):
+        for late in self._by_return(absent.keys() & entry.informed_at.keys()):
             self._moment = max(self._moment, *(entry.informed_at[name] for name in late))
             self._inform(late, f"later, {join_names(late)} caught up")
+
+    def _by_return(self, names: Collection[str]) -> list[list[str]]:
+        """Group the followers that caught up with no new fault in between, the earliest first."""
+        faults = [event for event in self._reports.events if is_fault_or_repair(event) and not ends_fault(event)]
+        groups: dict[int, list[str]] = {}
+        for name in natural_order(names):
+            faults_before = sum(fault.time < self._entry.informed_at[name] for fault in faults)
+            groups.setdefault(faults_before, []).append(name)
+        return [groups[count] for count in sorted(groups)]
 
     def _apply_uncounted(self) -> None:
         """Tell that an entry changed nothing, although it is not known in which order the managers applied it."""
         entry = self._entry
-        appliers = tuple(name for name in entry.applied_by if name in entry.copies)
+        absent = self._absent_followers()
+        appliers = tuple(name for name in entry.applied_by if name in entry.copies and name not in absent)
         if entry.has_effect is not False or not appliers:
             return
         outcome = outcome_of(entry, appliers)
@@ -277,13 +305,16 @@ class _Narrator:
         """Tell the copies and the commit in one step, because their order is not known."""
         entry = self._entry
         logs = self._reports.log.nodes
-        aware = tuple(name for name in entry.copies if name in logs and logs[name].commit >= entry.index)
-        self._mark_others(self._absent_followers(), EntryState.UNKNOWN)
-        self._mark(entry.copies, EntryState.UNCOMMITTED, STORED)
+        absent = self._absent_followers()
+        copies = [name for name in entry.copies if name not in absent]  # the others may have got it much later
+        aware = tuple(name for name in copies if name in logs and logs[name].commit >= entry.index)
+        self._mark_others(absent, EntryState.UNKNOWN)
+        self._mark(copies, EntryState.UNCOMMITTED, STORED)
         self._mark(aware, EntryState.COMMITTED, "committed", "good")
         text = f"entry {entry.index} was committed, so a majority had stored it"
         why = "Which majority is not known: a leader keeps that only in memory."
-        sent = messages(APPEND_ENTRIES, (Arrow(self._leader, name) for name in entry.receivers), "key")
+        receivers = [name for name in entry.receivers if name not in absent]
+        sent = messages(APPEND_ENTRIES, (Arrow(self._leader, name) for name in receivers), "key")
         self._add(Phase.COMMIT, text, why, sent, Exchange("committed", ink="leader", nodes=aware, glyph="◆"))
 
     def _commit_in_later_term(self) -> None:
@@ -343,7 +374,7 @@ class _Narrator:
         if winner.begins_term:
             text = f"the majority committed another entry {entry.index}, with which {leader} began its term"
         why = self._why_lost(f"“{entry.text}”")
-        why += f" It is overwritten once {leader} reaches {join_names(entry.copies)}."
+        why += f" It will be overwritten once {leader} reaches {join_names(entry.copies)}."
         committed = Exchange("committed", ink="leader", nodes=(winner.leader,) if winner.leader else (), glyph="◆")
         conflicts = Exchange("conflicts", ink="bad", nodes=tuple(entry.copies), glyph="!")
         self._add(Phase.CONFLICT, text, why, committed, conflicts)

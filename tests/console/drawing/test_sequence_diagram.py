@@ -42,7 +42,7 @@ def test_a_message_moves_along_its_arrow_with_its_name():
 def test_a_solid_arrow_never_covers_one_that_is_not_known_to_have_arrived():
     assert lanes(messages("ask", [Arrow("n1", "n3"), Arrow("n1", "n2", Delivery.UNKNOWN)])) == [
         " ●─────────── ask ──────────▶│",
-        " ●╌╌╌ sent ╌╌╌▷│             │",
+        " ●╌╌╌╌╌╌╌╌╌╌╌╌▷│ ask (sent)  │",
     ]
 
 

@@ -196,6 +196,7 @@ async def test_a_change_of_the_members_says_what_the_majority_is(world: World):
         assert story.title == "A change of the members: promote n4"
         assert story.steps[0].text.endswith("added n4 as a learner")
         assert story.steps[-1].text == "the voters are now n1, n2, n3 and n4, so a majority is 3 of 4"
+        assert story.steps[-1].why == "Before, it was 2 of 3. If 1 of them failed, writes would still go on."
         await console.run("node demote n2 n3")
         story = console.own_story
         assert story.title == "A change of the members: demote n2 and n3"

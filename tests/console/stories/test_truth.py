@@ -8,6 +8,7 @@ import re
 import time
 from collections import Counter
 
+import attrs
 import pytest
 import trio
 
@@ -21,10 +22,13 @@ from swarmtui.console.stories.story import Phase, Story, StoryFrame
 from swarmtui.explain.causal_order import in_causal_order
 from swarmtui.explain.event_fields import is_spec_change
 from swarmtui.explain.faults import is_fault_or_repair
+from swarmtui.objects.events.data import EventName, event_name
 from tests.console.support.late_stamps import check_election_order, slot_order, with_late_stamps
+from tests.console.support.story_actors import actors, impossible_actions
 from tests.console.support.story_console import CRASHES, StoryConsole, story_console
 from tests.console.support.story_truth import Wiretap, check_story
 from tests.console.support.story_turns import TurningPoints, check_cards
+from tests.explain.facts import narrated
 from tests.system.virtual.world import World, simulate
 
 COMMANDS_PER_RUN = 7
@@ -163,6 +167,17 @@ def quorum_commands(world: World, managers: int, dice: random.Random) -> list[st
     return [dice.choice([*choices, f"pause --yes {world.leader}"])]
 
 
+def halting_commands(world: World, managers: int, dice: random.Random) -> list[str]:
+    """Halt or cut off a manager just before or after a change, or else heal the cluster."""
+    if not world.leader or dice.random() < 0.35:
+        return [dice.choice(("heal", "heal", "undo"))]
+    victim = dice.choice((world.leader, f"n{dice.randrange(managers) + 1}"))
+    fault = f"{dice.choice(('pause', 'pause', 'kill', 'partition'))} --yes {victim}"
+    write = f"offer {world.leader} colour {dice.randrange(1000)}"
+    scale = f"service scale --detach web={dice.randrange(3, 9)}"
+    return dice.choice(([fault], [fault], [write, fault], [fault, write], [scale, fault]))
+
+
 def in_turn(*lines: str):
     """Return a source of commands that gives these lines, one after another."""
     remaining = iter(lines)
@@ -193,6 +208,7 @@ def check_seed(seed: int, commands=random_commands, waits_s=(0.05, 1, 3, 8)) -> 
                     check_drawing(story, reports, dice)
                     if story not in drawn:
                         check_cards(story, console.timeline)
+                        assert not list(impossible_actions(story, console.timeline))
                         drawn.append(story)
                     checked.update(step.phase for step in story.steps)
                 check_late_stamps(stories, with_late_stamps(reports, stamp_dice), first_index)
@@ -201,6 +217,27 @@ def check_seed(seed: int, commands=random_commands, waits_s=(0.05, 1, 3, 8)) -> 
         tap = Wiretap(monkeypatch)
         simulate(scenario, seed)
     return checked
+
+
+def check_actors(seed: int) -> None:
+    """Check only that the steps agree with the faults on their cards."""
+    dice = random.Random(seed)
+    managers = dice.choice((3, 5))
+    checked = []
+
+    async def scenario(world: World) -> None:
+        async with story_console(world, managers, hurry=dice.random() < 0.3) as console:
+            first_index = console.reports.log.last_index
+            for _ in range(COMMANDS_PER_RUN):
+                for line in halting_commands(world, managers, dice):
+                    await world.run(line)
+                await trio.sleep(dice.choice((0.05, 1, 3, 8)))
+                for story in all_stories(console.reports, first_index):
+                    if story not in checked:
+                        assert not list(impossible_actions(story, console.timeline))
+                        checked.append(story)
+
+    simulate(scenario, seed)
 
 
 def press(console: StoryConsole, key: str) -> Story | None:
@@ -309,3 +346,47 @@ def test_the_stories_of_many_runs_are_true(seed):
 @pytest.mark.parametrize("commands", [overwriting_commands, failing_commands, quorum_commands])
 def test_the_stories_of_overwritten_writes_failed_updates_and_lost_quorums_are_true(commands, seed):
     assert check_seed(seed, commands)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("paused_s", [0.2, 3])
+def test_a_paused_leader_takes_no_part_in_the_election_that_it_answers_afterwards(paused_s):
+    async def scenario(world: World) -> None:
+        async with story_console(world, 3) as console:
+            await world.must("pause --yes n1")
+            await world.until(lambda: world.leader in ("n2", "n3"), 10, "a new leader")
+            await trio.sleep(paused_s)
+            await console.run("resume n1")
+            answers = [event_name(event) for event in world.events if event.node == "n1"]
+            assert {EventName.VOTE_GRANTED, EventName.VOTE_REFUSED}.intersection(answers)
+            reports = console.reports
+            # Whether n1 grants its vote depends on which of its connections it reads first.
+            vote = narrated("n1", "vote granted", term=reports.snapshot.leadership.term, to=world.leader)
+            with_vote = attrs.evolve(reports, events=[*reports.events, attrs.evolve(vote, time=time.time(), seq=999)])
+            for story in (election_story(reports), election_story(with_vote)):
+                assert not list(impossible_actions(story, console.timeline))
+                assert not any("n1" in actors(step) for step in story.steps[1:])
+
+    simulate(scenario, 1)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("fault", ["partition --yes n1", "kill --yes n2 n3", "pause --yes n2 n3"])
+def test_a_write_that_is_reported_after_a_fault_is_shown_before_it(fault):
+    async def scenario(world: World) -> None:
+        async with story_console(world, 3) as console:
+            first_index = console.reports.log.last_index
+            await world.must("kv put a 1")  # the managers report this at once, and then nothing for a moment
+            await world.must("kv put b 2")
+            await console.run(fault)
+            for story in all_stories(console.reports, first_index):
+                assert not list(impossible_actions(story, console.timeline))
+                assert not any("caught up" in step.text for step in story.steps)
+
+    simulate(scenario, 1)
+
+
+@pytest.mark.soak
+@pytest.mark.parametrize("seed", range(60))
+def test_no_halted_node_acts_and_no_message_crosses_a_cut(seed):
+    check_actors(seed)

@@ -1,0 +1,64 @@
+"""Puts each step on the right side of a fault, where the times of the reports do not.
+
+A node reports its log a moment after it has changed, and the host reports a repair after its effect. So by its time
+alone, a step could show a paused or dead node acting, or a message arriving across a cut.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+import attrs
+
+from swarmtui.console.model.exchange import Delivery
+from swarmtui.console.stories.leader_steps import JUST_BEFORE_S
+from swarmtui.console.stories.story import Phase, Step
+from swarmtui.explain.faults import REPORT_DELAY_S, blocking_fault, is_fault_or_repair
+from swarmtui.objects.events import Event
+
+FAULT_PHASES = (Phase.FAULT, Phase.HEAL, Phase.QUORUM)
+STATE_PHASES = (Phase.MEMBERS, Phase.CONFLICT)  # their rows say what a node is, not what it does
+
+
+def in_order_with_faults(steps: Sequence[Step], events: Sequence[Event]) -> list[Step]:
+    """Show each step before a fault that would have prevented it, or else after that fault's end."""
+    faults = [event for event in events if is_fault_or_repair(event)]
+    shown: list[Step] = []
+    for step in steps:
+        shown.append(step)
+        for source, target in _needed_paths(step):
+            moment = shown[-1].moment
+            fault = blocking_fault(source, target, moment, faults)
+            if fault is None:
+                continue
+            if _may_precede(fault.event, shown):
+                shown = [_not_after(fault.event.time - JUST_BEFORE_S, earlier) for earlier in shown]
+            elif blocking_fault(source, target, moment + REPORT_DELAY_S, faults) is None:
+                shown[-1] = _with_returned(shown[-1], {source, target})
+    return shown
+
+
+def _needed_paths(step: Step) -> Iterator[tuple[str, str]]:
+    """Yield the source and target of each message that arrives. A node that acts is both."""
+    if step.phase in (*FAULT_PHASES, *STATE_PHASES):
+        return
+    for exchange in step.exchanges:
+        yield from ((name, name) for name in exchange.nodes)
+        for source, target, delivery in exchange.arrows:
+            yield source, target if delivery is Delivery.ARRIVED else source
+
+
+def _may_precede(fault: Event, steps: Sequence[Step]) -> bool:
+    """Whether the last step can have happened before the fault, given the steps that led to it."""
+    earlier = steps[:-1] or steps
+    if any(step.phase in FAULT_PHASES and step.moment >= fault.time for step in earlier):
+        return False
+    return earlier[-1].moment - REPORT_DELAY_S < fault.time
+
+
+def _not_after(moment: float, step: Step) -> Step:
+    return step if step.moment <= moment else attrs.evolve(step, moment=moment, is_timed=False)
+
+
+def _with_returned(step: Step, names: set[str]) -> Step:
+    return attrs.evolve(step, scene=attrs.evolve(step.scene, returned=step.scene.returned | names))
