@@ -12,7 +12,7 @@ from msgspec import Struct
 
 from swarmtui.client.arguments import as_bytes, as_text, as_version, wrong_type
 from swarmtui.client.errors import Conflict, Refused
-from swarmtui.client.locks.claim import PREFIX as LOCK_PREFIX
+from swarmtui.objects.lock_keys import LOCK_PREFIX
 from swarmtui.objects.operations import TRANSACTION_BYTES_MAX, Operation, Put, Remove, Require, Verdict
 from swarmtui.objects.records import KeyValue
 

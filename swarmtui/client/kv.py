@@ -11,8 +11,6 @@ from swarmtui.client.atomic_write import AtomicWrite, describe_conflict, found_v
 from swarmtui.client.elections import read_consistent
 from swarmtui.client.errors import Conflict, Refused, TryAgain
 from swarmtui.client.key_changes import KeyChange, watch_keys
-from swarmtui.client.locks.claim import PREFIX as LOCK_PREFIX
-from swarmtui.client.locks.claim import short_holder
 from swarmtui.client.locks.fence import Fence, guarding_fences
 from swarmtui.client.locks.guarded_writes import write_guarded
 from swarmtui.client.locks.holding import Locks
@@ -20,6 +18,7 @@ from swarmtui.client.locks.lease import GRACE_S
 from swarmtui.client.locks.reusable import AsyncLock
 from swarmtui.client.lookups import Lookups
 from swarmtui.client.replicated_state import ReplicatedState
+from swarmtui.objects.lock_keys import LOCK_PREFIX, short_holder
 from swarmtui.objects.one_put import OnePut
 from swarmtui.objects.operations import Put, Remove, Result, Verdict
 from swarmtui.objects.records import KeyValue

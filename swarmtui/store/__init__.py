@@ -24,6 +24,7 @@ Other modules:
     snapshot               serialization
     describe, differences  text for display; `line_text` fits it into a line
     no_effects             why a transaction changed nothing, for display
+    ended_locks            which lock a removed lease was for, for display
 
 The store never blocks, sends, logs or locks. It belongs to one event loop; other threads may only read a `Frozen` copy.
 """

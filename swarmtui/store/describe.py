@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from swarmtui.objects import codec
+from swarmtui.objects.lock_keys import as_lock_key
 from swarmtui.objects.operations import Advance, Create, Operation, Put, Remove, Require, Transaction, Update
 from swarmtui.objects.records import TABLES, Config, KeyValue, Lease, Node, Record, Secret, Service, Task
 from swarmtui.objects.spec_changes import changed_settings
@@ -56,6 +57,8 @@ def describe(transaction: Transaction, store: Store | None = None, omitted_opera
     writes: list[Operation] = [operation for operation in transaction.operations if not isinstance(operation, Require)]
     shown = writes or list(transaction.operations)
     try:
+        if lock_step := _describe_lock_step(transaction.operations, store):
+            return printable_line(lock_step)
         phrases = [_describe_operation(operation, store) for operation in shown[:OPERATIONS_SHOWN]]
     except Exception as error:
         return printable_line(f"cannot be described: {error}")
@@ -68,6 +71,24 @@ def describe(transaction: Transaction, store: Store | None = None, omitted_opera
     if len(writes) > 1 and all(map(_changes_plain_key, writes)):
         return printable_line(f"atomic write{conditions}: {line}")
     return printable_line(f"write{conditions}: {line}" if conditions else line)
+
+
+def _describe_lock_step(operations: Sequence[Operation], store: Store | None) -> str:
+    """Describe one of the writes that make up a lock, or return "". The lock comes early, as captions are cut short."""
+    match operations:
+        case [Create(Lease()) | Remove(KeyValue.TABLE), Put(expected=0) as put]:
+            if key := as_lock_key(put.key, put.value, put.lease):
+                return f"{'await' if key.is_waiting else 'take'} lock {key.lock}: {key.client}"
+        case [Update(Lease() as lease)] if store is not None:
+            if key := store.lock_of_lease(lease.id):
+                role = "waiter " if key.is_waiting else ""  # today's holder may still have been waiting then
+                return f"lock {key.lock}: renew lease of {role}{key.client}"
+        case [Remove(Lease.TABLE) as remove] if store is not None:
+            if key := store.lock_of_lease(remove.id):
+                if remove.version is not None:  # only the leader names a version
+                    return f"lock {key.lock}: expire lease of {key.client}"
+                return f"{'stop awaiting' if key.is_waiting else 'release'} lock {key.lock}: {key.client}"
+    return ""
 
 
 def _changes_plain_key(operation: Operation) -> bool:

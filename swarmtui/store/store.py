@@ -9,11 +9,13 @@ from typing import Any, TypeVar, cast
 from msgspec.structs import astuple
 
 from swarmtui.objects import codec
+from swarmtui.objects.lock_keys import LockKey, as_lock_key
 from swarmtui.objects.no_effect import NoEffect
 from swarmtui.objects.operations import Result, Transaction, Verdict
 from swarmtui.objects.records import Config, KeyValue, Node, Record, Secret, Service, Task
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.transactions import decode_transactions
+from swarmtui.store.ended_locks import EndedLocks
 from swarmtui.store.history import FrozenHistory, History, changes_of_keys
 from swarmtui.store.no_effects import NoEffects, why_no_change, why_not_run
 from swarmtui.store.sessions import Sessions
@@ -43,6 +45,7 @@ class Store:
         self._history = History()
         self._key_history = History()
         self._no_effects = NoEffects()
+        self._ended_locks = EndedLocks()
         self._watches: list[Watch] = []
 
     # ---- the log
@@ -71,6 +74,7 @@ class Store:
             self._history.add(index, changes, len(data), without_effect)
             if key_changes := changes_of_keys(changes):
                 self._key_history.add(index, key_changes, len(data))
+                self._ended_locks.add(changes)
             for watch in tuple(self._watches):
                 watch.offer(index, changes, len(data))
         return results
@@ -150,6 +154,13 @@ class Store:
     def keys(self, prefix: str = "") -> list[KeyValue]:
         """Return the `kv` rows whose keys have this prefix, sorted by key."""
         return self._tables.kv.with_prefix(prefix)
+
+    def lock_of_lease(self, lease: str) -> LockKey | None:
+        """Return the key with which a lease holds or awaits a lock, or did so until recently. Only for display."""
+        for row in self.key_rows(self._tables.kv.keys_of_lease(lease)):
+            if row is not None and (key := as_lock_key(row.id, row.value, row.lease)):
+                return key
+        return self._ended_locks.of_lease(lease)
 
     def watch(
         self, after: int | None = None, limit: int = WATCH_CHANGES_MAX, tables: Collection[str] | None = None

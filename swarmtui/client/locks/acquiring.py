@@ -18,8 +18,9 @@ from swarmtui.client.errors import (
     TryAgain,
     Unknown,
 )
-from swarmtui.client.locks.claim import ClaimState, LockKeys, short_holder
+from swarmtui.client.locks.claim import ClaimState, LockKeys
 from swarmtui.client.locks.lease import RETRY_S, LockLease, read_lock_keys
+from swarmtui.objects.lock_keys import short_holder
 from swarmtui.objects.operations import Verdict
 from swarmtui.objects.records import KeyValue
 from swarmtui.util.exception_groups import open_unwrapping_nursery

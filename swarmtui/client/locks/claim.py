@@ -18,16 +18,9 @@ from itertools import takewhile
 
 from msgspec import Struct
 
-from swarmtui.objects.operations import LEASE_HOLDER_LENGTH_MAX, Create, Put, Remove, Require, Transaction
+from swarmtui.objects.lock_keys import LOCK_PREFIX
+from swarmtui.objects.operations import Create, Put, Remove, Require, Transaction
 from swarmtui.objects.records import KeyValue, Lease
-
-PREFIX = "locks/"
-
-
-def short_holder(holder: bytes) -> str:
-    """Return the value of a lock's key as a name for its lease and for messages."""
-    text = holder.decode(errors="replace")
-    return text if len(text) <= LEASE_HOLDER_LENGTH_MAX else text[: LEASE_HOLDER_LENGTH_MAX - 1] + "…"
 
 
 class ClaimState(enum.Enum):
@@ -59,7 +52,7 @@ class LockClaim(Struct, frozen=True):
 
     @property
     def key(self) -> str:
-        return PREFIX + self.name
+        return LOCK_PREFIX + self.name
 
     @property
     def _queue_key(self) -> str:

@@ -14,11 +14,12 @@ import trio
 from swarmtui.client.arguments import as_text
 from swarmtui.client.errors import LockLost, Refused, closed_error
 from swarmtui.client.locks.acquiring import Contender
-from swarmtui.client.locks.claim import LockClaim, short_holder
+from swarmtui.client.locks.claim import LockClaim
 from swarmtui.client.locks.fence import Fence, holder_block
 from swarmtui.client.locks.lease import LockLease, default_ttl_s
 from swarmtui.client.replicated_state import ReplicatedState
 from swarmtui.objects.identifiers import new_id
+from swarmtui.objects.lock_keys import short_holder
 from swarmtui.objects.operations import VALUE_BYTES_MAX
 from swarmtui.objects.records import Lease
 

@@ -35,6 +35,8 @@ def opening_observations(model: Model, latest: Latest, now: float) -> Iterator[T
         indexes = sorted(log.lines)[-OPENING_ROWS:]
         lines = tuple(map(log.reported_line, indexes))
         yield now, observations.LogSeen(node, LogLines(lines, log.first, log.last, log.commit))
+    if (locks := model.locks(now)).rows:
+        yield now, locks
     records_of = model.records.records_of
     records: tuple[AnyRecord, ...] = (*records_of(Cluster), *records_of(Node), *records_of(Service), *records_of(Task))
     if records:

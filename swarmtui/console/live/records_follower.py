@@ -1,7 +1,7 @@
 """Streams the stored cluster, nodes, services and tasks from the most up-to-date manager, which is the *source*.
 
 Each node's status updates show how far it has got. When another manager becomes a better source, the stream is
-cancelled, and a new one begins with all records.
+cancelled, and a new one begins with all records. The locks come from the same source.
 """
 
 from __future__ import annotations
@@ -14,6 +14,7 @@ import trio
 from swarmtui.client.cluster import Cluster
 from swarmtui.client.errors import ClientError
 from swarmtui.console.backend import Sink
+from swarmtui.console.live.locks_follower import LocksFollower
 from swarmtui.console.model.observations import RecordsSeen
 from swarmtui.console.model.record_cache import RecordCache
 from swarmtui.wire.node_calls import Mark, RecordsChanged, WatchRecords
@@ -32,6 +33,7 @@ class RecordsFollower:
         self.records = RecordCache()
         self.source = ""  # "" until a manager has been heard from
         self._sink = sink
+        self._locks = LocksFollower(sink)
         self._marks: dict[str, tuple[Mark, float]] = {}  # each node's latest status update, and when it arrived
         self._source_checked_at = 0.0
         self._stream_scope = trio.CancelScope()  # cancelling it makes `run` choose the source again
@@ -43,6 +45,11 @@ class RecordsFollower:
         return self._marks.keys()
 
     async def run(self, cluster: Cluster) -> None:
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(self._locks.report)
+            await self._follow_best_source(cluster)
+
+    async def _follow_best_source(self, cluster: Cluster) -> None:
         while True:
             source = best_records_source(self._recent_marks())
             if not source:
@@ -51,7 +58,10 @@ class RecordsFollower:
                 continue
             self.source = source
             with trio.CancelScope() as self._stream_scope:
-                await self._stream(cluster)
+                async with trio.open_nursery() as nursery:
+                    nursery.start_soon(self._locks.stream, cluster, source)
+                    await self._stream(cluster)
+                    nursery.cancel_scope.cancel()
                 await trio.sleep(RETRY_S)
 
     async def _stream(self, cluster: Cluster) -> None:

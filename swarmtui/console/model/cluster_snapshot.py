@@ -10,6 +10,7 @@ import attrs
 
 from swarmtui.console.model.capabilities import Capabilities
 from swarmtui.console.model.connection_history import ByService
+from swarmtui.console.model.locks import LocksSeen
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.node_knowledge import VoterReports
 from swarmtui.console.model.observations import SwarmSeen, TaskUsage
@@ -169,6 +170,7 @@ class ClusterSnapshot:
     tasks_by_service: Mapping[str, tuple[TaskRow, ...]]
     moves: tuple[TaskMove, ...]  # the recent ones, oldest first
     swarm: SwarmSeen | None  # None unless this is a Docker swarm
+    locks: LocksSeen
 
     def node(self, name: str) -> NodeRow | None:
         return next((node for node in self.nodes if node.name == name), None)

@@ -7,6 +7,7 @@ past from observations alone.
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Iterable
 
 from swarmtui.console.model import observations
@@ -21,6 +22,7 @@ from swarmtui.console.model.host_knowledge import HostKnowledge
 from swarmtui.console.model.incident import Incident
 from swarmtui.console.model.incident_tracker import ClusterState, IncidentTracker
 from swarmtui.console.model.leaderships import Leaderships
+from swarmtui.console.model.locks import LocksSeen
 from swarmtui.console.model.log_cache import LogCache
 from swarmtui.console.model.node_condition import CONDITION_OF_RAFT_ROLE, NodeCondition
 from swarmtui.console.model.node_knowledge import NodeKnowledge
@@ -47,6 +49,7 @@ from swarmtui.objects.states import Availability
 from swarmtui.wire.host_calls import HostReport
 from swarmtui.wire.node_calls import Mark, NodeReport, RecordsChanged
 
+EXPIRED_LEASES_MAX = 1_000
 QUIET_S = 1.5  # after a longer gap between status updates, check again whether the node was silent
 RECORD_STATE_INTERVAL_S = 0.1  # how often to record changes that come with time alone, such as a node going silent
 
@@ -70,6 +73,8 @@ class Model:
         self.output = OutputBuffer()
         self.connections = ConnectionHistory()
         self.usage: dict[str, observations.TaskUsage] = {}
+        self._locks = LocksSeen()
+        self._expired_leases: deque[str] = deque(maxlen=EXPIRED_LEASES_MAX)
 
         # What follows from it.
         self._service_table = ServiceTableCache(self.records)
@@ -129,6 +134,8 @@ class Model:
                 self.log.add_entries(name, lines)
             case observations.UsageSeen(tasks):
                 self.usage = {task.task_id: task for task in tasks}
+            case LocksSeen():
+                self._locks = observation
             case observations.OutputSeen(_, lines):
                 self.output.add(lines)
             case observations.OpeningSeen():
@@ -251,6 +258,8 @@ class Model:
         if event.kind == EventKind.TASK:  # most events are of this kind, and nothing below concerns them
             self._service_table.apply_task_event(event)
             return
+        if event.kind == EventKind.LOCK:
+            self._expired_leases.append(event.object)
         self.reasons.add_event(event)
         if truncation := Truncation.from_event(event):
             self.log.record_truncation(event.node, truncation.entries)
@@ -345,6 +354,9 @@ class Model:
         table = self._service_table.get(assessment, self.names, self.host.report)
         return ClusterState(assessment, table.tasks, self.moves.moves)
 
+    def locks(self, now: float) -> LocksSeen:
+        return self._locks.shown_at(now, self._expired_leases)
+
     def snapshot(self, now: float) -> ClusterSnapshot:
         assessment = self.assessment(now)
         table = self._service_table.get(assessment, self.names, self.host.report)
@@ -384,6 +396,7 @@ class Model:
             tasks_by_service=table.tasks_by_service,
             moves=tuple(move for move in self.moves.moves if move.is_recent(now)),
             swarm=self.swarm,
+            locks=self.locks(now),
             faults=active_faults,
             traffic_marks=traffic_marks(self.host.faults, table.tasks),
             host_responds=self.host.report is not None,

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import attrs
 
+from swarmtui.console.model.locks import LocksSeen
 from swarmtui.docker_swarm.quorum import SwarmManager
 from swarmtui.health.split import SwarmSide
 from swarmtui.objects.events import Event
@@ -170,6 +171,7 @@ Observation = (
     | LogSeen
     | OutputSeen
     | UsageSeen
+    | LocksSeen
     | OpeningSeen
     | SwarmSeen
 )

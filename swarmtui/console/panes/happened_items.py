@@ -1,4 +1,4 @@
-"""Lists the items of "What happened", each with its rank: the present state, the history, and a hint.
+"""Lists the items of "What happened", each with its rank: the present state, the locks, the history, and a hint.
 
 Nothing here depends on the pane's height, which `ranking` shares among the items. No fact is listed twice: a fault is
 either a banner or a row of its own, and a problem is left out if its subject is shown elsewhere.
@@ -14,9 +14,11 @@ import attrs
 from swarmtui.console.drawing.ink import Line
 from swarmtui.console.facts import ScreenFacts, SelectionFacts
 from swarmtui.console.model.cluster_snapshot import Banner, ClusterSnapshot, ConnectionState
+from swarmtui.console.model.locks import LocksSeen
 from swarmtui.console.model.services import ServiceRow
 from swarmtui.console.model.task_places import first_few
 from swarmtui.console.panes.happened_rows import banner_rows, fault_rows, hint_rows, paragraph_rows
+from swarmtui.console.panes.lock_rows import lock_rows
 from swarmtui.console.panes.ranking import Item, Rank
 from swarmtui.console.view import View
 from swarmtui.health.faults import ActiveFault
@@ -52,6 +54,7 @@ def list_items(
     earlier: Sequence[Banner],
     facts: ScreenFacts,
     selection: SelectionFacts,
+    locks: LocksSeen,
     width: int,
 ) -> list[Item]:
     """Return the present state, and then the `earlier` banners, which are newest first."""
@@ -68,15 +71,32 @@ def list_items(
             banner = None
         problem = next(_problems(snapshot, banner, facts, selection), None)
         present = _present_items(view, banner, problem, faults, width)
-    return [*present, *_history_items(view, earlier, width)]
+        if locks.rows:
+            present.append(_locks_item(view, locks, banner, width))
+    outrank_locks = bool(locks.rows) and banner is not None  # without a banner, each fault that lasts has a row
+    return [*present, *_history_items(view, earlier, width, outrank_locks=outrank_locks)]
 
 
-def _history_items(view: View, earlier: Sequence[Banner], width: int) -> list[Item]:
+def _locks_item(view: View, locks: LocksSeen, banner: Banner | None, width: int) -> Item:
+    """Return one item for all locks. They take more than one row from the banners only if they are the latest news."""
+    changed_at = max(row.changed_at for row in locks.rows)
+    is_latest = banner is None or (banner.settled and banner.since < changed_at)
+    is_busy = any(row.is_busy(view.now) for row in locks.rows)
+    details_rank = Rank.LOCKS if is_latest and not is_busy else Rank.LOCK_DETAILS
+    return Item(Rank.LOCKS, details_rank, partial(lock_rows, locks, view, width))
+
+
+def _history_items(view: View, earlier: Sequence[Banner], width: int, *, outrank_locks: bool) -> list[Item]:
     """Return the earlier banners. No card shows a faulty link, so its banner ranks as a fault while that lasts."""
     link_faults = {fault.id for fault in view.snapshot.faults if _is_of_one_link(fault)}
+    lasting_faults = {fault.id for fault in view.snapshot.faults}
     items: list[Item] = []
     for banner in earlier:
-        rank = Rank.OTHER_FAULTS if link_faults.intersection(banner.faults) else Rank.HISTORY
+        rank = Rank.HISTORY
+        if link_faults.intersection(banner.faults):
+            rank = Rank.OTHER_FAULTS
+        elif outrank_locks and lasting_faults.intersection(banner.faults):
+            rank = Rank.LASTING_FAULTS
         draw = partial(banner_rows, banner, view, width, is_over=True)
         items.append(Item(rank, Rank.HISTORY_DETAILS, draw, wants_gap=not items))
     return items

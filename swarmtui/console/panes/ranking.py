@@ -23,9 +23,12 @@ class Rank(enum.IntEnum):
     PROBLEM_DETAILS = enum.auto()
     OTHER_FAULTS = enum.auto()
     FAULT_WARNINGS = enum.auto()
+    LASTING_FAULTS = enum.auto()  # the earlier banners of faults that have not ended, if locks compete with them
+    LOCKS = enum.auto()
     CONSEQUENCES = enum.auto()
     HINT = enum.auto()
     HISTORY = enum.auto()
+    LOCK_DETAILS = enum.auto()
     GAPS = enum.auto()
     HISTORY_DETAILS = enum.auto()
 

@@ -1,4 +1,4 @@
-"""Defines the pane "What happened": recent faults with their consequences, and current problems."""
+"""Defines the pane "What happened": recent faults with their consequences, current problems, and locks."""
 
 from __future__ import annotations
 
@@ -16,6 +16,7 @@ from swarmtui.console.drawing.frame import FRAME_CELLS
 from swarmtui.console.drawing.ink import Line, Span
 from swarmtui.console.facts import SelectionFacts
 from swarmtui.console.model.cluster_snapshot import Banner
+from swarmtui.console.model.locks import LocksSeen
 from swarmtui.console.panes.framed_pane import FramedPane
 from swarmtui.console.panes.happened_items import ADVICE_ROWS_MAX, hint_items, is_outdated, list_items
 from swarmtui.console.panes.happened_rows import banner_rows
@@ -37,6 +38,7 @@ class WhatHappenedPane(FramedPane, can_focus=True):
         super().__init__(id=id)
         self.selection = SelectionFacts()  # `notice_height` is asked before the panes draw, and uses the last frame's
         self._dismissed_since = 0.0
+        self._locks_dismissed_at = 0.0
         self._chosen_since = 0.0  # identifies the selected banner
 
     def show_with_selection(self, view: View, selection: SelectionFacts) -> None:
@@ -58,7 +60,8 @@ class WhatHappenedPane(FramedPane, can_focus=True):
             place = [(f" {self._position + 1} of {len(self.banners)} ", "quiet")]
         else:
             earlier = [banner for banner in reversed(view.snapshot.earlier_banners) if self._is_shown(banner, view)]
-            items = list_items(view, self._newest_banner(view), earlier, self.facts, self.selection, text_width)
+            newest = self._newest_banner(view)
+            items = list_items(view, newest, earlier, self.facts, self.selection, self._locks(view), text_width)
             rows = fit_items([*items, *hint_items(self.selection.hint, text_width)], room)
         number = WHAT_HAPPENED if self.banners else None
         return self.draw_framed(rows or [NOTHING_YET], (width, framed_height), "What happened", number, place)[:height]
@@ -68,7 +71,7 @@ class WhatHappenedPane(FramedPane, can_focus=True):
         banner = self._newest_banner(view)
         if is_notice and banner is not None and is_outdated(banner, view.snapshot):
             banner = None
-        return fit_items(list_items(view, banner, (), self.facts, self.selection, width), room)
+        return fit_items(list_items(view, banner, (), self.facts, self.selection, self._locks(view), width), room)
 
     def notice_height(self, view: View, width: int) -> int:
         """Return the height needed when shown as a notice above the other panes, including any frame."""
@@ -87,12 +90,22 @@ class WhatHappenedPane(FramedPane, can_focus=True):
         """Whether the banner has not been dismissed with Esc. A view of the past also shows dismissed ones."""
         return banner.since > self._dismissed_since or (view.time is not None and view.time.is_past)
 
+    def _locks(self, view: View) -> LocksSeen:
+        """Return the locks, without the free ones that have been dismissed."""
+        locks = view.snapshot.locks
+        if view.time is not None and view.time.is_past:
+            return locks
+        rows = tuple(row for row in locks.rows if row.is_in_use or row.changed_at > self._locks_dismissed_at)
+        return LocksSeen(rows, locks.omitted)
+
     def dismiss(self) -> None:
-        """Hide the current banner and all earlier ones."""
-        banner = self.view.snapshot.banner if self.view is not None else None
-        if banner is not None:
+        """Hide the current banner, all earlier ones, and the locks that are free."""
+        if self.view is None:
+            return
+        self._locks_dismissed_at = self.view.now
+        if (banner := self.view.snapshot.banner) is not None:
             self._dismissed_since = max(self._dismissed_since, banner.since)
-            self.redraw()
+        self.redraw()
 
     # -------------------------------------------------------------------------------------------------- selecting
 
