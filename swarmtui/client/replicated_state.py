@@ -63,6 +63,10 @@ class ReplicatedState:
         """Commit one transaction and return its result. Raises a ClientError unless it was applied."""
         return self._writes.submit(transaction, timeout_s)
 
+    async def wait_for_earlier_writes(self) -> None:
+        """Wait until no earlier write of this client can be applied after its next one."""
+        await self._writes.wait_for_earlier(PROPOSE_TIMEOUT_S)
+
     async def records(
         self,
         *tables: str,

@@ -78,9 +78,11 @@ class LockLease:
                 await trio.sleep_forever()
             for write in list(self._pending_writes):
                 await write.wait()
-            while self._may_exist and not await try_to_release(self.state, self.claim):
-                self._release_was_tried.set()
-                await trio.sleep(RELEASE_RETRY_S)
+            await self._release()
+            if self._may_exist and not self._created.is_set():
+                # The write that creates the lease got no answer, so the release may have overtaken it.
+                await self.state.wait_for_earlier_writes()
+                await self._release()
         finally:
             self._release_was_tried.set()
 
@@ -207,6 +209,11 @@ class LockLease:
         self.has_ended = True
         self._release_wait_until = trio.current_time() + RELEASE_WAIT_S
         self._renewals.cancel()
+
+    async def _release(self) -> None:
+        while self._may_exist and not await try_to_release(self.state, self.claim):
+            self._release_was_tried.set()
+            await trio.sleep(RELEASE_RETRY_S)
 
     async def wait_for_release(self) -> None:
         """After `end`, wait a short time for the first attempt to release the lease, even if cancelled."""

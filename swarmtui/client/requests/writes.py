@@ -56,6 +56,10 @@ class WriteSession:
     def needs_replacing(self) -> bool:
         return self.is_expired or self._serial - self.lowest >= IN_FLIGHT_MAX
 
+    @property
+    def last_serial(self) -> int:
+        return self._serial
+
     def next_serial(self) -> int:
         """Return the serial for a new request. Pass it to `mark_answered` eventually, or the session fills up."""
         self._serial += 1
@@ -161,6 +165,17 @@ class Writes:
         if writes:
             await self._deliver(writes)
         return tuple([write.final_outcome() for write in writes])
+
+    async def wait_for_earlier(self, timeout_s: float) -> None:
+        """Wait until every write so far is decided or abandoned.
+
+        The next write then acknowledges them all. Once that is applied, the store refuses a late copy of any of them.
+        """
+        session = self._current_session()
+        last_serial = session.last_serial
+        with trio.move_on_after(timeout_s):
+            while session.lowest <= last_serial:  # noqa: ASYNC110  (an event would slow down every write)
+                await trio.sleep(RETRY_FIRST_S)
 
     async def _prepare(self, timeout_s: float) -> None:
         """Fetch a log index if a new session needs one, let earlier watches start, and check for cancellation."""
