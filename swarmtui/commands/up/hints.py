@@ -15,6 +15,8 @@ from swarmtui.parsing.tables import join_names
 
 HOSTS = Path("/etc/hosts")
 _HOST_BEFORE_PORT = re.compile(r"(?<![\w.-])([\w.-]+)(?=:\d)")
+_HOST_OF_URL = re.compile(r"\w://([\w.-]+)")
+_URL_CREDENTIALS = re.compile(r"://[^\s/?#]*@")
 VENV_NAMES = (".venv", "venv")
 
 
@@ -49,18 +51,29 @@ def hosts_hint(services: Mapping[str, ServiceSpec], hosts: Path = HOSTS) -> str:
 
 
 def _addressed_services(services: Mapping[str, ServiceSpec]) -> set[str]:
-    """Return the services that appear as `name:port` in another service's command or environment."""
+    """Return the services that another service's command or environment uses as host names."""
     hosts: set[str] = set()
     for name, spec in services.items():
         if spec.task_template.is_container:
             continue  # containers resolve service names through the engine
         container = spec.task_template.container_spec
-        hosts |= {host for host in _host_names_in((*container.args, *container.env)) if host != name}
+        used = _host_names_in((*container.args, *container.env)) | _values_of_host_variables(container.env)
+        hosts |= used - {name}
     return hosts & services.keys()
 
 
 def _host_names_in(texts: Iterable[str]) -> set[str]:
-    return {name for text in texts for name in _HOST_BEFORE_PORT.findall(text)}
+    """Return each name before a port, and the host of each URL."""
+    names: set[str] = set()
+    for text in texts:
+        addresses = _URL_CREDENTIALS.sub("://", text)
+        names.update(_HOST_BEFORE_PORT.findall(addresses), _HOST_OF_URL.findall(addresses))
+    return names
+
+
+def _values_of_host_variables(variables: Iterable[str]) -> set[str]:
+    parts = (variable.partition("=") for variable in variables)
+    return {value for name, _, value in parts if name.upper().endswith("HOST")}
 
 
 def _read_host_names(hosts: Path) -> set[str]:
