@@ -15,6 +15,21 @@ from swarmtui.util.exception_groups import open_unwrapping_nursery
 INTERRUPTING_SIGNALS = (signal.SIGTERM, signal.SIGHUP, signal.SIGINT, signal.SIGQUIT)
 
 
+class InterruptedExit(int):
+    """The exit code of a program to which we forwarded an interrupting signal. The number alone cannot tell that."""
+
+    @classmethod
+    def of(cls, code: int, signal_number: int) -> InterruptedExit:
+        """Count 0 as 128 + the signal, because the program's work is not done."""
+        return cls(code or SIGNALED + signal_number)
+
+
+class SignalReceived(FailedWith):
+    def __init__(self, number: int) -> None:
+        super().__init__("", SIGNALED + number)
+        self.number = number
+
+
 @contextmanager
 def receive_unless_ignored(*numbers: signal.Signals) -> Iterator[AsyncIterator[int]]:
     """Like `trio.open_signal_receiver`, but without the signals that are ignored, as under `nohup` or `trap ""`."""
@@ -32,10 +47,21 @@ async def raising_on_signal() -> AsyncIterator[None]:
     """Turn SIGTERM, SIGHUP and SIGQUIT into an exception, except while the block forwards them to a program."""
 
     async def raise_on_signal() -> None:
-        raise FailedWith("", SIGNALED + await anext(signals))
+        raise SignalReceived(await anext(signals))
 
     with receive_unless_ignored(signal.SIGTERM, signal.SIGHUP, signal.SIGQUIT) as signals:
         async with open_unwrapping_nursery() as nursery:
             nursery.start_soon(raise_on_signal)
             yield
             nursery.cancel_scope.cancel()
+
+
+@asynccontextmanager
+async def cleaning_up_on_signal() -> AsyncIterator[None]:
+    """Like `raising_on_signal`, but once the block has cleaned up, the signal ends the process as it would have."""
+    try:
+        async with raising_on_signal():
+            yield
+    except SignalReceived as received:
+        signal.raise_signal(received.number)
+        raise

@@ -24,7 +24,7 @@ import attrs
 import trio
 
 from swarmtui.commands.framework.errors import FailedWith
-from swarmtui.commands.framework.signals import INTERRUPTING_SIGNALS, receive_unless_ignored
+from swarmtui.commands.framework.signals import INTERRUPTING_SIGNALS, InterruptedExit, receive_unless_ignored
 from swarmtui.commands.interactive.lent_terminal import SavedTerminal, has_controlling_terminal
 from swarmtui.commands.interactive.local_terminal import SIGNALED
 from swarmtui.paths import PACKAGE_PARENT
@@ -56,8 +56,8 @@ async def run_program(
     `time_left_s` is polled for the remaining run time. The supervisor enforces that deadline even if this
     process is suspended or hangs. An empty `directory` means the current one.
 
-    With `fails_on_signal`, exit code 0 after a forwarded signal n counts as 128 + n. The docker command needs this,
-    because it exits with 0 when it is interrupted.
+    With `fails_on_signal`, a forwarded signal gives an `InterruptedExit`, which is never 0. The docker command needs
+    this, because it exits with 0 when it is interrupted.
     """
     has_own_group = not has_controlling_terminal()
     with receive_unless_ignored(*INTERRUPTING_SIGNALS) as signals:
@@ -77,8 +77,8 @@ async def run_program(
                     terminal.restore(was_interrupted=program.was_interrupted)
                 nursery.cancel_scope.cancel()
     code = program.exit_code(argv[0])
-    if fails_on_signal and program.forwarded_signal and not code:
-        return SIGNALED + program.forwarded_signal
+    if fails_on_signal and program.forwarded_signal:
+        return InterruptedExit.of(code, program.forwarded_signal)
     return code
 
 

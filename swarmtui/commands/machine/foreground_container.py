@@ -14,7 +14,7 @@ import attrs
 import trio
 
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.framework.signals import INTERRUPTING_SIGNALS, receive_unless_ignored
+from swarmtui.commands.framework.signals import INTERRUPTING_SIGNALS, InterruptedExit, receive_unless_ignored
 from swarmtui.commands.interactive.local_terminal import SIGNALED, raw_terminal, read_input, watch_terminal_size
 from swarmtui.commands.interactive.screen_modes import ScreenModes
 from swarmtui.commands.interactive.terminal_output import restored_screen, write_all
@@ -32,7 +32,7 @@ async def run_in_foreground(
 ) -> int:
     """Start the created container and return its exit code. Raises CommandFailed or EngineAway.
 
-    With `fails_on_signal`, exit code 0 after an interrupting signal n counts as 128 + n.
+    With `fails_on_signal`, an interrupting signal gives an `InterruptedExit`, which is never 0.
     """
     forwarder = _SignalForwarder(engine, container, max(grace_s, GRACE_MIN_S))
     terminal_mode = raw_terminal() if is_terminal else contextlib.nullcontext()
@@ -53,8 +53,8 @@ async def run_in_foreground(
                 else:
                     code = SIGNALED + signal.SIGPIPE
                 nursery.cancel_scope.cancel()
-    if fails_on_signal and forwarder.interrupting_signal and not code:
-        return SIGNALED + forwarder.interrupting_signal
+    if fails_on_signal and forwarder.interrupting_signal:
+        return InterruptedExit.of(code, forwarder.interrupting_signal)
     return code
 
 

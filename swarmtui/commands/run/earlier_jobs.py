@@ -9,7 +9,7 @@ from contextlib import contextmanager
 
 from swarmtui.commands.framework.errors import CommandFailed, FailedWith
 from swarmtui.commands.framework.output import Note, Output
-from swarmtui.commands.framework.signals import INTERRUPTING_SIGNALS
+from swarmtui.commands.framework.signals import INTERRUPTING_SIGNALS, InterruptedExit
 from swarmtui.commands.interactive.local_terminal import SIGNALED
 from swarmtui.parsing.tables import join_names
 from swarmtui.project.cluster_file import ClusterFile
@@ -21,7 +21,7 @@ STDOUT = 1
 STDERR = 2
 
 RunJob = Callable[[str], Awaitable[int]]
-"""Runs the job with this name, and returns its exit code."""
+"""Runs the job with this name, and returns its exit code: an `InterruptedExit` if `run` itself got a signal."""
 
 
 async def run_earlier_jobs(file: ClusterFile | None, name: str, run_job: RunJob, out: Output, *, no_deps: bool) -> bool:
@@ -52,8 +52,8 @@ async def run_earlier_jobs(file: ClusterFile | None, name: str, run_job: RunJob,
             if not code:
                 continue
             problem = f"{job} exited with {code}"
-            if _is_interruption(code):
-                raise FailedWith(f"{job} was interrupted, so {name} did not run", code)
+            if isinstance(code, InterruptedExit):
+                raise FailedWith(f"{job} was interrupted, so {name} did not run", int(code))
             if job in required:
                 raise CommandFailed(f"{problem}, and {name} depends on it")
         failed.add(job)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from swarmtui.client.locks.holding import LOCK_NAME
 from swarmtui.commands.framework.command import Arguments, Command, Context, Parameter, Risk, flag, option, positional
 from swarmtui.commands.framework.errors import FailedWith, WrongUsage
+from swarmtui.commands.framework.signals import cleaning_up_on_signal
 from swarmtui.objects.quantities import parse_duration_s
 
 LOCK_VARIABLE = "SWARMTUI_LOCK"
@@ -39,7 +40,8 @@ async def run_lock(context: Context, arguments: Arguments) -> None:
             f"--ttl must be at least {TTL_MIN_S:g}s, because the command is stopped 2s before the lock expires"
         )
     holder = arguments.get(HOLDER) or ""
-    async with context.cluster.kv.lock(name, timeout_s=timeout_s, ttl_s=ttl_s, holder=holder) as fence:
+    lock = context.cluster.kv.lock(name, timeout_s=timeout_s, ttl_s=ttl_s, holder=holder)
+    async with cleaning_up_on_signal(), lock as fence:
         environment = {**context.place.environment, LOCK_VARIABLE: name, "SWARMTUI_LOCK_VERSION": str(fence.version)}
         code = await context.machine.run_program(
             arguments.get_texts("command"), environment, KILL_AFTER_S, lambda: fence.left_s() - MARGIN_S

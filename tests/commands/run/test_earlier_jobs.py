@@ -8,6 +8,7 @@ import pytest
 
 from swarmtui.commands.framework.errors import CommandFailed, FailedWith
 from swarmtui.commands.framework.output import CollectedOutput
+from swarmtui.commands.framework.signals import InterruptedExit
 from swarmtui.commands.run.earlier_jobs import run_earlier_jobs
 from tests.objects.project_files import project
 
@@ -45,7 +46,12 @@ class Run:
 
 
 @pytest.mark.parametrize(
-    ("result", "problem"), [(3, "warm exited with 3"), (CommandFailed("db is down"), "warm did not run: db is down")]
+    ("result", "problem"),
+    [
+        (3, "warm exited with 3"),
+        (143, "warm exited with 143"),
+        (CommandFailed("db is down"), "warm did not run: db is down"),
+    ],
 )
 async def test_an_optional_job_that_fails_gets_a_warning(result: int | Exception, problem: str) -> None:
     run = Run({"warm": result}, warm=job(), count=job("warm?"), report=job("warm?", "count"))
@@ -67,7 +73,7 @@ async def test_a_job_is_required_if_any_chain_of_dependencies_requires_it() -> N
     assert run.started == ["warm"]
 
 
-@pytest.mark.parametrize("result", [130, FailedWith("", 143)])
+@pytest.mark.parametrize("result", [InterruptedExit(130), InterruptedExit(1), FailedWith("", 143)])
 async def test_an_interruption_of_an_optional_job_ends_the_command(result: int | Exception) -> None:
     run = Run({"warm": result}, warm=job(), report=job("warm?"))
     with pytest.raises(FailedWith) as raised:

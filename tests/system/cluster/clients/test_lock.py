@@ -142,3 +142,20 @@ def test_the_manuals_fenced_write_works_only_under_its_lock(cluster: RealCluster
     assert cluster.run("kv", "get", "release").stdout.strip() == "2"
     late = cluster.run("lock", "deploy", "--", "sh", "-c", f"SWARMTUI_LOCK_VERSION={version}; {write}", expect=1)
     assert "key locks/deploy is at version" in late.stderr
+
+
+def test_a_waiter_that_gets_a_signal_leaves_the_queue_and_dies_of_that_signal(cluster: RealCluster):
+    cluster.up(managers=1)
+    holders = [Holder(cluster, "first")]
+    try:
+        holders[0].wait_held()
+        for number in (signal.SIGTERM, signal.SIGHUP):
+            waiter = Holder(cluster, number.name)
+            holders.append(waiter)
+            wait_for(lambda: len(lock_keys(cluster)) == 2, "the waiter in the queue")
+            waiter.process.send_signal(number)
+            assert waiter.process.wait() == -number
+            assert len(lock_keys(cluster)) == 1
+    finally:
+        for holder in holders:
+            holder.end()
