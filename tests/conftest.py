@@ -31,6 +31,7 @@ pytest_plugins = [
     "tests.support.slow_files",
     "tests.support.soak",
     "tests.support.release_limit",
+    "tests.support.virtual_time",
     "tests.docker_swarm.fake_engine",
     "tests.docker_swarm.real_swarm",
 ]

@@ -51,6 +51,12 @@ class Request:
     body: Any
     version: str
 
+    @classmethod
+    def parse(cls, method: str, target: str, body: Any) -> Request:
+        url = urlsplit(target)
+        version, path = re.fullmatch(r"(?:/v([\d.]+))?(.*)", unquote(url.path), re.DOTALL).groups("")
+        return cls(method, path, dict(parse_qsl(url.query)), body, version)
+
 
 def write_context(config: Path, name: str, host: str) -> None:
     folder = config / "contexts" / "meta" / hashlib.sha256(name.encode()).hexdigest()
@@ -105,6 +111,10 @@ class FakeSwarmEngine(FakeState):
         with self.changed:
             self.fault = fault
             self.changed.notify_all()
+
+    def holds_back(self, request: Request) -> bool:
+        """Whether the present fault makes this request wait."""
+        return self.fault == "hang" or (self.fault == "electing" and request.path != "/_ping")
 
     def respond(self, request: Request) -> tuple[int, Any]:
         """Return the status and the body, which is JSON, bytes, or a function that returns the next bytes of a
@@ -258,16 +268,15 @@ class FakeHandler(BaseHTTPRequestHandler):
             self.engine.connections.discard(self.connection)
 
     def do_GET(self) -> None:
-        engine, url = self.engine, urlsplit(self.path)
-        version, path = re.fullmatch(r"(?:/v([\d.]+))?(.*)", unquote(url.path), re.DOTALL).groups("")
+        engine = self.engine
         sent = json.loads(self.rfile.read(int(self.headers.get("Content-Length", 0))) or "null")
-        request = Request(self.command, path, dict(parse_qsl(url.query)), sent, version)
+        request = Request.parse(self.command, self.path, sent)
         with engine.changed:
             if self.connection in engine.silent_connections:
                 return
             engine.requests.append(request)
             response = engine.intercept(request)
-            engine.changed.wait_for(lambda: engine.fault != "hang" and (engine.fault != "electing" or path == "/_ping"))
+            engine.changed.wait_for(lambda: not engine.holds_back(request))
             try:
                 status, body = response or engine.respond(request)
             except LookupError as error:

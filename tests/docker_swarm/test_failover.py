@@ -4,15 +4,23 @@ import pytest
 import trio
 import trio.testing
 
-from swarmtui.docker_swarm import failover, logs, manager_search
+from swarmtui.docker_swarm import logs, manager_search, transport
 from swarmtui.docker_swarm.client import DockerSwarm, connect
 from swarmtui.docker_swarm.errors import ChangeUnconfirmed, NoSuchContext, SwarmRefused, SwarmUnreachable, WrongSwarm
 from swarmtui.docker_swarm.logs import SwarmLogLine
-from swarmtui.docker_swarm.poller import PollState
+from swarmtui.docker_swarm.poller import PollState, PollTiming
 from tests.commands.docker_swarm.shell import writes
-from tests.docker_swarm.observing import docker_children, observing
+from tests.docker_swarm.observing import Reports, docker_children, observing
+from tests.docker_swarm.virtual_connections import VirtualProcess
+from tests.support.waiting import until
 
 pytestmark = pytest.mark.slow
+
+# The manual promises a move "within five seconds, if connecting takes under a second".
+PROMISED_MOVE_S = 5
+CONNECT_S = 0.99
+REOPEN_LOGS_S = 2  # after the move, for a connection that verifies the manager and one for the stream
+SETTLING_POLLS = 3  # after these, every connection is open
 
 
 def demote(engine):
@@ -57,14 +65,71 @@ async def test_polling_and_logs_move_to_another_manager_with_their_history(fake_
     assert not docker_children()
 
 
-def test_the_waits_before_a_move_leave_a_second_of_the_promised_five_for_connecting():
-    waits = (
-        logs.FAILOVER_CHECK_INTERVAL_S,
-        failover.OVERDUE_S,
-        manager_search.HEAD_START_S,
-        manager_search.LEADER_WAIT_S,
-    )
-    assert sum(waits) <= 4
+@pytest.fixture
+def slow_connections(fake_nodes, nursery, monkeypatch):
+    """Connect to the `fake_nodes` without processes, in CONNECT_S of trio's time."""
+
+    def start_process(arguments, environment, stdin, may_prompt):
+        (engine,) = (engine for engine in fake_nodes if engine.context in arguments)
+        return VirtualProcess(engine, stdin, CONNECT_S, nursery)
+
+    monkeypatch.setattr(transport, "StdioProcess", start_process)
+
+
+@pytest.mark.parametrize("fault", FAULTS)
+async def test_a_command_is_answered_by_another_manager_within_five_seconds(
+    fake_nodes, slow_connections, virtual_time, fault
+):
+    async with connect("n1,n4,n2") as swarm:
+        FAULTS[fault](fake_nodes[0])
+        with trio.fail_after(PROMISED_MOVE_S):
+            assert len(await swarm.nodes()) == 4
+        assert swarm.context == "n2"
+
+
+@pytest.mark.parametrize("fault", FAULTS)
+async def test_polling_moves_within_five_seconds(fake_nodes, slow_connections, virtual_time, fault):
+    """The console and `record` poll. The fault comes at the worst time, which is just after a poll."""
+    async with observing("n1,n4,n2", PollTiming()) as seen:
+        for _ in range(SETTLING_POLLS):
+            await seen.state(PollState.LIVE)
+        FAULTS[fault](fake_nodes[0])
+        with trio.fail_after(PROMISED_MOVE_S):
+            await seen.next(lambda update: (update.context, update.state) == ("n2", PollState.LIVE))
+
+
+@pytest.mark.parametrize("fault", ["dead", "silent"])
+async def test_polling_moves_within_five_seconds_during_an_election(fake_nodes, slow_connections, virtual_time, fault):
+    async with observing("n1,n4,n2", PollTiming()) as seen:
+        for _ in range(SETTLING_POLLS):
+            await seen.state(PollState.LIVE)
+        FAULTS[fault](fake_nodes[0])
+        fake_nodes[1].lose_leader(hang=True)
+        with trio.fail_after(PROMISED_MOVE_S):
+            await seen.next(lambda update: update.context == "n2")
+
+
+@pytest.mark.parametrize("fault", FAULTS)
+async def test_logs_move_within_five_seconds(fake_swarm, fake_nodes, slow_connections, virtual_time, fault):
+    """The fault comes at the worst time, which is just after the follower has checked the nodes."""
+    fake_swarm.add_service("web")
+    (task,) = fake_swarm.tasks_of("web")
+    fake_swarm.log(task, "before")
+    n1 = fake_nodes[0]
+    lines = Reports()
+    async with connect("n1,n4,n2") as swarm, trio.open_nursery() as nursery:
+        nursery.start_soon(logs.follow_logs, swarm, "service", "web", lines.add)
+        await lines.next()
+        n1.requests.clear()
+        await until(lambda: sum(request.path == "/nodes" for request in n1.requests) >= SETTLING_POLLS)
+        FAULTS[fault](n1)
+        fake_swarm.log(task, "after")
+        with trio.fail_after(PROMISED_MOVE_S):
+            await swarm.wait_for_move()
+        assert swarm.context == "n2"
+        with trio.fail_after(REOPEN_LOGS_S):
+            await lines.next(lambda line: line.text == "after")
+        nursery.cancel_scope.cancel()
 
 
 async def test_a_manager_without_a_leader_is_used_until_another_has_one(fake_nodes):

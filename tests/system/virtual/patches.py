@@ -41,6 +41,7 @@ from swarmtui.stretched_clock import NODE_CLOCK, NodeClock
 from swarmtui.wire import certificates, listener
 from swarmtui.wire.dial import DIALLER
 from swarmtui.wire.faults import LinkFaults
+from tests.support.virtual_time import run_inline
 from tests.system.virtual.processes import CURRENT, FIRST_PID
 
 EPOCH = 1_800_000_000.0  # the wall clock at the start of every simulation
@@ -67,7 +68,7 @@ def patched(
         _patch_file_locks(patch)
         _close_afterwards(patch, RealFile, cleanup)
         _close_afterwards(patch, ServedDirectory, cleanup)
-        patch.setattr(trio.to_thread, "run_sync", _run_inline)
+        patch.setattr(trio.to_thread, "run_sync", run_inline)
         patch.setattr(retries, "_log_traceback", on_error)
         yield
 
@@ -243,11 +244,6 @@ def _close_afterwards(patch: pytest.MonkeyPatch, kind: type, cleanup: contextlib
 
     patch.setattr(kind, "__init__", init)
     patch.setattr(kind, "close", close)
-
-
-async def _run_inline(function, *arguments, **_):
-    await trio.lowlevel.checkpoint()
-    return function(*arguments)
 
 
 def _patch_scheduler(patch: pytest.MonkeyPatch, seed: int) -> None:
