@@ -7,7 +7,7 @@ from collections.abc import Collection
 from msgspec.structs import replace
 
 from swarmtui.commands.framework.docker_text import counted
-from swarmtui.commands.framework.output import Line, Note, Output, cluster_line
+from swarmtui.commands.framework.output import Failure, Line, Note, Output, cluster_line
 from swarmtui.commands.query.problems import result_fields
 from swarmtui.commands.waiting.cluster import HealthOutcome
 from swarmtui.commands.waiting.ending import describe_ports, describe_success
@@ -16,15 +16,19 @@ from swarmtui.health.status import is_node_ready
 from swarmtui.objects.states import TaskState
 
 
-def show_result(out: Output, outcome: HealthOutcome, rejected_count: int, held_back: Collection[str] = ()) -> None:
+def show_result(
+    out: Output, outcome: HealthOutcome, rejected_count: int, held_back: Collection[str] = (), *, for_run: bool = False
+) -> None:
     """Show each problem as a failure if it fails `up`, and else as a note. `rejected_count` changes were rejected."""
     for text in describe_ports(outcome.optional_ports, outcome.notes):
         out.show(Note(text))
     for problem in outcome.problems:
         if not _is_told_by_failure(problem, outcome):
             out.show(Note(str(problem)))
+    # `run` gives its own advice for a taken port, because it may stop the cluster that this advice needs.
+    advised_by_run = {trouble.text for trouble in outcome.troubles if for_run and trouble.awaited}
     for failure in outcome.failures:
-        out.show(failure)
+        out.show(Failure(failure.problem) if failure.problem in advised_by_run else failure)
     # The cluster does not know that it lacks these services. Their errors have been shown.
     problems = worst_problems_first([*outcome.problems, *map(_held_back_problem, held_back)])
     out.show(_last_line(replace(outcome, problems=problems), rejected_count))

@@ -131,3 +131,12 @@ async def test_the_refusal_says_how_to_use_the_other_server(world: World, is_dow
     await world.must("stop db")
     await world.must("up -d")
     assert used_ports(world) == {PORT}
+
+
+@simulated
+async def test_run_gives_no_advice_that_needs_the_cluster_which_it_then_stops(world: World):
+    write_project(world, PORT, "dotenv")
+    world.network.foreign_servers[PORT] = "postgres"
+    error = await world.must_fail("run web")
+    assert "migrate waits for db" in error
+    assert "swarmtui stop db" not in error

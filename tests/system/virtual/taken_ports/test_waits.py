@@ -363,11 +363,22 @@ async def test_a_restart_that_starts_the_dependency_leaves_its_caller_running(wo
     assert len(starts(world, "worker")) == (1 if is_taken else 2)
 
 
-@simulated
-async def test_watch_leaves_a_process_running_until_its_successor_can_start(world: World, monkeypatch):
+def change_file_during_watch(world: World, monkeypatch) -> None:
     world.write("worker.py", "")
     changed = [world.project / "worker.py"]
     monkeypatch.setattr("swarmtui.commands.watch.actions.follow_changes", lambda _, report, __: report(changed))
+
+
+@simulated
+async def test_watch_reports_no_restart_of_a_waiting_process(world: World, monkeypatch):
+    change_file_during_watch(world, monkeypatch)
+    await up_beside_foreign_server(world, worker=WORKER | {"develop": {"watch": ["worker.py"]}})
+    assert f"worker: not restarted, because it {WAITS}" in (await world.run("watch --no-up")).error
+
+
+@simulated
+async def test_watch_leaves_a_process_running_until_its_successor_can_start(world: World, monkeypatch):
+    change_file_during_watch(world, monkeypatch)
     compose(world, db=DB, worker=WORKER | {"develop": {"watch": ["worker.py"]}})
     await world.must("up -d")
     await world.must("stop db")
