@@ -199,11 +199,16 @@ def _named_rows(boxes: Sequence[TaskBox], width: int, height: int) -> tuple[Row,
 
 def _box_texts(box: TaskBox, width: int, spare_rows: int) -> list[str]:
     """Return the rows of a task, each `width` cells wide."""
-    for tag in (box.description, " ".join(box.tags)):
-        if _fits(box, tag, width):
-            return [_box_text(box, tag, width)]
-    below = list(box.tags)
-    beside = below.pop(0) if below and _fits(box, below[0], width) else ""
+    if _fits(box, box.description, width):
+        return [_box_text(box, box.description, width)]
+    beside = " ".join(box.tags)
+    if _fits(box, beside, width):
+        if not (box.tags and spare_rows):
+            return [_box_text(box, beside, width)]
+        below = [box.state]  # without it, a task that is `new` seems to be running
+    else:
+        below = list(box.tags)
+        beside = below.pop(0) if below and _fits(box, below[0], width) else ""
     if 0 < len(below) <= spare_rows and all(cell_len(tag) <= width for tag in below):
         indented = (" " * min(TAG_INDENT_MAX, width - cell_len(tag)) + tag for tag in below)
         return [_box_text(box, beside, width), *(fit_to_width(text, width) for text in indented)]

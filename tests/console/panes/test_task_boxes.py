@@ -72,6 +72,12 @@ def test_the_bottom_edge_counts_the_tasks_that_have_no_row(width, more, edge) ->
     assert text_of(node_card(card, width))[-1] == edge
 
 
+@pytest.mark.parametrize(("height", "rows"), [(1, ["◐ web.1 new"]), (2, ["◐ web.1 new", "starting"])])
+def test_a_spare_row_says_that_a_new_task_does_not_run_yet(height, rows) -> None:
+    box = TaskBox("t", "web.1", "web", "◐", "", Rank.CHANGED, ("new",), "new", "starting")
+    assert list(map(row_text, boxes_on_card((box,), 11, height).rows)) == rows
+
+
 @st.composite
 def mixed_boxes(draw) -> tuple[TaskBox, ...]:
     """Return a few groups of tasks, each of one service, state and rank."""
