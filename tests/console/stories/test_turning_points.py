@@ -133,7 +133,7 @@ async def test_a_scale_down_ends_with_all_the_tasks_that_were_stopped(world: Wor
         story = console.own_story
         assert story.steps[-1].text.endswith("stopped web.4, web.5, web.6 and web.7")
         cards = console.cards(story, -1)
-        assert (cards.count("○"), cards.count("●")) == (4, 3)
+        assert (cards.count("○ web."), cards.count("+1")) == (4, 3)
 
 
 @pytest.mark.parametrize("outage_s", [4, 40])
