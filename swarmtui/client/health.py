@@ -21,14 +21,14 @@ from swarmtui.client.task_ports import find_closed_ports, is_sent_connections
 from swarmtui.client.tasks import Tasks
 from swarmtui.client.waiting import POLL_INTERVAL_S
 from swarmtui.health.ports import LISTEN_TIMEOUT_S
+from swarmtui.health.quoted_tasks import applied_task_ids, has_failed, tasks_to_quote
 from swarmtui.health.readiness import TEST, is_younger, why_not_ready
 from swarmtui.health.verdict import judge_service
 from swarmtui.objects.addresses import expected_slot_port
 from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.dependencies import names_to_complete
-from swarmtui.objects.health import is_unhealthy
 from swarmtui.objects.records import Node, Service, Task
-from swarmtui.objects.states import TaskState
+from swarmtui.objects.slots.lifecycle import creation_order
 from swarmtui.util.screen_text import plain_line
 from swarmtui.wire.host_calls import Power
 from swarmtui.wire.node_calls import Consistency
@@ -59,8 +59,16 @@ async def wait_healthy(state: ReplicatedState, names: Collection[str], timeout_s
     # A Procfile's program need not listen at all, so running out of time in `wait_for_procfile_servers` is no failure.
     if not reasons:
         return
-    output = await last_output(Tasks(state), unhealthy)
+    output = await _output_of_current_version(state, unhealthy)
     raise NotHealthy("\n".join([f"not healthy after {timeout_s:g} s: {'; '.join(reasons)}", *output]))
+
+
+async def _output_of_current_version(state: ReplicatedState, names: Collection[str]) -> list[str]:
+    with trio.move_on_after(2 * OUTPUT_TIMEOUT_S), suppress(ClientError):
+        read = await state.records(Service.TABLE, Task.TABLE, Node.TABLE)
+        applied_ids = applied_task_ids(read.records)
+        return await last_output(Tasks(state), names, where=lambda task: task.id in applied_ids)
+    return []
 
 
 async def wait_for_procfile_servers(tasks: Tasks, host: HostClient, names: Collection[str] = ()) -> None:
@@ -136,32 +144,30 @@ def _select_services(services: Sequence[Service], names: Collection[str]) -> lis
 async def last_output(
     tasks: Tasks, services: Collection[str] | None = None, *, where: Callable[[Task], bool] = lambda task: True
 ) -> list[str]:
-    """Return each service's last output lines under a heading: from its newest failed task, or else its newest task.
+    """Return each service's last output lines under a heading: from the first of `tasks_to_quote` that has any.
 
     Without `services`, return those of each slot of every service: from its newest task, and its newest failed one.
     Only the tasks for which `where` is true count.
     """
     lines = []
     with trio.move_on_after(OUTPUT_TIMEOUT_S), suppress(ClientError):
-        all_tasks = sorted(
-            filter(where, await tasks.list()),
-            key=lambda task: (has_failed(task), task.spec_version, task.status.timestamp),
-        )
-        # In each dictionary, the last task with a given key replaces the earlier ones.
+        all_tasks = list(filter(where, await tasks.list()))
         if services is None:
-            newest_by_slot = {(task.name, has_failed(task)): task for task in all_tasks}
-            shown_tasks = sorted(newest_by_slot.values(), key=lambda task: (task.name, task.spec_version))
+            newest_by_slot = {(task.name, has_failed(task)): task for task in sorted(all_tasks, key=creation_order)}
+            for task in sorted(newest_by_slot.values(), key=lambda task: (task.name, task.spec_version)):
+                lines += await _first_output(tasks, [task])
         else:
-            last_by_service = {task.service_name: task for task in all_tasks if task.service_name in services}
-            shown_tasks = list(last_by_service.values())
-        for task in shown_tasks:
-            with suppress(ClientError):
-                task_lines = tasks.output(task.id, tail=OUTPUT_LINES)
-                output = [f"  {plain_line(task_line.line.text)}" async for task_line in task_lines]
-                if output:
-                    lines += [f"last output of {task.name}:", *output]
+            for name in sorted(services):
+                service_tasks = [task for task in all_tasks if task.service_name == name]
+                lines += await _first_output(tasks, tasks_to_quote(service_tasks))
     return lines
 
 
-def has_failed(task: Task) -> bool:
-    return task.status.state in (TaskState.FAILED, TaskState.REJECTED) or is_unhealthy(task)
+async def _first_output(tasks: Tasks, candidates: Sequence[Task]) -> list[str]:
+    for task in candidates:
+        with suppress(ClientError):
+            task_lines = tasks.output(task.id, tail=OUTPUT_LINES)
+            output = [f"  {plain_line(task_line.line.text)}" async for task_line in task_lines]
+            if output:
+                return [f"last output of {task.name}:", *output]
+    return []

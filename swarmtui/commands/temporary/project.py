@@ -14,7 +14,7 @@ import trio
 
 from swarmtui.agent.task.other_user import can_switch_user
 from swarmtui.client.errors import ClientError
-from swarmtui.client.health import has_failed, last_output, wait_for_procfile_servers
+from swarmtui.client.health import last_output, wait_for_procfile_servers
 from swarmtui.client.start_protocol import Started, StartRequest, StartWarning
 from swarmtui.commands.framework.command import Context, ProjectOptions
 from swarmtui.commands.framework.errors import CommandFailed
@@ -42,6 +42,7 @@ from swarmtui.commands.temporary.sharing import TemporaryPlan, describe_shared, 
 from swarmtui.commands.up.bring_up import prepare, start_host, up_detached
 from swarmtui.datadir.old_port_uses import OldPortReader
 from swarmtui.engine.virtual_machine import wait_for_release
+from swarmtui.health.quoted_tasks import has_failed
 from swarmtui.health.readiness import has_exited_before_healthy, why_server_exited
 from swarmtui.objects.dependencies import names_to_complete
 from swarmtui.objects.records import Task

@@ -10,10 +10,11 @@ from contextlib import suppress
 
 import trio
 
-from swarmtui.client.health import OUTPUT_TIMEOUT_S, has_failed, last_output
+from swarmtui.client.health import OUTPUT_TIMEOUT_S, last_output
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.up.create import Deployment
+from swarmtui.health.quoted_tasks import applied_task_ids, has_failed
 from swarmtui.health.troubles import Trouble, TroubleKind
 from swarmtui.objects.records import Task
 from swarmtui.objects.states import TaskState
@@ -21,19 +22,21 @@ from swarmtui.util.errors import ExpectedError
 
 # No program has caused these, so its output would only mislead.
 _OUTSIDE_KINDS = (TroubleKind.UNREACHABLE, TroubleKind.WAITING, TroubleKind.STUCK, TroubleKind.TASK_PAUSED)
+_UPDATE_KINDS = (TroubleKind.ROLLED_BACK, TroubleKind.PAUSED)
 
 
 async def show_output_of_failed(context: Context, deployment: Deployment, troubles: Sequence[Trouble]) -> None:
     """Show the output of the services with these troubles."""
     names = {trouble.service for trouble in troubles if trouble.kind not in _OUTSIDE_KINDS}
     silent = {trouble.service for trouble in troubles if trouble.kind is TroubleKind.NOT_ANSWERING}
+    failed_updates = {trouble.service for trouble in troubles if trouble.kind in _UPDATE_KINDS}
 
     def is_cause(task: Task) -> bool:
         if task.service_name in silent:  # it runs, so a task that failed earlier is not the cause
             return task.status.state is TaskState.RUNNING
         return True
 
-    await _show_output(context, deployment, names, is_cause)
+    await _show_output(context, deployment, names, is_cause, failed_updates)
 
 
 async def show_output_of_unready(context: Context, deployment: Deployment) -> None:
@@ -47,7 +50,11 @@ async def show_output_of_unready(context: Context, deployment: Deployment) -> No
 
 
 async def _show_output(
-    context: Context, deployment: Deployment, names: Collection[str], where: Callable[[Task], bool]
+    context: Context,
+    deployment: Deployment,
+    names: Collection[str],
+    where: Callable[[Task], bool],
+    failed_updates: Collection[str] = (),
 ) -> None:
     names = [name for name in names if not _is_shown_elsewhere(deployment, name)]
     if not names:
@@ -55,10 +62,14 @@ async def _show_output(
     lines = []
     # Shielded, because the time limit of `up` must not replace a failure that is already known.
     with trio.move_on_after(2 * OUTPUT_TIMEOUT_S, shield=True), suppress(ExpectedError):
-        tasks = context.cluster.tasks
-        with_secrets = {task.service_name for task in await tasks.list() if task.spec.container_spec.secrets}
+        records = (await context.cluster.records("service", "task", "node")).records
+        applied_ids = applied_task_ids(records, failed_updates)
+        tasks = [record for record in records if isinstance(record, Task)]
+        with_secrets = {task.service_name for task in tasks if task.spec.container_spec.secrets}
         shown = [name for name in names if name not in with_secrets and not _declares_secrets(deployment, name)]
-        lines = await last_output(tasks, shown, where=where)
+        lines = await last_output(
+            context.cluster.tasks, shown, where=lambda task: task.id in applied_ids and where(task)
+        )
     for line in lines:
         context.out.show(Note(line, is_task_output=True))
 

@@ -45,7 +45,9 @@ class FailureReports:
     async def _report_first_failure(self, service: Service, old_ids: Collection[str], scope: trio.CancelScope) -> None:
         with scope:
             task = await self._wait_for_failure(service, old_ids)
-            lines = await last_output(self._context.cluster.tasks, [service.name])
+            lines = await last_output(
+                self._context.cluster.tasks, [service.name], where=lambda other: other.id == task.id
+            )
             self._context.out.show(Failure(f"{task.name} has failed: {why_failed(task)}; still watching"))
             for line in lines:
                 self._context.out.show(Note(line))

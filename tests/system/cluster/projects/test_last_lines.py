@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import json
 import socket
 
 import pytest
 
 from tests.support.ports import free_port
+from tests.support.shell import PYTHON
 from tests.system.cluster.real_cluster import RealCluster
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
@@ -14,7 +16,7 @@ pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 FILE = """
 services:
   web: {command: sh -c 'echo web is fine; exec sleep 300'}
-  cache: {command: sh -c 'seq 100; cat reason; echo giving up >&2; exit 1'}
+  cache: {command: sh -c 'seq 100; sleep 0.3; cat reason; echo giving up >&2; exit 1'}
   vault: {command: sh -c 'cat $$SWARMTUI_SECRETS/key; exit 1', secrets: [key]}
   slow:
     command: sh -c 'echo waiting for a licence; exec sleep 300'
@@ -62,3 +64,18 @@ services:
         error = cluster.run("up", "-d", expect=1).stderr
     assert "web waits for db" in error
     assert "an old bug" not in error
+
+
+def test_up_quotes_only_the_version_that_it_has_applied(cluster: RealCluster) -> None:
+    def release(program: str, expect: int, deploy: str = "{}") -> str:
+        web = f"{{command: [sh, -c, {json.dumps(program)}], ports: ['0:auto'], deploy: {deploy}}}"
+        (cluster.directory / "compose.yaml").write_text(f"services: {{web: {web}}}")
+        return cluster.run("up", "-d", expect=expect).stderr.partition("last output of web.1:\n")[2]
+
+    assert "first bug" in release("echo first bug; exit 1", expect=1)
+    server = f"exec {PYTHON} -m http.server -b 127.0.0.1 $$PORT"
+    release(server, expect=0)
+    assert release("echo usage", expect=1).startswith("  usage\n")
+    release(server, expect=0)
+    rollback = "{update_config: {failure_action: rollback}}"
+    assert release("echo second bug", expect=1, deploy=rollback).startswith("  second bug\n")
