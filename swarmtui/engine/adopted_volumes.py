@@ -13,7 +13,7 @@ from pathlib import Path
 from swarmtui.datadir.markers.adopted_volumes import record_adopted_volume
 from swarmtui.datadir.markers.volume_engines import record_volume_engine
 from swarmtui.engine.api import Engine, EngineRefused
-from swarmtui.engine.labels import CLUSTER, NODE, SERVICE, slot_volume_key
+from swarmtui.engine.labels import CLUSTER, NODE, SERVICE, STEP, slot_volume_key
 from swarmtui.engine.responses import Json
 
 RANDOM_NAME = re.compile("[0-9a-f]{64}")
@@ -43,7 +43,7 @@ async def adopt_volumes(engine: Engine, directory: Path, labels: Mapping[str, st
 async def _anonymous_volumes(engine: Engine, container: Json) -> dict[str, str]:
     """Return a container's anonymous volumes by path. Volumes mounted by name are excluded, even with random names."""
     mounts = [mount for mount in container.get("Mounts") or () if RANDOM_NAME.fullmatch(mount.get("Name") or "")]
-    if not mounts or not container["Labels"].get(NODE):
+    if not mounts or not container["Labels"].get(NODE) or STEP in container["Labels"]:
         return {}
     config = (await engine.inspect(container["Id"]))["HostConfig"]
     if config.get("VolumesFrom") or config.get("Binds"):  # 0.5.0 used neither

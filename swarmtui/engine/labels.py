@@ -24,6 +24,8 @@ TASK = "swarmtui.task"
 STACK = "swarmtui.stack"  # on a network: the stack that owns it
 SLOT = "swarmtui.slot"  # on a container that the next task of its slot may reuse
 SERVICE = "swarmtui.service"  # the service's name
+STEP = "swarmtui.step"  # on the container of a `pre_start` step, in place of SERVICE
+VERSION = "swarmtui.version"  # equal on the containers that share a run of their `pre_start` steps
 # On a container: its project's name and directory, and whether `swarmtui.start` runs it. See `one_writer`.
 PROJECT = "swarmtui.project"
 DIRECTORY = "swarmtui.directory"

@@ -118,7 +118,10 @@ def _describe_outcome_and_failures(
         sentences.append(f"It is {loop.text(now)}.")
     elif given_up := [slot for slot in slots if slot.is_wanted and slot.failure and not service.is_job]:
         sentences.append(f"Its last failure: {given_up[-1].failure}.")
-        sentences.append(f"The restart policy allows no new task in {len(given_up)} of its slots.")
+        if any(slot.has_failed_step for slot in given_up):
+            sentences.append("Whatever the restart policy, the steps run again only at the next up or start.")
+        else:
+            sentences.append(f"The restart policy allows no new task in {len(given_up)} of its slots.")
     elif lacks_tasks and not sentences and failed:
         sentences.append(f"Its last failure: {failed[-1].why}.")
     return sentences

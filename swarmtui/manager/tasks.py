@@ -103,9 +103,16 @@ def new_task(
         volumes_token=service.volumes_token,
         needs_pin=bool(service.image_id) and is_rolling_back(service),  # a rollback must run exactly the earlier image
         job_iteration=job_status_of(service).iteration,
+        ordered_by=_last_order(service) if service.spec.task_template.container_spec.pre_start else 0,
         status=pending_status(wall),
         desired_state=desired,
     )
+
+
+def _last_order(service: Service) -> int:
+    """Return the log index at which the service was last changed or started, or its update was resumed."""
+    resumed = service.update_status.since if service.update_status is not None else 0
+    return max(service.spec_version, resumed, service.revived, *service.revived_slots.values())
 
 
 def _inherited_first_failure(last: Task, service: Service, wall: float) -> str:

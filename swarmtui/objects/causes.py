@@ -43,6 +43,20 @@ def was_evicted(status: TaskStatus) -> bool:
     return status.cause == TaskCause.EVICTED
 
 
+def runs_step(status: TaskStatus) -> bool:
+    return status.cause == TaskCause.RUNS_STEP
+
+
+def is_held_by_steps(status: TaskStatus) -> bool:
+    """Whether the task's program has yet to start, because this task or another one runs a `pre_start` step."""
+    return status.cause in (TaskCause.RUNS_STEP, TaskCause.AWAITS_STEPS)
+
+
+def has_failed_step(status: TaskStatus) -> bool:
+    """Whether a `pre_start` step has kept the task from starting. Only a user's command tries that again."""
+    return status.cause == TaskCause.STEP_FAILED
+
+
 def brief_error(status: TaskStatus) -> str:
     """Return the task's error for a narrow column, as in `exit 1: KeyError: 'database'`."""
     match cause_of(status):

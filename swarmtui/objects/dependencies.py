@@ -16,7 +16,7 @@ from collections.abc import Callable, Collection, Iterable, Mapping
 
 from msgspec import Struct
 
-from swarmtui.objects.causes import cause_of, detail_of
+from swarmtui.objects.causes import cause_of, detail_of, has_failed_step
 from swarmtui.objects.engine_options import volume_owners
 from swarmtui.objects.health import (
     enabled_health_check,
@@ -175,7 +175,7 @@ def _reports_progress(task: Task) -> bool:
     """Whether the task is in a step that may take long, and that its status message describes."""
     if task.status.state is TaskState.STARTING:
         container = task.spec.container_spec
-        return enabled_health_check(container) is not None or bool(container.post_start)
+        return enabled_health_check(container) is not None or bool(container.pre_start or container.post_start)
     return task.status.state is TaskState.PREPARING and task.spec.is_container  # the image is being pulled
 
 
@@ -219,6 +219,8 @@ def _is_started(task: Task, lookup: RecordLookup) -> bool:
 
 
 def _has_exited(task: Task) -> bool:
+    if has_failed_step(task.status):
+        return False
     return task.status.state is TaskState.COMPLETE or (task.status.state is TaskState.FAILED and _has_failed(task))
 
 

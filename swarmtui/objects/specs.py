@@ -140,6 +140,11 @@ class ContainerSpec:
     pre_start: tuple[Hook, ...] = attrs.field(default=(), metadata=ADDED)
 
     @property
+    def step_images(self) -> list[str]:
+        """The images of the `pre_start` steps, other than the container's own."""
+        return sorted({step.image for step in self.pre_start} - {"", self.image})
+
+    @property
     def attachments(self) -> tuple[NetworkAttachment, ...]:
         """The networks that the container joins: none with a `network_mode`, and otherwise at least the default one."""
         if self.network_mode:

@@ -166,6 +166,9 @@ class TaskCause(enum.StrEnum):
     CHECK_FAILED = "check-failed"  # while it still runs: the last failure of its health check
     OUTAGE = "outage"  # the outside reason for which it is unhealthy, such as an unreachable engine
     NOT_STARTED = "not-started"  # it failed before its program ran
+    RUNS_STEP = "runs-step"  # the position of its `pre_start` step, from 0
+    AWAITS_STEPS = "awaits-steps"  # another task of its service runs the `pre_start` steps
+    STEP_FAILED = "step-failed"  # a `pre_start` step has failed, so its program did not run
     EXITED = "exited"  # with a code other than 0: the signal, the exceeded limit or the last line of stderr
     NODE_STOPPING = "node-stopping"  # it still runs, but its node is about to stop it
     NODE_RESTARTED = "node-restarted"

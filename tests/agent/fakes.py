@@ -64,6 +64,9 @@ class FakeWorkload:
             raise self._executor.start_error
         return 4242
 
+    def interrupt_steps(self, action: TaskAction) -> bool:
+        return False
+
     async def wait_until_started(self) -> None:
         return
 

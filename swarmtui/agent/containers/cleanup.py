@@ -22,6 +22,7 @@ from swarmtui.program import command
 from swarmtui.storage.files import replace_file
 
 REMOVAL = "swarmtui.engine.removal"
+REMOVE_LIMIT_S = 10.0  # for a task that removes a container of its own
 
 
 async def register_removal(engine: Engine, env: TaskEnvironment, run: str, launcher: LauncherLink) -> None:

@@ -1,4 +1,4 @@
-"""File locks that keep the nodes from creating the same network or volume, and from taking each other's addresses."""
+"""File locks that let the nodes take turns: to create networks and volumes, to take addresses, and to run steps."""
 
 from __future__ import annotations
 
@@ -6,14 +6,16 @@ import contextlib
 import enum
 import fcntl
 import os
-from collections.abc import AsyncIterator, Iterator
+from collections.abc import AsyncIterator, Callable, Iterator
 from pathlib import Path
 
 import trio
 
 from swarmtui.agent.task.environment import TaskEnvironment
+from swarmtui.datadir.markers.step_runs import step_run_directory
 
 LOCK_PAUSE_S = 0.01
+STEPS_PAUSE_S = 0.1  # many replicas may wait for minutes
 ADDRESS_WAIT_S = 10.0  # after this, the holder is taken to be a paused node and is ignored
 ADDRESS_LOCKS_NAME = "address-locks"
 
@@ -28,6 +30,20 @@ async def cluster_lock(env: TaskEnvironment) -> AsyncIterator[None]:
     """Hold an exclusive lock on the directory that contains all nodes. Raises OSError."""
     with _opened(env.directory.parent) as descriptor:
         await _lock(descriptor, fcntl.LOCK_EX)
+        yield
+
+
+@contextlib.asynccontextmanager
+async def steps_lock(env: TaskEnvironment, service: str, on_wait: Callable[[], None]) -> AsyncIterator[None]:
+    """Hold the lock for a service's `pre_start` steps. Call `on_wait` if another task has it. Raises OSError."""
+    directory = step_run_directory(env.state_directory, service)
+    directory.mkdir(parents=True, exist_ok=True)
+    with _opened(directory) as descriptor:
+        try:
+            fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError:
+            on_wait()
+            await _lock(descriptor, fcntl.LOCK_EX, STEPS_PAUSE_S)
         yield
 
 
@@ -68,9 +84,9 @@ def _opened(directory: Path) -> Iterator[int]:
         os.close(descriptor)
 
 
-async def _lock(descriptor: int, kind: int) -> None:
+async def _lock(descriptor: int, kind: int, pause_s: float = LOCK_PAUSE_S) -> None:
     while True:
         try:
             return fcntl.flock(descriptor, kind | fcntl.LOCK_NB)
         except BlockingIOError:
-            await trio.sleep(LOCK_PAUSE_S)
+            await trio.sleep(pause_s)

@@ -15,6 +15,7 @@ import trio
 
 from swarmtui.agent.containers.lifecycle import ContainerWorkload
 from swarmtui.agent.containers.outages import retry_while_engine_down
+from swarmtui.agent.containers.pre_start import version_digest
 from swarmtui.agent.containers.request import ContainerPlan, add_secrets, make_config, set_image
 from swarmtui.agent.containers.reuse import StoppedContainers
 from swarmtui.agent.containers.volumes import add_slot_volumes, with_expanded_mounts, writable_volumes
@@ -27,7 +28,7 @@ from swarmtui.engine.address import NoEngine, find_engine
 from swarmtui.engine.api import Engine, EngineRefused
 from swarmtui.engine.image_platform import is_for_platform
 from swarmtui.engine.image_pull import PullProgress
-from swarmtui.engine.labels import container_name
+from swarmtui.engine.labels import VERSION, container_name
 from swarmtui.engine.registry_login import read_registry_login
 from swarmtui.objects.health import CheckKind, merge_health_checks
 from swarmtui.objects.image_pins import describe_lost_image
@@ -52,7 +53,7 @@ class ContainerExecutor:
     async def prepare(self, task: Task, addresses: Mapping[str, str], on_progress: OnProgress) -> ContainerWorkload:
         engine = self._find_engine()
         check = self._expand_health_check(task)
-        declared_spec = task.spec.container_spec
+        declared_task = task
         task = with_expanded_mounts(task, self._env)
         directory = TaskDirectory(self._tasks_directory, task.id)
         try:
@@ -67,6 +68,8 @@ class ContainerExecutor:
         try:
             config = make_config(task, self._env, self._run_id, ports, image)
             set_image(config, reference)
+            if task.spec.container_spec.pre_start:
+                config["Labels"][VERSION] = version_digest(declared_task, image_id)
             add_secrets(config, task, directory.path, image)
             add_slot_volumes(config, task, self._env, image)
         except BaseException:
@@ -80,7 +83,7 @@ class ContainerExecutor:
             ports,
             merge_health_checks(check, _image_health_check(image)),
             image_id,
-            writable_volumes(declared_spec, config),
+            writable_volumes(declared_task.spec.container_spec, config),
             output,
         )
         return ContainerWorkload(
@@ -96,6 +99,9 @@ class ContainerExecutor:
         pinned one, the reference is the pinned ID. Raises TaskRejected and EngineAway.
         """
         spec = task.spec.container_spec
+        for name in spec.step_images:
+            step_spec = ContainerSpec(name, pull_policy=spec.pull_policy)
+            await _ensure_image(engine, step_spec, self._env.shell_variables, on_progress)
         if task.image_id:
             has_name_moved = await _find_image_id(engine, spec.image) != task.image_id
             if has_name_moved and await _find_image_id(engine, task.image_id):

@@ -9,19 +9,21 @@ from __future__ import annotations
 
 import contextlib
 import signal as signals
+import time
 from collections.abc import Callable
 
 import attrs
 import trio
 from msgspec import Struct
 
-from swarmtui.agent.containers.cleanup import record_engine, register_removal
+from swarmtui.agent.containers.cleanup import REMOVE_LIMIT_S, record_engine, register_removal
 from swarmtui.agent.containers.discovery import Discovery
 from swarmtui.agent.containers.hooks import PostStart, run_hooks
 from swarmtui.agent.containers.naming import rename_container
 from swarmtui.agent.containers.networks import Networking, prepare_networking
 from swarmtui.agent.containers.options import create_container
 from swarmtui.agent.containers.outages import retry_while_engine_down
+from swarmtui.agent.containers.pre_start import PreStart
 from swarmtui.agent.containers.probe import make_container_probe
 from swarmtui.agent.containers.request import ContainerPlan
 from swarmtui.agent.containers.reuse import ReusedContainer, StoppedContainers
@@ -31,7 +33,7 @@ from swarmtui.agent.containers.synced_files import copy_synced_files
 from swarmtui.agent.containers.volumes import ensure_volumes, kill_abandoned_writers
 from swarmtui.agent.launcher.client import LauncherLink, LauncherLost, LauncherRefused
 from swarmtui.agent.task.environment import TaskEnvironment
-from swarmtui.agent.task.executor import Exit, OnProgress, TaskAction, TaskFailed
+from swarmtui.agent.task.executor import Exit, OnProgress, StepFailed, TaskAction, TaskFailed
 from swarmtui.agent.task.volume_claims import WritableVolume
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 from swarmtui.engine.labels import RUN, TASK
@@ -41,7 +43,6 @@ from swarmtui.objects.specs import HealthConfig, PortConfig
 from swarmtui.util.out_of_memory import out_of_memory_text
 
 KILL_LIMIT_S = 5.0  # how long to wait for the exit after SIGKILL
-REMOVE_LIMIT_S = 10.0
 SHUTDOWN_LIMIT_S = 15.0  # how long an engine waits for its containers when it shuts down
 RESTART_LIMIT_S = 2.0  # how long `docker restart` may take between killing and starting a container
 RESTART_POLL_S = 0.2
@@ -86,6 +87,7 @@ class ContainerWorkload:
         # The container does not exist yet, so the probe gets a function that returns its ID.
         self._probe = make_container_probe(plan, engine, lambda: self._id, launcher)
         self._probe_lock = trio.Lock()
+        self._pre_start = PreStart(engine, launcher, env, on_progress)
         self._post_start = PostStart(engine, plan.task.spec.container_spec.post_start)
 
         # Why swarmtui ends the container. These are never cleared, and `_explain_exit` reads them in this order.
@@ -134,9 +136,15 @@ class ContainerWorkload:
         except (OSError, LauncherLost, LauncherRefused) as error:
             raise TaskFailed(f"cannot create the container: {error}") from None
         try:
-            await self._streams.start_recording(self._plan.task.id, self._plan.output)
             await retry_while_engine_down(self._engine, self._on_progress, self._take_over_slot)
-            await retry_while_engine_down(self._engine, self._on_progress, self._create_and_start)
+            if self._needs_steps():
+                await self._start_after_steps()
+            else:
+                await self._record_and_start()
+        except StepFailed:
+            with trio.CancelScope(shield=True):
+                await self._remove(may_keep=False)
+            raise
         except (EngineRefused, LauncherLost, LauncherRefused, OSError) as error:
             with trio.CancelScope(shield=True):
                 await self._streams.detach()
@@ -144,6 +152,25 @@ class ContainerWorkload:
                 await self._remove(may_keep=self._reused is not None)
             raise TaskFailed(str(error)) from None
         return 0
+
+    def _needs_steps(self) -> bool:
+        return bool(self._plan.task.spec.container_spec.pre_start) and self._reused is None
+
+    async def _start_after_steps(self) -> None:
+        # Creating a container fills its empty volumes from the image, with their owner. That would undo a step's work.
+        await retry_while_engine_down(self._engine, self._on_progress, self._create)
+        async with self._pre_start.before_start(self._plan):
+            self._probe = make_container_probe(
+                self._plan, self._engine, lambda: self._id, self._launcher, output_since=time.time()
+            )
+            await self._record_and_start()
+
+    async def _record_and_start(self) -> None:
+        await self._streams.start_recording(self._plan.task.id, self._plan.output)
+        await retry_while_engine_down(self._engine, self._on_progress, self._create_and_start)
+
+    def interrupt_steps(self, action: TaskAction) -> bool:
+        return self._needs_steps() and self._pre_start.interrupt(action)
 
     async def wait_until_started(self) -> None:
         await self._post_start.succeeded.wait()
@@ -154,16 +181,15 @@ class ContainerWorkload:
         self._probe = make_container_probe(self._plan, self._engine, lambda: self._id, self._launcher)  # for new ports
 
     async def _create_and_start(self) -> None:
-        """Create the container, attach to its output and start it, skipping the steps that are already done."""
+        """Create the container, attach to its output and start it, skipping what is already done."""
         await self._streams.detach()
-        if self._id:  # an outage has interrupted an earlier attempt, or the container's run
+        if self._id:  # it was created before its steps, or an outage has interrupted its start or its run
             state = await inspect_state(self._engine, self._id)
             if await self._has_finished(state):
                 return
         else:
             state = NO_CONTAINER
-            self._id = await self._create()
-            self._discovery = Discovery(self._engine, self._env, self._plan, self._networking.discovery_endpoints)
+            await self._create()
         await self._streams.attach(self._id)
         if not state.is_running:
             await rename_container(self._engine, self._id, self._plan.config["Labels"])
@@ -192,7 +218,11 @@ class ContainerWorkload:
     def _includes_stop_signal(self, sent_signals: list[str]) -> bool:
         return signal_number(self._plan.config["StopSignal"]) in sent_signals
 
-    async def _create(self) -> str:
+    async def _create(self) -> None:
+        self._id = await self._reuse_or_create()
+        self._discovery = Discovery(self._engine, self._env, self._plan, self._networking.discovery_endpoints)
+
+    async def _reuse_or_create(self) -> str:
         """Prepare the volumes and networks. Return the ID of the reused container, or else of a new one."""
         await ensure_volumes(self._engine, self._plan.task, self._plan.config, self._env)
         await kill_abandoned_writers(self._engine, self._plan.task, self._plan.config, self._env)

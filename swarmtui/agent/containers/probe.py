@@ -41,7 +41,7 @@ _KILL_SCRIPT = SIGNAL_MARKED + 'signal_marked 9 "$@"'
 
 
 def make_container_probe(
-    plan: ContainerPlan, engine: Engine, container: Callable[[], str], launcher: LauncherLink
+    plan: ContainerPlan, engine: Engine, container: Callable[[], str], launcher: LauncherLink, output_since: float = 0.0
 ) -> Probe:
     """Return the function that runs the container's health check. `container` returns the container's ID."""
     test = plan.check.test if plan.check is not None else ()
@@ -54,7 +54,9 @@ def make_container_probe(
             return _ContainerProbe(engine, container, tuple(argv)).run
         case _:
             take_unstored = partial(launcher.take_unstored_output, plan.task.id)
-            return make_builtin_probe(test, partial(_connect, plan), plan.output, take_unstored, loopback.HANG_UP_S)
+            return make_builtin_probe(
+                test, partial(_connect, plan), plan.output, take_unstored, loopback.HANG_UP_S, output_since
+            )
 
 
 async def _connect(plan: ContainerPlan, check_port: int) -> tuple[trio.SocketStream, int]:

@@ -74,6 +74,7 @@ class ContainerStreams:
 
     async def attach(self, container: str) -> None:
         """Receive the output and the signals from now on. Raises EngineAway and EngineRefused."""
+        await self.detach()
         self._output = await self._engine.output(container, is_terminal=self._is_terminal)
         await self._subscribe_to_signals(container)
 

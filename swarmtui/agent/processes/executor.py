@@ -188,6 +188,9 @@ class ProcessWorkload:
             self._probe = make_probe(self._task_id, program, ports, self._output, self._launcher)
         return self._child.pid
 
+    def interrupt_steps(self, action: TaskAction) -> bool:
+        return False
+
     async def wait_until_started(self) -> None:
         return
 

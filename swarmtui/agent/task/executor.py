@@ -16,6 +16,7 @@ import attrs
 from swarmtui.agent.task.volume_claims import WritableVolume
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import HealthConfig, PortConfig
+from swarmtui.objects.states import TaskCause
 
 _SENT_FROM_OUTSIDE = (signals.SIGKILL, signals.SIGTERM)  # sent by other processes, so stderr won't say why
 _CRASHES = (signals.SIGABRT, signals.SIGBUS, signals.SIGFPE, signals.SIGILL, signals.SIGSEGV)
@@ -27,6 +28,15 @@ class TaskRejected(Exception):
 
 class TaskFailed(Exception):
     """The prepared task could not be started or signalled."""
+
+
+class StepFailed(TaskFailed):
+    """A `pre_start` step has failed or was stopped. Unlike `detail`, the `summary` cannot contain a secret."""
+
+    def __init__(self, summary: str, detail: str = "", *, has_outlasted_grace: bool = False) -> None:
+        super().__init__(f"{summary}: {detail}" if detail else summary)
+        self.summary = summary
+        self.has_outlasted_grace = has_outlasted_grace
 
 
 class TaskAction(enum.StrEnum):
@@ -96,12 +106,30 @@ class OnProgress(Protocol):
     `trouble` names an outside problem, such as an unreachable engine. The next call without `trouble` clears it.
     `pull` is the progress of an image pull, which `text` then describes.
     `is_stopped` says that the trouble is that another program has stopped the task's container.
+    `cause` and `detail` say what any other `text` is about.
     """
 
-    def __call__(self, text: str, trouble: str = "", pull: str = "", *, is_stopped: bool = False) -> None: ...
+    def __call__(
+        self,
+        text: str,
+        trouble: str = "",
+        pull: str = "",
+        *,
+        is_stopped: bool = False,
+        cause: TaskCause = TaskCause.NONE,
+        detail: str = "",
+    ) -> None: ...
 
 
-def ignore_progress(text: str, trouble: str = "", pull: str = "", *, is_stopped: bool = False) -> None:
+def ignore_progress(
+    text: str,
+    trouble: str = "",
+    pull: str = "",
+    *,
+    is_stopped: bool = False,
+    cause: TaskCause = TaskCause.NONE,
+    detail: str = "",
+) -> None:
     """Discard a progress message."""
 
 
@@ -139,6 +167,10 @@ class Workload(Protocol):
 
     async def start(self) -> int:
         """Start the task and return the PID of its main process, or 0 for a container. Raises TaskFailed."""
+        ...
+
+    def interrupt_steps(self, action: TaskAction) -> bool:
+        """Stop or kill the `pre_start` steps, so that `start` raises StepFailed. Return whether any are under way."""
         ...
 
     async def wait_until_started(self) -> None:

@@ -270,6 +270,8 @@ def _action_for_same_spec(
     # As in Compose, a finished migration runs again. `up --restore`, however, keeps what the backup had completed.
     if verdict.has_ended and not (request.is_restore and verdict.has_completed):
         return Action.RUN_AGAIN, "it has ended", replace(run_again, tasks_to_revive=verdict.tasks)
+    if action is Action.LEAVE and not service.schedule and any(slot.has_failed_step for slot in verdict.slots):
+        return Action.RUN_AGAIN, "a step has failed", replace(run_again, tasks_to_revive=verdict.tasks)
     if stopped_container_trouble(service, verdict.convergence):
         return Action.RUN_AGAIN, "a container was stopped", replace(run_again, tasks_to_revive=verdict.tasks)
     if _has_unrecorded_end(verdict) and not request.is_restore:

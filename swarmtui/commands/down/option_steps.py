@@ -19,7 +19,7 @@ from swarmtui.commands.images.transfer import (
     local_images,
     missing_images,
     run_docker_per_image,
-    used_images,
+    service_images,
 )
 from swarmtui.commands.loading.project import read_project
 from swarmtui.commands.options.up import UpOptions
@@ -81,7 +81,7 @@ async def _stop_services(context: Context, timeout_s: float) -> None:
 async def remove_images(context: Context, directory: Path, options: DownOptions) -> None:
     """Apply --rmi. An image that another checkout has built is kept."""
     file = _read_cluster_project(context, directory, options)
-    images = used_images(file) if options.rmi == "all" else local_images(file)
+    images = service_images(file) if options.rmi == "all" else local_images(file)
     services = [name for name, spec in file.services.items() if tagged_image(spec) in images]
     await remove_pin_tags(context, image_engines(directory), context.machine.manifest(directory), services)
     foreign_images = await images_built_elsewhere(context, images & built_images(file), directory.parent)

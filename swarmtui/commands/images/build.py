@@ -92,7 +92,7 @@ async def with_built_images(
 def _needed_builds(file: ClusterFile) -> dict[str, Build]:
     """Return the builds in order: those of the selected services, and those of others whose images they need."""
     services = file.services
-    used_images = {tagged_image(spec) for spec in services.values()}
+    used_images = {image for spec in services.values() for image in all_images(spec)}
     bases = {base for name in services.keys() & file.builds.keys() for base in file.builds[name].bases}
     used_images |= {with_default_tag(file.builds[base].image) for base in bases if base in file.builds}
     selected_images = {with_default_tag(build.image) for name, build in file.builds.items() if name in services}
@@ -114,6 +114,12 @@ def _needed_builds(file: ClusterFile) -> dict[str, Build]:
 def tagged_image(spec: ServiceSpec) -> str:
     """Return the service's image with a tag, or "" for a process."""
     return with_default_tag(spec.task_template.container_spec.image) if spec.task_template.is_container else ""
+
+
+def all_images(spec: ServiceSpec) -> set[str]:
+    """Return the images of the service and its `pre_start` steps, with tags. A process has none."""
+    step_images = map(with_default_tag, spec.task_template.container_spec.step_images)
+    return {tagged_image(spec), *step_images} - {""}
 
 
 def with_default_tag(image: str) -> str:

@@ -6,7 +6,7 @@ import re
 from datetime import UTC, datetime
 
 from swarmtui.commands.framework.command import Context
-from swarmtui.commands.images.build import tagged_image
+from swarmtui.commands.images.build import all_images, tagged_image
 from swarmtui.commands.machine.docker_command import docker_output
 from swarmtui.project.cluster_file import ClusterFile
 
@@ -34,7 +34,12 @@ async def images_due_for_pull(context: Context, file: ClusterFile) -> set[str]:
 
 
 def _image_pull_policies(file: ClusterFile) -> set[tuple[str, str]]:
-    return {(tagged_image(spec), spec.task_template.container_spec.pull_policy) for spec in file.services.values()}
+    policies = set()
+    for spec in file.services.values():
+        policy = spec.task_template.container_spec.pull_policy
+        images = {tagged_image(spec)} if policy == "build" else all_images(spec)  # a step's image is not built
+        policies |= {(image, policy) for image in images}
+    return policies
 
 
 async def _is_image_older_than(context: Context, image: str, limit_s: int) -> bool:

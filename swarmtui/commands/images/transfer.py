@@ -10,15 +10,20 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.output import Note
-from swarmtui.commands.images.build import ERROR_OUTPUT, tagged_image, with_default_tag
+from swarmtui.commands.images.build import ERROR_OUTPUT, all_images, tagged_image, with_default_tag
 from swarmtui.commands.machine.docker_command import docker_argv_for_shell, image_id, run_docker
 from swarmtui.datadir.built_images import other_builder
 from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.project.compose.build import default_image
 
 
-def used_images(file: ClusterFile) -> set[str]:
+def service_images(file: ClusterFile) -> set[str]:
     return {tagged_image(spec) for spec in file.services.values()} - {""}
+
+
+def used_images(file: ClusterFile) -> set[str]:
+    """Return the images of the services and of their steps."""
+    return {image for spec in file.services.values() for image in all_images(spec)}
 
 
 def built_images(file: ClusterFile) -> set[str]:

@@ -17,9 +17,8 @@ from typing import Any
 import attrs
 import trio
 
-from swarmtui.agent.containers.cleanup import record_engine, removal_command
+from swarmtui.agent.containers.cleanup import REMOVE_LIMIT_S, record_engine, removal_command
 from swarmtui.agent.containers.executor import ensure_images
-from swarmtui.agent.containers.lifecycle import REMOVE_LIMIT_S
 from swarmtui.agent.containers.networks import prepare_networking
 from swarmtui.agent.containers.options import create_container
 from swarmtui.agent.containers.request import ContainerPlan, add_secrets, make_config

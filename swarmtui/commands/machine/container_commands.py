@@ -31,7 +31,7 @@ async def run_container(
 ) -> int:
     """Run a one-off container of the service in the foreground, and return its exit code."""
 
-    def show_note(text: str, trouble: str = "", pull: str = "", *, is_stopped: bool = False) -> None:
+    def show_note(text: str, trouble: str = "", pull: str = "", **_: object) -> None:
         context.out.show(Note(text))
 
     shell = context.place.environment

@@ -10,7 +10,7 @@ from swarmtui.commands.framework.output import Output, ProgressLine, ProjectProg
 from swarmtui.health.convergence import Convergence
 from swarmtui.health.slot_progress import SlotMark
 from swarmtui.health.troubles import Trouble, explain_delay
-from swarmtui.objects.causes import cause_of, detail_of
+from swarmtui.objects.causes import cause_of, detail_of, runs_step
 from swarmtui.objects.dependencies import RecordLookup, awaited_by, is_kept_ready, why_not_running
 from swarmtui.objects.health import enabled_health_check
 from swarmtui.objects.records import Service, Task
@@ -100,6 +100,8 @@ def service_line(
     pulling_task = None if quiet_pull else next(filter(_is_pulling, wanted_tasks), None)
     if pulling_task:
         return ProgressLine(name, SlotMark.MOVING, "pulling", detail_of(pulling_task.status))
+    if step_task := next((task for task in wanted_tasks if runs_step(task.status)), None):
+        return ProgressLine(name, SlotMark.MOVING, f"running pre_start[{step_task.status.detail}]")
     wait_reason = explain_delay(service, convergence)
     awaited = ""
     if waiting_task := next((task for task in tasks if why_not_running(task, lookup)), None):

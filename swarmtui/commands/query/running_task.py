@@ -21,6 +21,7 @@ from swarmtui.commands.query.targets import (
 )
 from swarmtui.commands.query.views import fetch_view
 from swarmtui.health.status import LIVE_MANAGER_STATES
+from swarmtui.objects.causes import is_held_by_steps
 from swarmtui.objects.records import Task
 from swarmtui.objects.states import TaskState
 from swarmtui.wire.task_calls import EnterTask, TaskSurroundings
@@ -46,7 +47,8 @@ async def running_tasks(context: Context, words: Sequence[str]) -> list[Task]:
         target = resolve(word, view, (TargetKind.TASK, TargetKind.SERVICE))
         assert not isinstance(target, NodeTarget)
         tasks += enterable_tasks(view, target)
-    return sorted(filter(has_process, tasks), key=lambda task: (task.service_name, task.slot))
+    running = (task for task in tasks if has_process(task) and not is_held_by_steps(task.status))
+    return sorted(running, key=lambda task: (task.service_name, task.slot))
 
 
 def enterable_tasks(view: TargetView, target: ServiceTarget | TaskTarget) -> list[Task]:
@@ -67,12 +69,15 @@ async def locate_task(context: Context, word: str, attach: bool) -> tuple[Task, 
     assert not isinstance(target, NodeTarget)
     # Without a quorum, the store still has the tasks of a dead node as running. So prefer a task whose node responds.
     responding = {node.id for node in view.status.nodes if node.state in _RESPONDING}
-    task = min(enterable_tasks(view, target), key=lambda task: task.node_id not in responding, default=None)
+    tasks = enterable_tasks(view, target)
+    task = min(tasks, key=lambda task: (task.node_id not in responding, is_held_by_steps(task.status)), default=None)
     if task is None:
         raise CommandFailed(f"{word} has no running task; run a command in its environment with: swarmtui run {word}")
     node = node_names(view).get(task.node_id, "")
     if not has_process(task):
         raise CommandFailed(f"{task.name_on(node)} is not running")
+    if is_held_by_steps(task.status):
+        raise CommandFailed(f"{task.name_on(node)} has not started yet: it {task.status.message}")
     surroundings: TaskSurroundings = await context.cluster.ask(node, EnterTask(task.id, attach))
     if surroundings.refused:
         raise CommandFailed(surroundings.refused)

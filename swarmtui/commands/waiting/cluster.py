@@ -99,9 +99,9 @@ class _ServiceState(Struct, frozen=True):
 
     @property
     def exits(self) -> list[TaskExit]:
-        """The unrequested exits. Those of a job's failed run count only if other services are waiting for it."""
+        """The unrequested exits. Those of a job's failed run count only if it is awaited, or a step has failed."""
         if self.service.is_job and not self.must_complete:
-            return list_exits(slot for slot in self.verdict.slots if slot.final is None)
+            return list_exits(slot for slot in self.verdict.slots if slot.final is None or slot.has_failed_step)
         return list_exits(self.verdict.slots)
 
 

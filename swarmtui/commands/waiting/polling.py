@@ -11,11 +11,12 @@ from collections.abc import Hashable, Iterable, Mapping, Sequence
 
 import trio
 
+from swarmtui.objects.causes import runs_step
 from swarmtui.objects.health import enabled_health_check, health_timing, is_unhealthy
 from swarmtui.objects.records import Task
 from swarmtui.objects.slots.crash_loops import EXITS_MIN
 from swarmtui.objects.slots.exits import unrequested_exit
-from swarmtui.objects.slots.lifecycle import is_running
+from swarmtui.objects.slots.lifecycle import is_runnable, is_running
 from swarmtui.objects.slots.outcomes import AttemptOutcome, task_outcome
 from swarmtui.objects.specs import HealthConfig
 from swarmtui.objects.states import TaskState
@@ -102,14 +103,17 @@ class Poller:
         """Record a poll's result. Any change counts as progress, except in a slot whose tasks keep exiting.
 
         `others` are further values whose change is progress, such as the leader's name. A slow start counts too: a
-        health check or a monitor period that still has time left, or a one-shot service that is still running.
+        health check or a monitor period that still has time left, or a step or one-shot service that still runs.
         """
         now = trio.current_time()
         tasks = self._without_failing_slots(list(tasks))
         snapshot = frozenset([*others, *((task.id, task.status.state, _pull_progress(task)) for task in tasks)])
-        allowed_s = {(task.id, task.status.state): _max_time_in_state_s(task) for task in tasks}
+        # A step has no time limit, and the time for its service's health checks begins only after it.
+        in_steps = {task.service_id for task in tasks if runs_step(task.status) and is_runnable(task)}
+        timed_tasks = (task for task in tasks if task.service_id not in in_steps)
+        allowed_s = {(task.id, task.status.state): _max_time_in_state_s(task) for task in timed_tasks}
         self._slow_until = {key: self._slow_until.get(key, now + span_s) for key, span_s in allowed_s.items() if span_s}
-        is_slow = is_one_shot_running or any(now < until for until in self._slow_until.values())
+        is_slow = is_one_shot_running or bool(in_steps) or any(now < until for until in self._slow_until.values())
         if snapshot != self._last_snapshot or (is_slow and self._allows_slow_starts):
             self._last_snapshot = snapshot
             self.progress_at = now

@@ -23,7 +23,7 @@ from swarmtui.health.swarm_rollback import judge_rollback
 from swarmtui.health.troubles import Trouble, TroubleKind, missing_cause
 from swarmtui.health.update_progress import task_generations, update_progress
 from swarmtui.health.verdict import ServiceVerdict, find_swarm_notes, find_troubles, judge_service
-from swarmtui.objects.causes import brief_error, cause_of, detail_of
+from swarmtui.objects.causes import brief_error, cause_of, detail_of, runs_step
 from swarmtui.objects.counting import completed_slot_count, count_replicas, down_nodes
 from swarmtui.objects.dependencies import make_lookup, why_not_running
 from swarmtui.objects.health import is_paused
@@ -108,6 +108,7 @@ class _ServiceEntry:
         row = service_row(service, replicas, list(self.task_rows), self.ink, update)
         if row.state is ServiceState.UPDATING:
             row = _add_failing_check_to_row(row, tasks)
+        row = _add_step_to_row(row, [task for task in tasks if task.node_id not in halted])
         if self.context.is_swarm:
             row = attrs.evolve(row, address="")  # a swarm's ports are not on this machine
             if update is not None and update.state.is_paused:
@@ -222,6 +223,14 @@ def _add_failing_check_to_row(row: ServiceRow, tasks: Sequence[Task]) -> Service
         is_awaited = task.desired_state is TaskState.RUNNING and cause_of(task.status) == TaskCause.AWAITS_HEALTH
         if is_awaited and (failure := detail_of(task.status)):
             return attrs.evolve(row, text=f"{row.update.summary}: failing health check: {failure}")
+    return row
+
+
+def _add_step_to_row(row: ServiceRow, tasks: Sequence[Task]) -> ServiceRow:
+    """Return the row with the running `pre_start` step as its text, because all new tasks wait for that."""
+    for task in tasks:
+        if task.desired_state is TaskState.RUNNING and runs_step(task.status):
+            return attrs.evolve(row, text=task.status.message, step=task.status.detail)
     return row
 
 

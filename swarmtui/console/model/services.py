@@ -95,6 +95,7 @@ class ServiceRow:
     uses_zones: bool = False  # whether it is spread by the nodes' zones, or constrained to some
     update: UpdateProgress | None = None
     advice: str = ""  # on a Docker swarm: the next step after the exit that has caused its trouble
+    step: str = ""  # the position of the `pre_start` step that is running
 
     @property
     def short_name(self) -> str:

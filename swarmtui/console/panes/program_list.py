@@ -62,6 +62,8 @@ def uses_its_port(service: ServiceRow, snapshot: ClusterSnapshot) -> bool:
 
 
 def state_text(service: ServiceRow, snapshot: ClusterSnapshot) -> str:
+    if service.step and service.trouble is None:
+        return f"step {service.step}"
     if service.update is not None and (service.trouble is None or service.update.state.is_paused):
         return service.update.fitting_summary(STATE_WIDTH)
     if service.trouble is not None and service.trouble.port:

@@ -19,6 +19,7 @@ no_deps          no-deps               up --no-deps           the host          
 piped_env        piped-env.json        up, run, a restart     agents, run             when the cluster stops
 value_files      value-files/SERVICE   up, deploy, a restart  a restart, deploy       never
 synced_files     synced/SERVICE.json   watch                  agents, watch           when the cluster stops
+step_runs        pre-start/SERVICE/    agents                 agents                  when the cluster stops
 recreate         recreate/SERVICE      agents, --force        agents                  at the next forced update
                  renewed-volumes/…     agents, after up -V    agents                  at the next up -V
 kept_volumes     kept-volumes/VOLUME   up, run, agents        down --volumes          never

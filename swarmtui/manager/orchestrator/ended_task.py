@@ -8,6 +8,7 @@ from msgspec import Struct
 
 from swarmtui.manager.reconciler import Narration
 from swarmtui.manager.tasks import task_name, why_ended
+from swarmtui.objects.causes import has_failed_step
 from swarmtui.objects.events import EventKind
 from swarmtui.objects.events.data import Replacement
 from swarmtui.objects.node_states import is_down
@@ -56,6 +57,8 @@ class EndedTask(Struct, frozen=True):
         why = f"restart condition {policy.condition.value}"
         if policy.max_attempts and self._attempts_before >= policy.max_attempts:
             why = f"all {policy.max_attempts} restart attempts used"
+        if has_failed_step(self.task.status):
+            why = "a failed step waits for up or start"
         return self._narration(f"{self._name} is not restarted ({why}): {why_ended(self.task)}")
 
     @property

@@ -12,6 +12,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from msgspec import Struct
 from msgspec.structs import replace
 
+from swarmtui.objects.causes import has_failed_step
 from swarmtui.objects.constraints import meets_placement
 from swarmtui.objects.matching import matches_spec, predates_start
 from swarmtui.objects.node_states import takes_new_tasks
@@ -56,6 +57,10 @@ class SlotAccount(Struct, frozen=True, kw_only=True):
     outlook: Outlook
     final: Task | None  # the last task, if the outlook is COMPLETED or FAILED
     failure: str  # why the outlook is FAILED
+
+    @property
+    def has_failed_step(self) -> bool:
+        return self.final is not None and has_failed_step(self.final.status)
 
     @property
     def has_ended(self) -> bool:

@@ -10,7 +10,8 @@ client can tell what the leader will do.
     DRAINED   is on a drained node                                   as for LOST                    no
     EVICTED   does not fit its node any more                         as for LOST                    no
 
-A user's `start` replaces the tasks that had ended by then, whatever the policy says (`predates_start`).
+A user's `start` replaces the tasks that had ended by then, whatever the policy says (`predates_start`). No policy
+replaces a task whose `pre_start` step has failed.
 
 Deliberate differences from swarmkit:
 
@@ -26,7 +27,7 @@ from __future__ import annotations
 import enum
 from collections.abc import Iterable
 
-from swarmtui.objects.causes import was_evicted
+from swarmtui.objects.causes import has_failed_step, was_evicted
 from swarmtui.objects.matching import matches_spec, predates_start
 from swarmtui.objects.node_states import is_down, is_drained
 from swarmtui.objects.quantities import SECOND_NS
@@ -76,6 +77,9 @@ def may_restart(task: Task, cause: ReplacementCause, slot_tasks: Iterable[Task],
         return True
     if predates_start(task, service):
         return True
+    if has_failed_step(task.status):
+        # A replica can learn of a failure only after the user has already asked for another try.
+        return 0 < task.spec_version <= service.revived
     if policy.condition is RestartCondition.NONE:
         return False
     if cause is not ReplacementCause.ENDED:

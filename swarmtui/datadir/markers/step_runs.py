@@ -1,0 +1,36 @@
+"""Tells a service's other replicas how the last run of its `pre_start` steps has ended."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import attrs
+
+from swarmtui.datadir.markers.marker import Marker, record_marker
+from swarmtui.objects.records import Task
+
+STEP_RUNS_NAME = "pre-start"
+
+
+@attrs.frozen
+class StepRun:
+    version: str  # the digest of the service's version
+    created: int  # the log index that created the task which ran the steps
+    error: str = ""  # without the step's output, which may have secrets
+    started_slots: tuple[str, ...] = ()  # the names of the tasks that have started after this run
+
+    def applies_to(self, task: Task, version: str) -> bool:
+        """Whether the task takes this run's result as its own.
+
+        A failure lasts until the user asks for the service again. A success is good for one container in each slot.
+        """
+        return version == self.version and task.ordered_by < self.created and task.name not in self.started_slots
+
+
+def step_run_directory(directory: Path, service: str) -> Path:
+    """Return the directory that a task locks while it runs the steps or uses `step_run_marker`."""
+    return directory / STEP_RUNS_NAME / service
+
+
+def step_run_marker(directory: Path, service: str) -> Marker[StepRun]:
+    return record_marker(step_run_directory(directory, service) / "run.json", StepRun)
