@@ -16,6 +16,7 @@ from swarmtui.objects.specs import ContainerSpec, HealthConfig, TaskSpec
 from swarmtui.objects.states import TaskState
 from tests.agent.fakes import FakeExecutor, make_task
 from tests.support.ports import free_port
+from tests.support.waiting import PATIENCE_S
 
 FAILURE = "nothing listens"
 
@@ -81,6 +82,6 @@ def with_check(task: Task, test: tuple[str, ...]) -> Task:
 
 
 async def wait_until_healthy(probe_once: Callable[[], Awaitable[str]]) -> None:
-    with trio.fail_after(10):
+    with trio.fail_after(PATIENCE_S):
         while await probe_once():
             await trio.sleep(0.01)

@@ -21,7 +21,7 @@ from swarmtui.objects.dispatch import Assignment, Beat, ReportReceived, SessionE
 from swarmtui.objects.records import NODE_WAS_RESTARTED
 from swarmtui.objects.states import TaskCause, TaskState
 from tests.agent.fakes import NODE, EventLog, FakeConnector, FakeExecutor, FakeSession, make_task
-from tests.support.waiting import until
+from tests.support.waiting import PATIENCE_S, until
 
 
 @attrs.define
@@ -39,7 +39,7 @@ async def running_agent(directory: Path, *, accept: bool = True) -> AsyncIterato
     agent = Agent(node=NODE, cluster_id="c1", directory=directory, executor=executor, connect=connector, narrate=events)
     async with trio.open_nursery() as nursery:
         await nursery.start(agent.run)
-        with trio.fail_after(5):
+        with trio.fail_after(PATIENCE_S):
             session = await connector.opened.receive()
         if accept:
             await session.accept()
@@ -242,7 +242,9 @@ async def test_an_assignment_of_another_session_is_ignored(tmp_path: Path) -> No
         assert set(w.agent.pids()) == {"t2"}
 
 
-async def test_tasks_keep_running_without_a_leader_and_are_reported_on_reconnecting(tmp_path: Path) -> None:
+async def test_tasks_keep_running_without_a_leader_and_are_reported_on_reconnecting(
+    tmp_path: Path, virtual_time
+) -> None:
     async with running_agent(tmp_path) as w:
         await w.session.assign(make_task("t1"), make_task("t2"))
         await w.session.until_state("t1", TaskState.RUNNING)
@@ -266,7 +268,7 @@ async def test_tasks_keep_running_without_a_leader_and_are_reported_on_reconnect
         ]  # once, not per attempt
 
 
-async def test_the_next_session_is_opened_within_a_quarter_of_a_second(tmp_path: Path) -> None:
+async def test_the_next_session_is_opened_within_a_quarter_of_a_second(tmp_path: Path, virtual_time) -> None:
     async with running_agent(tmp_path) as w:
         waited_s = []
         for reason in ("the leader changed", *["again"] * 4):
@@ -276,12 +278,12 @@ async def test_the_next_session_is_opened_within_a_quarter_of_a_second(tmp_path:
                 w.session = await w.connector.opened.receive()
             waited_s.append(trio.current_time() - began)
             await w.session.accept()
-        assert min(waited_s) <= 0.25, "in one of five on a busy machine"
+        assert max(waited_s) <= 0.25
         assert len(w.session.name) > 20
 
 
 async def test_an_unanswered_registration_times_out_and_is_retried(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, virtual_time
 ) -> None:
     monkeypatch.setattr("swarmtui.agent.leader_session.REGISTER_LIMIT_S", 0.05)
     async with running_agent(tmp_path, accept=False) as w:
@@ -304,7 +306,7 @@ async def test_an_unacknowledged_report_is_sent_again(tmp_path: Path, monkeypatc
         await w.session.until_state("t1", TaskState.RUNNING)
 
 
-async def test_an_acknowledgement_releases_the_next_report_at_once(tmp_path: Path) -> None:
+async def test_an_acknowledgement_releases_the_next_report_at_once(tmp_path: Path, virtual_time) -> None:
     """Otherwise tasks would appear to be starting for two seconds, until the earlier reports time out."""
     async with running_agent(tmp_path) as w:
         w.session.acknowledging = False
@@ -320,7 +322,7 @@ async def test_an_acknowledgement_releases_the_next_report_at_once(tmp_path: Pat
             await w.session.until_state("last", TaskState.RUNNING)
 
 
-async def test_the_agent_reconnects_when_the_leader_stops_echoing_heartbeats(tmp_path: Path) -> None:
+async def test_the_agent_reconnects_when_the_leader_stops_echoing_heartbeats(tmp_path: Path, virtual_time) -> None:
     async with running_agent(tmp_path, accept=False) as w:
         await w.session.accept(node_timeout_s=0.5)
         with trio.fail_after(5):
@@ -331,7 +333,7 @@ async def test_the_agent_reconnects_when_the_leader_stops_echoing_heartbeats(tmp
         assert any("silent" in text for text in w.events.of("node"))
 
 
-async def test_a_silent_session_is_dropped_before_the_node_timeout(tmp_path: Path) -> None:
+async def test_a_silent_session_is_dropped_before_the_node_timeout(tmp_path: Path, virtual_time) -> None:
     """Otherwise a worker that connects through a partitioned manager would be marked down, with all its tasks."""
     async with running_agent(tmp_path, accept=False) as w:
         await w.session.accept(node_timeout_s=0.5)
@@ -345,7 +347,9 @@ async def test_a_silent_session_is_dropped_before_the_node_timeout(tmp_path: Pat
         assert beats - 1 <= 3, "five beats make the node's timeout"
 
 
-async def test_assignments_do_not_keep_a_session_open_whose_heartbeats_are_never_echoed(tmp_path: Path) -> None:
+async def test_assignments_do_not_keep_a_session_open_whose_heartbeats_are_never_echoed(
+    tmp_path: Path, virtual_time
+) -> None:
     async with running_agent(tmp_path, accept=False) as w:
         await w.session.accept(node_timeout_s=0.5)
         with trio.fail_after(5):
@@ -355,7 +359,7 @@ async def test_assignments_do_not_keep_a_session_open_whose_heartbeats_are_never
         assert any("silent" in text for text in w.events.of("node"))
 
 
-async def test_the_leaders_timeout_restarts_after_the_node_was_suspended(tmp_path: Path) -> None:
+async def test_the_leaders_timeout_restarts_after_the_node_was_suspended(tmp_path: Path, virtual_time) -> None:
     async with running_agent(tmp_path, accept=False) as w:
         await w.session.accept(node_timeout_s=0.5)
         with trio.fail_after(5):
@@ -465,7 +469,7 @@ async def test_a_node_that_stops_starts_no_further_task(tmp_path: Path) -> None:
             await w.session.until_state("t1", TaskState.SHUTDOWN)
 
 
-async def test_a_node_stops_without_a_leader_too(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_a_node_stops_without_a_leader_too(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, virtual_time) -> None:
     monkeypatch.setattr("swarmtui.agent.agent.LAST_REPORT_S", 0.05)
     async with running_agent(tmp_path, accept=False) as w:
         with trio.fail_after(5):
@@ -502,7 +506,7 @@ async def test_a_new_term_is_on_disk_before_its_first_assignment_is_applied(tmp_
 
 
 async def test_an_assignment_is_not_applied_if_its_term_cannot_be_saved(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, virtual_time
 ) -> None:
     def full(*_: object) -> None:
         raise DamagedState("agent.json cannot be written: No space left on device")

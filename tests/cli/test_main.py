@@ -41,6 +41,7 @@ from tests.commands.fake_machine import FakeMachine
 from tests.commands.fakes import FakeCluster
 from tests.support.shell import PYTHON
 from tests.support.tiers import slow
+from tests.support.waiting import PATIENCE_S
 
 
 @attrs.frozen
@@ -265,7 +266,7 @@ def test_a_streaming_command_ends_when_its_pipe_is_closed(
     """The command must notice this even when it has nothing to write."""
 
     async def silence(*_: object, **__: object) -> AsyncIterator[None]:
-        await trio.sleep(5)
+        await trio.sleep(PATIENCE_S)
         return
         yield
 

@@ -64,6 +64,7 @@ from swarmtui.wire.rules import NOT_A_MANAGER
 from swarmtui.wire.task_calls import OutputLine, OutputLines, TaskOutput
 from tests.support import waiting
 from tests.support.ports import free_port
+from tests.support.waiting import PATIENCE_S
 
 MANAGERS = ("n1", "n2", "n3", "n4", "n5")
 
@@ -134,7 +135,7 @@ class FakeNode:
             await trio.aclose_forcefully(connection._stream)
         self.connections.clear()
         self._life.cancel()
-        with trio.fail_after(10):
+        with trio.fail_after(PATIENCE_S):
             await self._ended.wait()
         await trio.testing.wait_all_tasks_blocked()
 

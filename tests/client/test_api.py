@@ -148,7 +148,7 @@ async def test_the_first_line_after_a_gap_in_the_output_is_marked(world, cluster
     assert lines == [("1", False), ("8", True), ("9", False)]
 
 
-async def test_a_cancelled_read_of_output_loses_no_line(world, cluster):
+async def test_a_cancelled_read_of_output_loses_no_line(world, cluster, virtual_network):
     task = Task(id="t1", service_id="id of web", service_name="web", slot=1, node_id=world.nodes["n2"].entry.id)
     world.apply(encode(Transaction((Create(task),))))
     world.nodes["n2"].output["t1"] = ["1", "2"]
@@ -248,7 +248,9 @@ async def test_an_exception_in_the_with_block_propagates_unchanged(world):
 
 
 @pytest.mark.slow
-async def test_wait_healthy_does_not_trust_records_that_a_full_disk_has_frozen(world, cluster, monkeypatch):
+async def test_wait_healthy_does_not_trust_records_that_a_full_disk_has_frozen(
+    world, cluster, monkeypatch, virtual_network
+):
     await world.start_host()
     await cluster.services.wait_healthy()
     frozen = Records(1, 1, True, (), frozen="the disk is full")

@@ -98,7 +98,7 @@ async def test_a_stale_backup_raises_no_host_if_all_managers_are_down(world, clu
 @pytest.mark.parametrize("stale", [False, True])
 @pytest.mark.parametrize("pieces", [0, 1])
 async def test_a_stalled_transfer_names_the_manager_and_leaves_no_file(
-    world, cluster, state_source, monkeypatch, tmp_path, pieces, stale
+    world, cluster, state_source, monkeypatch, tmp_path, pieces, stale, virtual_network
 ):
 
     async def state(node: FakeNode, call: StreamState):
@@ -118,7 +118,7 @@ async def test_a_stalled_transfer_names_the_manager_and_leaves_no_file(
 
 
 async def test_a_slow_transfer_that_keeps_progressing_does_not_time_out(
-    world, cluster, state_source, monkeypatch, tmp_path
+    world, cluster, state_source, monkeypatch, tmp_path, virtual_network
 ):
     async def state(node: FakeNode, call: StreamState):
         for _ in range(8):

@@ -51,7 +51,9 @@ def seen(received: Changes) -> list[tuple[str, int]]:
     return [(change.key, change.version) for change in received]
 
 
-async def test_a_watch_leaves_a_paused_or_partitioned_manager_without_losing_changes(world, cluster, received):
+async def test_a_watch_leaves_a_paused_or_partitioned_manager_without_losing_changes(
+    world, cluster, received, virtual_network
+):
     expected = seen(received)
     expected += await write(cluster, 1, 2)
     await until(lambda: len(received) == len(expected))
@@ -93,7 +95,7 @@ async def test_changes_missing_from_the_history_are_reconstructed_and_marked_mis
     assert all(change.missed for change in received)
 
 
-async def test_a_watch_can_start_after_a_given_version(world, cluster):
+async def test_a_watch_can_start_after_a_given_version(world, cluster, virtual_network):
     first, *others = await write(cluster, 1, 2, 3)
     changes = cluster.kv.watch("q/", after=first[1])
     with trio.fail_after(10):
@@ -101,7 +103,7 @@ async def test_a_watch_can_start_after_a_given_version(world, cluster):
 
 
 @pytest.mark.parametrize("after", [None, False, 0.0, ""])
-async def test_a_watch_after_an_empty_value_starts_now(world, cluster, after):
+async def test_a_watch_after_an_empty_value_starts_now(world, cluster, after, virtual_network):
     """A program may pass `saved and int(saved)`."""
     await write(cluster, 1)
     changes = cluster.kv.watch("q/", after=after)
@@ -110,7 +112,7 @@ async def test_a_watch_after_an_empty_value_starts_now(world, cluster, after):
 
 
 @pytest.mark.slow
-async def test_a_watch_after_a_version_of_another_cluster_begins_with_a_gap(world, cluster):
+async def test_a_watch_after_a_version_of_another_cluster_begins_with_a_gap(world, cluster, virtual_network):
     ((_, last),) = await write(cluster, 1)
     changes = cluster.kv.watch("q/", after=last + 1000)
     with trio.fail_after(10):
@@ -119,7 +121,7 @@ async def test_a_watch_after_a_version_of_another_cluster_begins_with_a_gap(worl
 
 
 @pytest.mark.parametrize("with_put", [False, True])
-async def test_a_deletion_that_cannot_be_named_is_reported_as_a_gap(world, cluster, with_put: bool):
+async def test_a_deletion_that_cannot_be_named_is_reported_as_a_gap(world, cluster, with_put: bool, virtual_network):
     await write(cluster, 1, 2)
     listed = await cluster.kv.list("q/")
     await cluster.kv.delete("q/1")
@@ -132,7 +134,7 @@ async def test_a_deletion_that_cannot_be_named_is_reported_as_a_gap(world, clust
         assert await write(cluster, 4) == seen([await anext(changes)])
 
 
-async def test_all_streams_raise_no_cluster_when_the_cluster_is_deleted(world, cluster):
+async def test_all_streams_raise_no_cluster_when_the_cluster_is_deleted(world, cluster, virtual_network):
     async def follow(changes) -> None:
         with pytest.raises(NoCluster, match="the cluster test was deleted"):
             async for _ in changes:

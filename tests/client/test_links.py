@@ -10,6 +10,7 @@ from swarmtui.client.routing import links
 from swarmtui.wire.dial import DialFailed, dial
 from swarmtui.wire.node_calls import GetStatus, NodeReport
 from tests.client.fake_swarm import node_id
+from tests.support.waiting import PATIENCE_S
 
 
 class SlowDials:
@@ -37,7 +38,7 @@ def dials(monkeypatch: pytest.MonkeyPatch) -> SlowDials:
     return slow
 
 
-async def test_a_dial_continues_after_its_caller_times_out(world, dials):
+async def test_a_dial_continues_after_its_caller_times_out(world, dials, virtual_network):
     """If each call started a new dial, a handshake slower than a call's timeout would never finish."""
     await world.start()
     async with connect(world.directory) as cluster:
@@ -61,7 +62,7 @@ async def test_a_caller_that_joins_a_failing_dial_dials_again(world, dials):
         async def ask() -> None:
             found.append(await cluster.ask("n1", GetStatus(), 5.0))
 
-        with trio.fail_after(5):
+        with trio.fail_after(PATIENCE_S):
             async with trio.open_nursery() as nursery:
                 nursery.start_soon(ask)
                 await trio.testing.wait_all_tasks_blocked()
@@ -75,7 +76,7 @@ async def test_a_caller_that_joins_a_failing_dial_dials_again(world, dials):
         assert dials.begun == 2
 
 
-async def test_status_waits_for_slow_handshakes(world, monkeypatch: pytest.MonkeyPatch):
+async def test_status_waits_for_slow_handshakes(world, monkeypatch: pytest.MonkeyPatch, virtual_network):
 
     async def slow(*args, **options):
         await trio.sleep(0.2)

@@ -2,7 +2,6 @@
 
 import copy
 import math
-import time
 from unittest.mock import AsyncMock
 
 import pytest
@@ -71,7 +70,7 @@ async def test_a_deep_copy_of_a_fence_follows_its_lock(cluster):
     assert copied.left_s() <= 0
 
 
-async def test_a_timeout_raises_lock_held_naming_the_holder(world, cluster):
+async def test_a_timeout_raises_lock_held_naming_the_holder(world, cluster, virtual_network):
     async with cluster.kv.lock("deploy", holder="me"):
         with pytest.raises(LockHeld, match="lock deploy is held by me") as caught:
             async with cluster.kv.lock("deploy", timeout_s=0):
@@ -104,7 +103,7 @@ async def test_waiters_acquire_the_lock_in_order_with_increasing_versions(world,
     assert keys(world) == []
 
 
-async def test_concurrent_contenders_hold_the_lock_one_at_a_time(world, cluster):
+async def test_concurrent_contenders_hold_the_lock_one_at_a_time(world, cluster, virtual_network):
     holding: list[int] = []
     versions: set[int] = set()
 
@@ -124,7 +123,7 @@ async def test_concurrent_contenders_hold_the_lock_one_at_a_time(world, cluster)
     assert world.store.count(Lease) == 0
 
 
-async def test_a_lease_is_renewed_while_the_body_runs(world, cluster):
+async def test_a_lease_is_renewed_while_the_body_runs(world, cluster, virtual_network):
     async with cluster.kv.lock("deploy", ttl_s=TTL_S, grace_s=GRACE_S) as fence:
         (lease,) = world.store.all(Lease)
         await until(lambda: world.store.get(Lease, lease.id).version > lease.version)
@@ -142,7 +141,7 @@ async def test_a_lease_is_short_and_outlasts_two_elections(world, cluster):
         assert left_s >= 2 * 2 * election_timeout_s - 1e-6
 
 
-async def test_a_revoked_lease_cancels_the_body_and_raises_lock_lost(world, cluster):
+async def test_a_revoked_lease_cancels_the_body_and_raises_lock_lost(world, cluster, virtual_network):
     cancelled = trio.Event()
 
     async def hold() -> None:
@@ -160,9 +159,9 @@ async def test_a_revoked_lease_cancels_the_body_and_raises_lock_lost(world, clus
 
 
 @pytest.mark.slow
-async def test_a_partitioned_holder_is_cancelled_before_its_lease_expires(world):
+async def test_a_partitioned_holder_is_cancelled_before_its_lease_expires(world, virtual_network):
     await world.start()
-    ttl_s, grace_s = 3.0, 1.0  # the grace period is the margin for a slow machine
+    ttl_s, grace_s = 3.0, 1.0
 
     async def hold(cluster: Cluster) -> None:
         async with cluster.kv.lock("deploy", ttl_s=ttl_s, grace_s=grace_s):
@@ -180,7 +179,7 @@ async def test_a_partitioned_holder_is_cancelled_before_its_lease_expires(world)
     assert keys(world) == ["locks/deploy"], "the release did not arrive: the leader ends the lease"
 
 
-async def test_a_waiter_acquires_the_lock_when_the_holders_lease_ends(world, cluster):
+async def test_a_waiter_acquires_the_lock_when_the_holders_lease_ends(world, cluster, virtual_network):
     taken = trio.Event()
 
     async def hold() -> None:
@@ -206,7 +205,9 @@ async def test_a_waiter_acquires_the_lock_when_the_holders_lease_ends(world, clu
 
 
 @pytest.mark.parametrize("commits", ["at once", "before the retry", "as the wait times out"])
-async def test_a_waiter_whose_write_commits_unnoticed_holds_the_lock(world, cluster, nursery, monkeypatch, commits):
+async def test_a_waiter_whose_write_commits_unnoticed_holds_the_lock(
+    world, cluster, nursery, monkeypatch, commits, virtual_network
+):
     transact, move_on_at = cluster._state.transact, trio.move_on_at
     attempts: list[Transaction] = []
     timeout = trio.CancelScope()
@@ -242,7 +243,9 @@ async def test_a_waiter_whose_write_commits_unnoticed_holds_the_lock(world, clus
 
 
 @pytest.mark.parametrize("removed", [KeyValue, Lease])
-async def test_a_waiter_that_loses_its_place_queues_again(world, cluster, nursery, monkeypatch, removed):
+async def test_a_waiter_that_loses_its_place_queues_again(
+    world, cluster, nursery, monkeypatch, removed, virtual_network
+):
     async def remove_the_waiter_and_then_the_holder() -> None:
         await until(lambda: len(keys(world)) == 2)
         _, waiter = world.store.keys("locks/")
@@ -276,7 +279,7 @@ def refuse_renewals(cluster: Cluster, monkeypatch) -> list[float]:
 @pytest.mark.parametrize("recovers", [True, False])
 @pytest.mark.slow
 async def test_a_waiter_outlasts_an_outage_and_starts_only_with_a_fresh_lease(
-    world, cluster, nursery, monkeypatch, recovers: bool
+    world, cluster, nursery, monkeypatch, recovers: bool, virtual_network
 ):
     async def release_after_the_outage() -> None:
         await until(lambda: refused and refused[-1] - refused[0] > TTL_S - GRACE_S)
@@ -292,7 +295,7 @@ async def test_a_waiter_outlasts_an_outage_and_starts_only_with_a_fresh_lease(
 
 
 @pytest.mark.slow
-async def test_a_holder_is_told_why_its_lease_was_not_renewed(cluster, monkeypatch):
+async def test_a_holder_is_told_why_its_lease_was_not_renewed(cluster, monkeypatch, virtual_network):
     refuse_renewals(cluster, monkeypatch)
     with pytest.raises(LockLost, match=r"could not be renewed for 0\.8 s: the disk is full"):
         async with cluster.kv.lock("deploy", ttl_s=TTL_S, grace_s=GRACE_S):
@@ -351,14 +354,16 @@ async def test_an_invalid_lock_name_is_refused(cluster, name: str):
 
 
 @pytest.mark.parametrize("awaits", [True, False])
-async def test_a_body_that_blocks_longer_than_its_lease_has_lost_the_lock(world, cluster, awaits: bool):
+async def test_a_body_that_blocks_longer_than_its_lease_has_lost_the_lock(
+    world, cluster, awaits: bool, virtual_network
+):
     went_on = False
 
     async def hold() -> None:
         nonlocal went_on
         async with cluster.kv.lock("deploy", ttl_s=0.3, grace_s=0.05) as fence:
             assert 0 < fence.left_s() <= 0.3
-            time.sleep(0.35)  # noqa: ASYNC251 - this is what must not be done
+            virtual_network.jump(0.35)  # like `time.sleep`, this lets no other task run
             assert fence.left_s() < 0
             if awaits:
                 await trio.lowlevel.checkpoint()
@@ -369,9 +374,9 @@ async def test_a_body_that_blocks_longer_than_its_lease_has_lost_the_lock(world,
     assert not went_on
 
 
-async def test_a_body_that_blocks_for_a_moment_holds_the_lock_to_the_end(world, cluster):
+async def test_a_body_that_blocks_for_a_moment_holds_the_lock_to_the_end(world, cluster, virtual_network):
     async with cluster.kv.lock("deploy", ttl_s=TTL_S, grace_s=GRACE_S) as fence:
-        time.sleep(0.3)  # noqa: ASYNC251 - longer than from one renewal to the next
+        virtual_network.jump(0.3)  # longer than from one renewal to the next
         await until(lambda: fence.left_s() > TTL_S - 0.2)
 
 

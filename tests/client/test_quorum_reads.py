@@ -10,7 +10,6 @@ import trio.testing
 
 from swarmtui.client import connect, lookups
 from swarmtui.client.requests import quorum_reads
-from swarmtui.client.routing import hedged_requests
 from swarmtui.wire.key_calls import Attest, Attestation
 from tests.client.fake_swarm import connected, node_id
 
@@ -81,8 +80,7 @@ async def test_the_leader_is_asked_even_if_it_is_listed_last(world):
     assert confirmed_reads(world) == 0
 
 
-async def test_a_single_read_opens_only_one_connection(world, monkeypatch):
-    monkeypatch.setattr(hedged_requests, "QUIET_S", 60.0)  # so that a busy machine does not trigger hedging
+async def test_a_single_read_opens_only_one_connection(world, virtual_network):
     await world.start()
     async with connect(world.directory) as cluster:
         assert await cluster.kv.get("color") is None
@@ -91,7 +89,7 @@ async def test_a_single_read_opens_only_one_connection(world, monkeypatch):
     assert call_counts(world) == {}
 
 
-async def test_reads_are_confirmed_by_the_manager_while_other_peers_are_dialled(world):
+async def test_reads_are_confirmed_by_the_manager_while_other_peers_are_dialled(world, virtual_network):
     await world.start()
     async with connect(world.directory) as cluster:
         for _ in range(2):
@@ -128,7 +126,7 @@ async def test_an_attestation_of_a_later_term_switches_to_the_new_leader(world, 
     assert (call_counts(world, "GetKeys"), len(world.nodes["n5"].confirmed)) == ({"n1": 2, "n5": 2}, 1)
 
 
-async def test_a_lagging_follower_confirms_reads_itself_for_a_while(world, warm_client, monkeypatch):
+async def test_a_lagging_follower_confirms_reads_itself_for_a_while(world, warm_client, monkeypatch, virtual_network):
     monkeypatch.setattr(quorum_reads, "SKIP_S", 0.2)
     world.nodes["n3"].index = 1
     for _ in range(3):
@@ -144,7 +142,7 @@ async def test_a_lagging_follower_confirms_reads_itself_for_a_while(world, warm_
 
 
 async def test_a_silent_peer_delays_one_read_and_is_then_replaced(
-    world, warm_client, short_attestation_timeout, monkeypatch
+    world, warm_client, short_attestation_timeout, monkeypatch, virtual_network
 ):
     monkeypatch.setattr(quorum_reads, "SKIP_S", 0.05)
     world.nodes["n2"].ignores = (Attest,)
@@ -159,7 +157,7 @@ async def test_a_silent_peer_delays_one_read_and_is_then_replaced(
 
 
 async def test_a_silent_peer_is_asked_again_once_it_has_answered(
-    world, warm_client, short_attestation_timeout, monkeypatch
+    world, warm_client, short_attestation_timeout, monkeypatch, virtual_network
 ):
     monkeypatch.setattr(quorum_reads, "SKIP_S", 0.0)
     world.nodes["n2"].paused = trio.Event()
@@ -173,7 +171,9 @@ async def test_a_silent_peer_is_asked_again_once_it_has_answered(
     assert confirmed_reads(world) == 1
 
 
-async def test_too_few_responsive_peers_fall_back_to_confirmed_reads(world, warm_client, short_attestation_timeout):
+async def test_too_few_responsive_peers_fall_back_to_confirmed_reads(
+    world, warm_client, short_attestation_timeout, virtual_network
+):
     for name in ("n2", "n3", "n4"):
         world.nodes[name].ignores = (Attest,)
     async with finishes_quickly():
@@ -183,7 +183,7 @@ async def test_too_few_responsive_peers_fall_back_to_confirmed_reads(world, warm
     assert call_counts(world) == {"n2": 1, "n3": 1, "n4": 1, "n5": 1}
 
 
-async def test_a_peer_that_dies_during_a_read_causes_no_delay(world, warm_client):
+async def test_a_peer_that_dies_during_a_read_causes_no_delay(world, warm_client, virtual_network):
     world.nodes["n2"].ignores = (Attest,)
     async with finishes_quickly(), trio.open_nursery() as nursery:
         nursery.start_soon(read, warm_client)
@@ -203,7 +203,9 @@ async def test_a_demoted_peer_is_not_asked_again(world, warm_client):
     assert confirmed_reads(world) == 1
 
 
-async def test_the_attestation_timeout_does_not_apply_to_the_rows(world, warm_client, short_attestation_timeout):
+async def test_the_attestation_timeout_does_not_apply_to_the_rows(
+    world, warm_client, short_attestation_timeout, virtual_network
+):
     world.nodes["n1"].paused = trio.Event()
     async with trio.open_nursery() as nursery:
         nursery.start_soon(read, warm_client)

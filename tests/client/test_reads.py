@@ -62,7 +62,7 @@ async def test_a_read_tries_the_named_manager_first_and_then_any_other(world, cl
         await cluster.kv.get("color", manager="n9")
 
 
-async def test_a_read_falls_back_from_an_unresponsive_manager(world, cluster):
+async def test_a_read_falls_back_from_an_unresponsive_manager(world, cluster, virtual_network):
     """Only the first read waits for it."""
     await cluster.kv.put("color", "green")
     world.nodes["n3"].fall_silent()
@@ -72,7 +72,7 @@ async def test_a_read_falls_back_from_an_unresponsive_manager(world, cluster):
     assert world.nodes["n3"].calls["GetKeys"] == 1
 
 
-async def test_a_read_is_retried_immediately_when_its_connection_closes(world, cluster):
+async def test_a_read_is_retried_immediately_when_its_connection_closes(world, cluster, virtual_network):
     await cluster.kv.put("color", "green")
     await cluster.kv.get("color", manager="n3")
     world.nodes["n3"].ignores = (GetKeys,)
@@ -91,7 +91,7 @@ async def test_a_read_is_retried_immediately_when_its_connection_closes(world, c
     assert found[0].value == b"green"
 
 
-async def test_a_cancelled_read_does_not_affect_the_rest_of_its_batch(world, cluster):
+async def test_a_cancelled_read_does_not_affect_the_rest_of_its_batch(world, cluster, virtual_network):
     await cluster.kv.put("color", "green")
     found = []
 
@@ -108,7 +108,7 @@ async def test_a_cancelled_read_does_not_affect_the_rest_of_its_batch(world, clu
     assert [record.value for record in found] == [b"green"]
 
 
-async def test_a_key_that_cannot_be_encoded_is_refused(cluster):
+async def test_a_key_that_cannot_be_encoded_is_refused(cluster, virtual_network):
     await cluster.kv.put("color", "green")
     assert await cluster.kv.get("\x00") is None
     with trio.fail_after(5), pytest.raises(Refused):
@@ -227,7 +227,7 @@ async def test_a_single_node_is_asked_by_name_or_id(world, cluster):
         assert report.name == "n2"
 
 
-async def test_each_failure_of_a_single_call_raises_its_own_error(world, cluster):
+async def test_each_failure_of_a_single_call_raises_its_own_error(world, cluster, virtual_network):
     with pytest.raises(Refused, match="no such node: n9") as refused:
         await cluster.ask("n9", GetStatus())
     assert refused.value.exit_code == 1
@@ -263,7 +263,7 @@ async def test_a_refused_or_lost_stream_raises(world, cluster):
         await anext(changes)
 
 
-async def test_a_stream_raises_when_its_node_stops_responding(world, cluster, monkeypatch):
+async def test_a_stream_raises_when_its_node_stops_responding(world, cluster, monkeypatch, virtual_network):
     monkeypatch.setattr("swarmtui.client.routing.connections.QUIET_S", 0.05)
     monkeypatch.setattr("swarmtui.client.routing.connections.REPORT_TIMEOUT_S", 0.2)
     world.nodes["n2"].output["t"] = []
@@ -299,7 +299,7 @@ async def test_reads_raise_no_host_if_the_cluster_is_not_running(world):
             await cluster.read(GetKey("a"))
 
 
-async def test_a_read_that_times_out_still_counts_the_managers_that_run(world, monkeypatch):
+async def test_a_read_that_times_out_still_counts_the_managers_that_run(world, monkeypatch, virtual_network):
     monkeypatch.setattr("swarmtui.client.routing.connections.CALL_TIMEOUT_S", 0.05)
     await world.start(leader="")
     for node in world.nodes.values():
@@ -309,7 +309,7 @@ async def test_a_read_that_times_out_still_counts_the_managers_that_run(world, m
             await cluster.read(GetKey("a"))
 
 
-async def test_a_read_in_slow_motion_does_not_wait_for_a_quorum_that_is_lost(world, monkeypatch):
+async def test_a_read_in_slow_motion_does_not_wait_for_a_quorum_that_is_lost(world, monkeypatch, virtual_network):
     monkeypatch.setattr("swarmtui.client.replicated_state.QUORUM_CHECK_S", 0.01)
     await world.start(leader="")
     for node in world.nodes.values():

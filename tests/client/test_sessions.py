@@ -55,7 +55,7 @@ async def test_a_write_whose_answer_is_lost_with_the_leader_is_applied_once(worl
 
 @pytest.mark.parametrize("answers_other_calls", [False, True])
 async def test_a_write_to_a_silent_leader_is_retried_once_another_leads(
-    world, cluster, quick_watchdog, answers_other_calls
+    world, cluster, quick_watchdog, answers_other_calls, virtual_network
 ):
     await cluster.kv.put("warm", "")
     world.nodes["n1"].lost_answers = 1
@@ -112,7 +112,7 @@ async def test_an_overwritten_write_is_retried(world, cluster):
     assert world.store.get(KeyValue, "a") is not None
 
 
-async def test_a_refused_retry_of_an_unanswered_write_raises_unknown(world, cluster):
+async def test_a_refused_retry_of_an_unanswered_write_raises_unknown(world, cluster, virtual_network):
     """The first attempt may have been applied, so a refusal of the second proves nothing."""
     await cluster.kv.put("warm", "")
     old = world.nodes["n1"]
@@ -184,7 +184,7 @@ async def test_a_full_session_is_followed_by_a_new_one(world, cluster, monkeypat
     assert len(world.store._sessions) >= 3
 
 
-async def test_cancelled_writes_do_not_fill_the_session(world, cluster):
+async def test_cancelled_writes_do_not_fill_the_session(world, cluster, virtual_network):
     await cluster.kv.put("warm", "")
     world.nodes["n1"].ignores = (Propose,)
     with trio.move_on_after(0.05):

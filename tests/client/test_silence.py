@@ -6,7 +6,6 @@ These tests use fake managers. `python -m tests.system.silence` checks the same 
 from __future__ import annotations
 
 import contextlib
-import socket
 import time
 from collections import Counter
 
@@ -20,13 +19,14 @@ from swarmtui.objects.operations import Advance, Create, Transaction
 from swarmtui.objects.records import Service, Task, TaskStatus
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.states import TaskState
+from swarmtui.wire.listener import BIND
 from swarmtui.wire.node_calls import Done, LogLines, LogRange
 from swarmtui.wire.task_calls import EnterTask, TaskSurroundings
 from tests.client.fake_swarm import FakeSwarm, connected, node_id
 from tests.support.waiting import until
 from tests.system.silence.orders import Names, asked_of_nodes, calls, execute
 
-LIMIT_S = 6.0  # generous, for a machine that is busy with other tests
+LIMIT_S = 6.0  # of virtual time
 AT_ONCE = 6  # commands
 
 
@@ -50,10 +50,10 @@ async def names(world: FakeSwarm, monkeypatch: pytest.MonkeyPatch) -> Names:
 
 
 @pytest.mark.slow
-async def test_every_command_finishes_quickly_with_a_paused_manager(world, names):
+async def test_every_command_finishes_quickly_with_a_paused_manager(world, names, virtual_network):
     """New commands are covered automatically."""
-    await world.nodes["n1"].die()
-    host, _, port = world.nodes["n1"].entry.address.rpartition(":")
+    paused = world.nodes["n1"]
+    await paused.die()
     took_s = {}
     places = trio.CapacityLimiter(AT_ONCE)
 
@@ -64,15 +64,15 @@ async def test_every_command_finishes_quickly_with_a_paused_manager(world, names
                 await execute(words, world.directory)
             took_s[" ".join(words)] = time.monotonic() - began
 
-    with socket.create_server((host, int(port))):  # like a paused process, it accepts connections
-        async with trio.open_nursery() as nursery:
-            for command in asked_of_nodes():
-                nursery.start_soon(time_one, names.words(command))
+    # As with a paused process, connections are queued and never accepted.
+    async with BIND.get()(paused.entry.address, paused.credentials, None), trio.open_nursery() as nursery:
+        for command in asked_of_nodes():
+            nursery.start_soon(time_one, names.words(command))
     assert {words: round(one, 1) for words, one in took_s.items() if one >= LIMIT_S} == {}
 
 
 @pytest.mark.slow
-async def test_a_connected_client_waits_for_a_paused_leader_only_once(world, names, nursery):
+async def test_a_connected_client_waits_for_a_paused_leader_only_once(world, names, nursery, virtual_network):
     """Calls that go to all nodes concurrently are exempt, because they cause no delay."""
 
     async def end_the_task_once_stopped() -> None:
@@ -101,7 +101,7 @@ async def test_a_connected_client_waits_for_a_paused_leader_only_once(world, nam
         assert again == set()
 
 
-async def test_a_silent_node_is_sent_no_signal_for_its_task(world, names):
+async def test_a_silent_node_is_sent_no_signal_for_its_task(world, names, virtual_network):
     async with connected(world) as cluster:
         await cluster.tasks.signal("s.1", "resume")
         world.nodes["n6"].fall_silent()

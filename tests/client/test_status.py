@@ -51,7 +51,7 @@ def states(status) -> dict[str, str]:
     return {node.name: node.state for node in status.nodes}
 
 
-async def test_the_status_of_a_healthy_cluster_has_all_fields(world, cluster):
+async def test_the_status_of_a_healthy_cluster_has_all_fields(world, cluster, virtual_network):
     status = await cluster.status()
     assert tuple(attrs.asdict(status)) == FIELDS
     assert tuple(attrs.asdict(status)["nodes"][0]) == NODE_FIELDS
@@ -66,13 +66,13 @@ async def test_the_status_of_a_healthy_cluster_has_all_fields(world, cluster):
     assert (worker.pid, worker.term, worker.commit, worker.role) == (1006, None, None, "worker")
 
 
-async def test_a_disk_problem_appears_in_its_nodes_row(world, cluster):
+async def test_a_disk_problem_appears_in_its_nodes_row(world, cluster, virtual_network):
     world.nodes["n2"].disk = "n2's disk has 5 bytes free, 67108864 are kept in reserve; free some space"
     status = await cluster.status()
     assert [node.disk for node in status.nodes[:3]] == ["", world.nodes["n2"].disk, ""]
 
 
-async def test_services_and_tasks_are_counted(world, cluster):
+async def test_services_and_tasks_are_counted(world, cluster, virtual_network):
     service = Service(id="s", spec=ServiceSpec("web", mode=ReplicatedMode(3)))
     world.apply(encode(Transaction((Create(service),))))
     for number, state in enumerate((TaskState.RUNNING, TaskState.RUNNING, TaskState.FAILED)):
@@ -83,7 +83,7 @@ async def test_services_and_tasks_are_counted(world, cluster):
     assert [(one.name, one.running, one.wanted) for one in status.services] == [("web", 2, 3)]
 
 
-async def test_tasks_on_a_down_node_count_as_lost(world, cluster):
+async def test_tasks_on_a_down_node_count_as_lost(world, cluster, virtual_network):
     node = world.store.get(Node, node_id("n2"))
     down = attrs.evolve(node, status=attrs.evolve(node.status, state=NodeState.DOWN))
     service = Service(id="s", spec=ServiceSpec("web", mode=ReplicatedMode(4)))
@@ -106,7 +106,7 @@ async def test_tasks_on_a_down_node_count_as_lost(world, cluster):
     assert [(one.name, one.running, one.wanted) for one in status.services] == [("web", 1, 4)]
 
 
-async def test_without_a_leader_the_best_connected_manager_sets_the_reachable_count(world):
+async def test_without_a_leader_the_best_connected_manager_sets_the_reachable_count(world, virtual_network):
     await world.start(leader="")
     for name in ("n3", "n4", "n5"):
         await world.nodes[name].die()
@@ -120,7 +120,7 @@ async def test_without_a_leader_the_best_connected_manager_sets_the_reachable_co
     assert (states(status)["n1"], states(status)["n3"]) == ("candidate", "down")
 
 
-async def test_a_leader_without_a_quorum_is_not_shown_as_the_leader(world):
+async def test_a_leader_without_a_quorum_is_not_shown_as_the_leader(world, virtual_network):
     await world.start()
     world.nodes["n1"].heard = ("n1", "n2")
     async with connected(world) as cluster:
@@ -132,14 +132,14 @@ async def test_a_leader_without_a_quorum_is_not_shown_as_the_leader(world):
     assert states(status)["n1"] == "leader"  # by its own report
 
 
-async def test_of_two_leaders_the_one_with_the_later_term_wins(world):
+async def test_of_two_leaders_the_one_with_the_later_term_wins(world, virtual_network):
     await world.start()
     world.nodes["n2"].role, world.nodes["n2"].term = "leader", 4
     async with connected(world) as cluster:
         assert (await cluster.status()).leader == "n2"
 
 
-async def test_silence_of_one_node_shows_as_unknown_after_a_short_timeout(world, cluster):
+async def test_silence_of_one_node_shows_as_unknown_after_a_short_timeout(world, cluster, virtual_network):
     await cluster.status()
     world.nodes["n4"].fall_silent()
     world.nodes["n1"].heard = ("n1", "n2", "n3", "n5")
@@ -150,14 +150,14 @@ async def test_silence_of_one_node_shows_as_unknown_after_a_short_timeout(world,
     assert status.nodes[3].pid is None
 
 
-async def test_silence_extends_the_timeout_until_the_leader_is_known(cluster, monkeypatch):
+async def test_silence_extends_the_timeout_until_the_leader_is_known(cluster, monkeypatch, virtual_network):
     monkeypatch.setattr("swarmtui.client.status.STATUS_TIMEOUT_S", 0.0)
     monkeypatch.setattr("swarmtui.client.status.NO_LEADER_TIMEOUT_S", 10.0)
     status = await cluster.status()
     assert (status.leader, status.quorum.held, status.stale) == ("n1", True, False)
 
 
-async def test_one_follower_identifies_the_leader_despite_the_silence_of_the_rest(world, cluster):
+async def test_one_follower_identifies_the_leader_despite_the_silence_of_the_rest(world, cluster, virtual_network):
     for name in ("n1", "n3", "n4", "n5"):
         world.nodes[name].fall_silent()
     status = await cluster.status()
@@ -166,13 +166,13 @@ async def test_one_follower_identifies_the_leader_despite_the_silence_of_the_res
     assert [states(status)[name] for name in ("n1", "n2", "n3")] == ["leader", "follower", "unknown"]
 
 
-async def test_a_manager_that_the_leader_reaches_is_a_follower_despite_its_silence(world, cluster):
+async def test_a_manager_that_the_leader_reaches_is_a_follower_despite_its_silence(world, cluster, virtual_network):
     await cluster.status()
     world.nodes["n4"].fall_silent()
     assert states(await cluster.status())["n4"] == "follower"
 
 
-async def test_silence_of_a_majority_leaves_the_quorum_unknown(world, monkeypatch):
+async def test_silence_of_a_majority_leaves_the_quorum_unknown(world, monkeypatch, virtual_network):
     monkeypatch.setattr("swarmtui.client.status.NO_LEADER_TIMEOUT_S", 0.4)
     await world.start(leader="")
     for name in ("n3", "n4", "n5"):
@@ -184,7 +184,7 @@ async def test_silence_of_a_majority_leaves_the_quorum_unknown(world, monkeypatc
     assert (quorum.known, quorum.held, quorum.reachable) == (False, False, 2)
 
 
-async def test_total_silence_during_slow_handshakes_extends_the_timeout(world, monkeypatch):
+async def test_total_silence_during_slow_handshakes_extends_the_timeout(world, monkeypatch, virtual_network):
     monkeypatch.setattr("swarmtui.client.status.NO_LEADER_TIMEOUT_S", 0.05)
     monkeypatch.setattr("swarmtui.client.status.NO_ANSWER_TIMEOUT_S", 20.0)
 
@@ -211,7 +211,7 @@ async def test_total_silence_of_a_running_cluster_leaves_everything_unknown(worl
     assert (status.leader, status.quorum.known, set(states(status).values())) == (None, False, {"unknown"})
 
 
-async def test_the_host_decides_which_nodes_are_paused_down_or_stopped(world, cluster):
+async def test_the_host_decides_which_nodes_are_paused_down_or_stopped(world, cluster, virtual_network):
     await world.start_host()
     world.powers = {"n2": Power.PAUSED, "n3": Power.KILLED, "n4": Power.STOPPED, "n5": Power.RUNNING}
     world.faults = (FaultReport(1, "kill", "n3 was killed", 1.0, None, ("n3",)),)
@@ -225,18 +225,18 @@ async def test_the_host_decides_which_nodes_are_paused_down_or_stopped(world, cl
     assert status.quorum.reachable == 2  # n1 still counts five, but the host knows that three are off
 
 
-async def test_without_a_host_a_refused_connection_means_down(world, cluster):
+async def test_without_a_host_a_refused_connection_means_down(world, cluster, virtual_network):
     await world.nodes["n5"].die()
     assert states(await cluster.status())["n5"] == "down"
 
 
-async def test_status_raises_no_host_if_nothing_is_running(world):
+async def test_status_raises_no_host_if_nothing_is_running(world, virtual_network):
     async with connected(world) as cluster:
         with pytest.raises(NoHost, match="is not running"):
             await cluster.status()
 
 
-async def test_status_omits_the_services_if_listing_them_times_out(world, cluster, monkeypatch):
+async def test_status_omits_the_services_if_listing_them_times_out(world, cluster, monkeypatch, virtual_network):
     from swarmtui.wire.node_calls import ListRecords
 
     monkeypatch.setattr("swarmtui.client.status.OBJECTS_TIMEOUT_S", 0.05)

@@ -6,11 +6,12 @@ import trio
 
 from swarmtui.objects.records import KeyValue
 from tests.client.fake_swarm import connected, until
+from tests.support.waiting import PATIENCE_S
 
 
 async def texts(events, count: int) -> list[str]:
     found = []
-    with trio.fail_after(10):
+    with trio.fail_after(PATIENCE_S):
         async for event in events:
             found.append(f"{event.node}: {event.text}")
             if len(found) == count:
@@ -18,7 +19,7 @@ async def texts(events, count: int) -> list[str]:
     return found
 
 
-async def test_past_events_of_all_nodes_are_merged_by_time(world, cluster):
+async def test_past_events_of_all_nodes_are_merged_by_time(world, cluster, virtual_network):
     await world.start_host()
     now = time.time()
     world.nodes["n2"].add_event("raft", "second", now - 2)
@@ -31,7 +32,7 @@ async def test_past_events_of_all_nodes_are_merged_by_time(world, cluster):
     assert since == ["second", "third"]
 
 
-async def test_events_resume_after_a_disconnection_without_duplicates(world, cluster):
+async def test_events_resume_after_a_disconnection_without_duplicates(world, cluster, virtual_network):
     n1, n2 = world.nodes["n1"], world.nodes["n2"]
     n2.add_event("raft", "held", time.time())
     events = cluster.events(since=time.time() - 60)
@@ -63,7 +64,7 @@ async def test_events_resume_after_a_disconnection_without_duplicates(world, clu
     assert received == ["held", "live", "n2 is gone", "said while nobody listened", "last"]
 
 
-async def test_events_of_a_restarted_node_are_followed_from_its_first(world, cluster):
+async def test_events_of_a_restarted_node_are_followed_from_its_first(world, cluster, virtual_network):
     n3 = world.nodes["n3"]
     for number in range(5):
         n3.add_event("raft", f"before {number}")
@@ -87,7 +88,7 @@ async def test_events_of_a_restarted_node_are_followed_from_its_first(world, clu
     assert received == [*(f"before {number}" for number in range(5)), "after"]
 
 
-async def test_a_watch_yields_new_changes_and_survives_its_managers_death(world):
+async def test_a_watch_yields_new_changes_and_survives_its_managers_death(world, virtual_network):
     await world.start()
     async with connected(world) as cluster:
         for key in ("a/first", "a/old", "a/same", "a/still"):
@@ -124,18 +125,18 @@ async def test_a_record_watch_starts_with_a_reset_and_can_be_left(world, cluster
     assert len(change.records) == 6
 
 
-async def test_events_without_follow_end_at_once_if_there_are_none(world, cluster):
+async def test_events_without_follow_end_at_once_if_there_are_none(world, cluster, virtual_network):
     with trio.fail_after(10):
         assert [event async for event in cluster.events(follow=False)] == []
 
 
-async def test_events_that_are_followed_never_end(world, cluster):
+async def test_events_that_are_followed_never_end(world, cluster, virtual_network):
     with trio.move_on_after(0.6) as waited:
         assert [event async for event in cluster.events()] == []
     assert waited.cancelled_caught
 
 
-async def test_events_until_a_past_time_end_without_following(world, cluster):
+async def test_events_until_a_past_time_end_without_following(world, cluster, virtual_network):
     now = time.time()
     for age, text in ((30, "early"), (20, "in time"), (10, "late")):
         world.nodes["n2"].add_event("raft", text, now - age)
@@ -144,9 +145,8 @@ async def test_events_until_a_past_time_end_without_following(world, cluster):
     assert changes == ["in time"]
 
 
-async def test_events_until_a_future_time_are_followed_until_then(world, cluster, nursery, monkeypatch):
+async def test_events_until_a_future_time_are_followed_until_then(world, cluster, nursery, virtual_network):
     """An event from before `until` is included even if it arrives slightly later."""
-    monkeypatch.setattr("swarmtui.client.events.LATE_S", 1.0)  # for a busy machine
     n1 = world.nodes["n1"]
     end = time.time() + 1.0
     n1.add_event("raft", "held", end - 5)
@@ -169,7 +169,7 @@ async def test_events_until_a_future_time_are_followed_until_then(world, cluster
     assert time.time() >= end
 
 
-async def test_events_are_not_lost_if_until_passes_while_waiting_for_a_paused_node(world, cluster):
+async def test_events_are_not_lost_if_until_passes_while_waiting_for_a_paused_node(world, cluster, virtual_network):
     world.nodes["n2"].fall_silent()
     end = time.time() + 0.4
     world.nodes["n1"].add_event("raft", "held", end - 2)
@@ -187,7 +187,7 @@ async def test_events_are_not_lost_if_until_passes_while_waiting_for_a_paused_no
     assert received == ["held", "meanwhile"]
 
 
-async def test_a_slow_but_responsive_node_delivers_all_its_past_events(world, cluster, monkeypatch):
+async def test_a_slow_but_responsive_node_delivers_all_its_past_events(world, cluster, monkeypatch, virtual_network):
     telling = type(world.nodes["n2"])._observe
 
     async def slowly(node, call):
@@ -201,9 +201,10 @@ async def test_a_slow_but_responsive_node_delivers_all_its_past_events(world, cl
     assert [event.text async for event in cluster.events(follow=False)] == ["first", "second"]
 
 
-async def test_events_are_delivered_after_the_clock_is_set_back(world, cluster):
+async def test_events_are_delivered_after_the_clock_is_set_back(world, cluster, virtual_network):
     n2 = world.nodes["n2"]
     n2.add_event("raft", "before")
+    virtual_network.jump(0.001)
     events = cluster.events()
     received: list[str] = []
 

@@ -131,7 +131,7 @@ async def test_a_write_that_no_leader_accepted_in_time_raises_no_leader(world, c
     assert world.store.get(KeyValue, "a").value == b"1"
 
 
-async def test_a_silent_leader_is_checked_before_it_is_sent_a_write(world, cluster, monkeypatch):
+async def test_a_silent_leader_is_checked_before_it_is_sent_a_write(world, cluster, monkeypatch, virtual_network):
     await cluster.kv.put("a", "1")
     monkeypatch.setattr("swarmtui.client.requests.leader_finder.LEADER_SILENCE_MAX_S", 0.0)
     world.nodes["n1"].fall_silent()
@@ -153,7 +153,7 @@ async def test_a_write_refused_by_a_partitioned_leader_goes_to_the_majority(worl
     assert [name for name, _ in world.batches] == ["n1", "n1", "n3"]
 
 
-async def test_a_no_leader_refusal_is_retried_on_the_next_leader_in_the_same_attempt(world, cluster):
+async def test_a_no_leader_refusal_is_retried_on_the_next_leader_in_the_same_attempt(world, cluster, virtual_network):
     first, next_leader = world.nodes["n1"], world.nodes["n3"]
 
     def loses(call: Propose) -> tuple[Outcome, ...]:
@@ -217,7 +217,7 @@ async def test_a_conflict_does_not_claim_that_the_key_was_written_again(cluster)
     assert str(caught.value) == f"update out of sequence: key colour is at version {version}, expected {wrong}"
 
 
-async def test_an_observer_cannot_write(world):
+async def test_an_observer_cannot_write(world, virtual_network):
     await world.start()
     async with connected(world, "observer") as cluster:
         assert (await cluster.status()).leader == "n1"
@@ -252,7 +252,7 @@ async def test_the_leader_is_remembered_between_writes(world, cluster):
     assert world.nodes["n1"].calls["GetStatus"] <= 1
 
 
-async def test_during_an_election_a_write_goes_to_any_manager_that_reaches_a_quorum(world):
+async def test_during_an_election_a_write_goes_to_any_manager_that_reaches_a_quorum(world, virtual_network):
     """That manager can forward the write, so the client need not wait for the silent ones."""
     await world.start(leader="")
     for name in ("n1", "n2"):
@@ -265,7 +265,7 @@ async def test_during_an_election_a_write_goes_to_any_manager_that_reaches_a_quo
     assert world.batches[0][0] in ("n3", "n4", "n5")
 
 
-async def test_every_write_fails_at_once_after_the_client_is_closed(world):
+async def test_every_write_fails_at_once_after_the_client_is_closed(world, virtual_network):
     await world.start()
     async with connect(world.directory) as cluster:
         pass

@@ -24,6 +24,7 @@ from swarmtui.objects.records import KeyValue
 from swarmtui.objects.specs import GlobalMode, ReplicatedMode
 from swarmtui.project.cluster_file import parse_cluster_file
 from tests.support.ports import free_port
+from tests.support.waiting import PATIENCE_S
 
 ROOT = Path(__file__).parents[2]
 LINES_MAX = 40
@@ -56,7 +57,7 @@ def stop(process: subprocess.Popen[str]) -> None:
 
 
 def get(port: int) -> str:
-    with urllib.request.urlopen(f"http://127.0.0.1:{port}/any/path", timeout=5) as response:
+    with urllib.request.urlopen(f"http://127.0.0.1:{port}/any/path", timeout=PATIENCE_S) as response:
         return str(response.read().decode())
 
 
@@ -92,9 +93,9 @@ def test_web_finishes_pending_requests_on_sigterm(web: tuple[subprocess.Popen[st
         waiting.sendall(b"GET / HTTP/1.0\r\n\r\n")
         process.send_signal(signal.SIGTERM)
         process.send_signal(signal.SIGCONT)
-        waiting.settimeout(5)
+        waiting.settimeout(PATIENCE_S)
         assert waiting.recv(1000).startswith(b"HTTP/1.1 200 OK")
-    assert process.wait(5) == 0
+    assert process.wait(PATIENCE_S) == 0
 
 
 def test_web_survives_a_connection_reset(web: tuple[subprocess.Popen[str], int, Path]) -> None:
@@ -121,7 +122,7 @@ def test_agent_prints_the_load_average() -> None:
 @pytest.mark.slow
 def test_agent_visits_the_service_that_it_is_given_and_reports_a_failure() -> None:
     with socket.create_server(("127.0.0.1", 0)) as listener:
-        listener.settimeout(10)
+        listener.settimeout(PATIENCE_S)
         process = start("agent", "web", SWARMTUI_NODE="n4", SWARMTUI_WEB_ADDR=f"127.0.0.1:{listener.getsockname()[1]}")
         try:
             with listener.accept()[0] as connection:

@@ -19,6 +19,7 @@ from swarmtui.engine.image_pull import PullProgress
 from swarmtui.engine.registry_login import image_registry, read_registry_login
 from swarmtui.engine.removal import remove_containers
 from tests.agent.canned_engine import Response, canned_engine, json_response
+from tests.support.waiting import PATIENCE_S
 
 # --------------------------------------------------------------------------------------------------- finding the engine
 
@@ -194,7 +195,7 @@ async def test_a_request_that_is_cancelled_leaves_the_next_one_alone(tmp_path: P
             nursery.start_soon(engine.inspect, "first")
             await stalled.wait()
             nursery.cancel_scope.cancel()
-        with trio.fail_after(10):
+        with trio.fail_after(PATIENCE_S):
             assert await engine.inspect("second") == {"Id": "second"}
             await fake.abandoned.wait()  # the client has closed the connection of the cancelled request
         assert fake.requests == ["GET /containers/first/json", "GET /containers/second/json"]

@@ -1,10 +1,14 @@
-"""The real host with dummy nodes: `python -m tests.host.dummy_host [--fresh] DIRECTORY`."""
+"""The real host with dummy nodes: `python -m tests.host.dummy_host [--fresh] DIRECTORY`.
+
+A file `grace` in DIRECTORY sets how many seconds a node has to stop before it is killed.
+"""
 
 from __future__ import annotations
 
 import sys
 from pathlib import Path
 
+from swarmtui.host import feed
 from swarmtui.host.main import main
 from swarmtui.program import command
 
@@ -14,7 +18,9 @@ def dummy_command(directory: Path) -> list[str]:
 
 
 if __name__ == "__main__":
+    arguments = [word for word in sys.argv[1:] if word != "--fresh"]
+    grace = Path(arguments[0], "grace")
+    if grace.exists():
+        feed.STOP_GRACE_S = float(grace.read_text())
     program = "" if "--fresh" in sys.argv else "tests.host.dummy_node"
-    sys.exit(
-        main([word for word in sys.argv[1:] if word != "--fresh"], command=dummy_command, program=program, warm=())
-    )
+    sys.exit(main(arguments, command=dummy_command, program=program, warm=()))

@@ -28,8 +28,7 @@ from swarmtui.wire.host_calls import GetHost, Heal, HostReport, NodePower, Power
 from swarmtui.wire.node_calls import Done
 from swarmtui.wire.rpc import Caller
 from tests.support.forked import FORKS_HOSTS, forks
-
-LIMIT_S = 10.0
+from tests.support.waiting import PATIENCE_S
 
 
 def dummy_host_command(directory: Path) -> Sequence[str]:
@@ -103,7 +102,7 @@ class Machine:
             yield caller
             nursery.cancel_scope.cancel()
 
-    async def ask(self, call: Call, *, role: str = "admin", timeout_s: float = 15.0) -> Answer:
+    async def ask(self, call: Call, *, role: str = "admin", timeout_s: float = PATIENCE_S) -> Answer:
         async with self.calling(role) as caller:
             return await caller.call(call, timeout_s)
 
@@ -133,13 +132,13 @@ class Machine:
 
     async def until_power(self, power: str, *names: str) -> None:
         """Wait until these nodes (or all) have this power state, and those that run are ready."""
-        with trio.move_on_after(LIMIT_S):
+        with trio.move_on_after(PATIENCE_S):
             while True:
                 nodes = [node for node in (await self.report()).nodes if not names or node.name in names]
                 if all(node.power == power and (power != "running" or self.ready(node)) for node in nodes):
                     return
                 await trio.sleep(0.02)
-        raise AssertionError(f"not {power} within {LIMIT_S:g} s: {(await self.report()).nodes}")
+        raise AssertionError(f"not {power} within {PATIENCE_S:g} s: {(await self.report()).nodes}")
 
     def ready(self, node: NodePower) -> bool:
         return self.recorded(node.name, "ready.json") == node.pid

@@ -14,8 +14,8 @@ from swarmtui.objects.events import Event
 from swarmtui.wire.host_calls import CutLinks, GetHost, Heal, PowerNode, SetLink, Undo
 from swarmtui.wire.node_calls import GetStatus, Observe
 from swarmtui.wire.rpc import CallRefused
-from tests.host.helpers import LIMIT_S, Machine, alive, stopped
-from tests.support.waiting import until
+from tests.host.helpers import Machine, alive, stopped
+from tests.support.waiting import PATIENCE_S, until
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.any_user]
 
@@ -201,7 +201,7 @@ async def test_faults_are_events_with_an_actor(shared: Machine) -> None:
     await shared.command(CutLinks((("n1",),)))
     await shared.command(Undo())
     async with shared.calling() as caller, caller.stream(Observe(after_seq=-1)) as events:
-        with trio.fail_after(LIMIT_S):
+        with trio.fail_after(PATIENCE_S):
             async for event in events:
                 assert isinstance(event, Event)
                 found.append(event)

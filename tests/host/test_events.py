@@ -15,11 +15,12 @@ from swarmtui.host.events import EVENTS_MAX, EventRing
 from swarmtui.host.log import HostLog
 from swarmtui.objects.events import Event
 from swarmtui.objects.events.data import PortNotice
+from tests.support.waiting import PATIENCE_S
 
 
 async def take(ring: EventRing, after_seq: int, count: int) -> list[Event]:
     found: list[Event] = []
-    with trio.fail_after(10):
+    with trio.fail_after(PATIENCE_S):
         async for event in ring.read(after_seq):
             found.append(event)
             if len(found) == count:

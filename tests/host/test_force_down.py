@@ -14,8 +14,8 @@ from swarmtui.commands.machine.force_down import clean_up_after_host, signal_shu
 from swarmtui.commands.machine.start_host import HostFailed
 from swarmtui.datadir.host_info import is_locked, running_host
 from swarmtui.wire.host_calls import PowerNode, ShutDown
-from tests.host.helpers import LIMIT_S, Machine, alive, dummy_host_command, marked
-from tests.support.waiting import until
+from tests.host.helpers import Machine, alive, dummy_host_command, marked
+from tests.support.waiting import PATIENCE_S, until
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
@@ -26,7 +26,7 @@ async def test_a_suspended_host_is_resumed_and_shut_down(machine: Machine) -> No
     os.kill(info.pid, signal.SIGSTOP)
     assert await wake_host(machine.layout.directory) == info
     assert await machine.command(ShutDown()) == "test is down"
-    assert await wait_for_host_exit(machine.layout.directory, LIMIT_S)
+    assert await wait_for_host_exit(machine.layout.directory, PATIENCE_S)
     assert await wake_host(machine.layout.directory) is None
     assert await clean_up_after_host(machine.layout.directory, machine.manifest.id) == []
 
@@ -57,7 +57,7 @@ async def test_processes_left_by_a_dead_host_are_killed(machine: Machine) -> Non
     os.kill(info.pid, signal.SIGKILL)
     await until(lambda: not is_locked(directory), "the host is dead")
     assert await wake_host(directory) is None
-    with trio.fail_after(LIMIT_S):
+    with trio.fail_after(PATIENCE_S):
         assert await clean_up_after_host(directory, machine.manifest.id)
     assert not any(alive(pid) for pid in pids)
     assert not marked(machine.manifest.id)

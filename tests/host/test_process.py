@@ -19,10 +19,10 @@ from swarmtui.datadir.host_lock import LOCK_NAME
 from swarmtui.host.leftovers import read_processes
 from swarmtui.platforms.listeners import linux_open_files
 from swarmtui.wire.host_calls import CutLinks, PowerNode, SetLink, ShutDown
-from tests.host.helpers import LIMIT_S, Machine, alive, dummy_host_command, fresh_host_command, marked
+from tests.host.helpers import Machine, alive, dummy_host_command, fresh_host_command, marked
 from tests.support.deleting import delete_while_in_use
 from tests.support.tiers import linux_only
-from tests.support.waiting import until
+from tests.support.waiting import FOREVER_S, PATIENCE_S, until
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
@@ -157,14 +157,17 @@ async def test_renaming_the_directory_shuts_the_host_down_and_up_works_under_the
 
 @pytest.mark.any_user
 async def test_shut_down_stops_everything_and_up_starts_it_again(machine: Machine) -> None:
+    grace = machine.layout.directory / "grace"
+    grace.write_text(str(FOREVER_S))
     info = await machine.up()
     pids = [node.pid for node in (await machine.report()).nodes]
     await machine.command(PowerNode("n2", "pause"))
     await machine.command(CutLinks((("n1",),)))
-    with trio.fail_after(8):
-        assert await machine.command(ShutDown()) == "test is down"
+    assert await machine.command(ShutDown()) == "test is down"
+    grace.unlink()
+    assert machine.recorded("n2", "asked.json"), "the paused node was resumed and asked to stop"
     assert not any(alive(pid) for pid in pids)
-    assert await wait_for_host_exit(machine.layout.directory, LIMIT_S)
+    assert await wait_for_host_exit(machine.layout.directory, PATIENCE_S)
     await until(lambda: not alive(info.pid), "the host has ended")
     assert not machine.layout.host_info.exists()
     await machine.up()

@@ -31,7 +31,7 @@ from swarmtui.storage.errors import DISK_FAILED_STATUS
 from swarmtui.wire.host_calls import Power
 from swarmtui.wire.node_calls import SetLinkFaults
 from tests.support.tiers import linux_only
-from tests.support.waiting import until
+from tests.support.waiting import PATIENCE_S, until
 
 
 def texts(events: EventRing) -> list[str]:
@@ -119,7 +119,7 @@ async def test_the_end_of_a_node_is_noticed_without_pidfds(tmp_path: Path, monke
     program = "import sys; sys.stdin.read(); sys.exit(7)"
     process = await interpreter_spawner(lambda directory: [sys.executable, "-c", program], EarlyNodes())(tmp_path, 2)
     await process.pipe.aclose()
-    with trio.fail_after(10):
+    with trio.fail_after(PATIENCE_S):
         assert await process.wait() == 7
 
 
@@ -218,7 +218,7 @@ async def test_an_unnamed_signal_is_reported_by_its_number(tmp_path: Path, nurse
     )
     await nursery.start(node.run)
     await node.start()
-    await until(lambda: not node.has_process, timeout_s=10)
+    await until(lambda: not node.has_process)
     assert node.report().text == "killed by signal 40"
     nursery.cancel_scope.cancel()
 

@@ -19,6 +19,7 @@ from swarmtui.raft.inputs import CampaignAsked, Written
 from swarmtui.raft.log import Restored
 from swarmtui.raft.options import RaftOptions
 from swarmtui.store import Store
+from tests.support.waiting import PATIENCE_S
 
 UNWIRED = Wiring(lambda message: None, lambda effect: None, lambda effect: None, lambda index: None, lambda: None)
 """Wiring with no network, disk or listeners, for tests that inspect only the core and the store."""
@@ -90,7 +91,7 @@ async def start_sole_leader(nursery):
         ),
     )
     consensus.feed(CampaignAsked())
-    with trio.fail_after(5):
+    with trio.fail_after(PATIENCE_S):
         await led.wait()
     return consensus, disk
 

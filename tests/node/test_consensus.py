@@ -17,6 +17,7 @@ from swarmtui.raft.errors import InvariantViolation
 from swarmtui.raft.inputs import Applied, Gap, Tick
 from swarmtui.store import Store
 from tests.node.sole_leader import UNWIRED, put, start_sole_leader
+from tests.support.waiting import PATIENCE_S
 
 
 async def test_a_manager_attests_until_it_has_failed(sole_leader):
@@ -187,7 +188,7 @@ async def test_an_invariant_violation_ends_the_node_instead_of_reaching_the_call
             consensus.proposals.begin(Bundle.of([encode(put("k", b"v"))]), 1, lambda outcomes: None)
             consensus.reads.begin(lambda reason: None)
             called = True
-            with trio.fail_after(5):
+            with trio.fail_after(PATIENCE_S):
                 await trio.sleep_forever()
     assert called
     assert raised.group_contains(InvariantViolation)
@@ -214,7 +215,7 @@ async def test_no_step_runs_after_one_has_failed():
             consensus.step()
             consensus.feed_and_step(Tick())
             assert len(disk.writes) == before
-            with trio.fail_after(5):
+            with trio.fail_after(PATIENCE_S):
                 await trio.sleep_forever()
     assert called
     assert raised.group_contains(ValueError)

@@ -13,6 +13,7 @@ import trio.testing
 from swarmtui.node.replication.disk import BLOCK_MAX_S, NO_BLOCK_AFTER_SLOW_S, Disk
 from swarmtui.raft.effects import Compact, Write
 from swarmtui.raft.inputs import Written
+from tests.support.waiting import PATIENCE_S
 
 
 class FakeWorker:
@@ -125,7 +126,7 @@ async def test_a_disk_failure_ends_the_run_and_stops_further_writes(disk, thread
     thread.fails = True
     assert enqueue(disk, 1) is None
     assert enqueue(disk, 2) is None
-    with pytest.raises(OSError, match="the disk is odd"), trio.fail_after(5):
+    with pytest.raises(OSError, match="the disk is odd"), trio.fail_after(PATIENCE_S):
         await disk.run()
     assert reported == []
     assert thread.calls == ["waits for [1]"]

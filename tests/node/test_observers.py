@@ -7,6 +7,7 @@ import trio
 from swarmtui.node.reporting.events import READER_EVENTS_MAX, Events
 from swarmtui.node.reporting.observers import Observers
 from swarmtui.wire.node_calls import Observe
+from tests.support.waiting import PATIENCE_S
 
 BUFFERED = READER_EVENTS_MAX * 3 // 2
 
@@ -21,7 +22,7 @@ def observers() -> tuple[Observers, Events]:
 async def test_a_backlog_of_several_batches_is_sent_without_waiting_for_a_new_event() -> None:
     node, _ = observers()
     received = []
-    with trio.fail_after(10):
+    with trio.fail_after(PATIENCE_S):
         async for event in node.observe(Observe(after_seq=-1, marks=False)):
             received.append(event.seq)
             if len(received) == BUFFERED:
@@ -31,6 +32,6 @@ async def test_a_backlog_of_several_batches_is_sent_without_waiting_for_a_new_ev
 
 async def test_without_follow_the_stream_ends_after_the_buffered_events() -> None:
     node, _ = observers()
-    with trio.fail_after(10):
+    with trio.fail_after(PATIENCE_S):
         received = [event.seq async for event in node.observe(Observe(after_seq=-1, marks=False, follow=False))]
     assert received == list(range(1, BUFFERED + 1))

@@ -20,6 +20,7 @@ from swarmtui.raft.inputs import Tick
 from swarmtui.stretched_clock import StretchedClock
 from swarmtui.wire.node_calls import Fate
 from tests.node.sole_leader import put, start_sole_leader
+from tests.support.waiting import FOREVER_S, PATIENCE_S
 
 
 async def test_a_write_is_answered_once_it_is_applied(sole_leader):
@@ -41,7 +42,7 @@ async def test_nothing_is_acknowledged_before_the_disk_has_it(sole_leader):
 
     async with trio.open_nursery() as writers:
         writers.start_soon(write)
-        with trio.fail_after(5):
+        with trio.fail_after(PATIENCE_S):
             while not disk.writes or not disk.writes[-1].entries or disk.writes[-1].entries[-1].kind is EntryKind.NOOP:
                 await trio.lowlevel.checkpoint()
         assert outcomes == []
@@ -57,7 +58,7 @@ async def test_wait_until_all_decided_waits_for_the_last_pending_write(sole_lead
     answered = trio.Event()
 
     async def write() -> None:
-        await consensus.proposals.submit([put("k", b"v")], consensus.status().term, 30.0)
+        await consensus.proposals.submit([put("k", b"v")], consensus.status().term, FOREVER_S)
         answered.set()
 
     async with trio.open_nursery() as nursery:
@@ -67,7 +68,7 @@ async def test_wait_until_all_decided_waits_for_the_last_pending_write(sole_lead
             await consensus.proposals.wait_until_all_decided()
         assert waited.cancelled_caught
         disk.release()
-        with trio.fail_after(5):
+        with trio.fail_after(PATIENCE_S):
             await consensus.proposals.wait_until_all_decided()
     assert answered.is_set()
 
@@ -105,7 +106,7 @@ async def test_a_write_that_times_out_while_queued_is_refused_and_not_appended(s
         for key, timeout_s in (("a", 60), ("b", 60), ("hurried", 0.05), ("c", 60)):
             writers.start_soon(write, key, timeout_s)
             await trio.testing.wait_all_tasks_blocked()
-        with trio.fail_after(5):
+        with trio.fail_after(PATIENCE_S):
             while "hurried" not in outcomes:
                 await trio.lowlevel.checkpoint()
         disk.release()

@@ -17,6 +17,7 @@ from swarmtui.objects.operations import Put, Remove, Transaction, Verdict
 from swarmtui.objects.transactions import encode_transactions
 from swarmtui.store import Store
 from swarmtui.wire.node_calls import RecordsChanged, WatchRecords
+from tests.support.waiting import PATIENCE_S
 
 TABLE = "kv"
 ChangeRow = tuple[str, bytes | None, int]
@@ -42,7 +43,7 @@ def changes_in(step: RecordsChanged) -> list[ChangeRow]:
 
 async def until_index(steps: AsyncIterator[RecordsChanged], index: int) -> list[RecordsChanged]:
     found = []
-    with trio.fail_after(10):
+    with trio.fail_after(PATIENCE_S):
         async for step in steps:
             found.append(step)
             if step.index >= index and not step.more:
@@ -78,7 +79,7 @@ async def test_resuming_before_the_start_of_the_history_yields_a_reset():
         write(store, Put("a", bytes([number])))
     store._key_history.restart(2)
     steps = Observers("n1", Events("n1"), store=store).watch_records(WatchRecords((TABLE,), after=1, each=True))
-    with trio.fail_after(10):
+    with trio.fail_after(PATIENCE_S):
         step = await anext(steps)
     assert (step.reset, step.index, [key.value for key in step.records]) == (True, 3, [b"\2"])
 
@@ -89,7 +90,7 @@ async def test_a_watcher_gets_index_updates_while_only_other_records_change(monk
     write(store, Put("a", b""))
     steps = Observers("n1", Events("n1"), store=store).watch_records(WatchRecords((TABLE,), "a", after=1, each=True))
     write(store, Put("b", b""))
-    with trio.fail_after(10):
+    with trio.fail_after(PATIENCE_S):
         async with trio.open_nursery() as nursery:
             found = []
 

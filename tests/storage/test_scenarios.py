@@ -38,6 +38,7 @@ from swarmtui.storage.log import RaftStorage
 from swarmtui.storage.worker import open_disk_worker
 from tests.storage.faults import PowerCutError, cut_at, fail_once
 from tests.storage.samples import BIRTH
+from tests.support.waiting import PATIENCE_S
 
 if TYPE_CHECKING:
     from tests.storage.stored_node import Node
@@ -90,7 +91,7 @@ async def test_S53_node_stops_and_reports_nothing_as_written(
         disk.enqueue(Compact(1))
         disk.enqueue(node.make(node.run(4, 5)))
         assert disk.start_writes(lambda: waits) is None
-        with pytest.raises(DiskFailure), trio.fail_after(5):
+        with pytest.raises(DiskFailure), trio.fail_after(PATIENCE_S):
             await disk.run()
     assert reported == []
 
@@ -136,7 +137,7 @@ async def test_refused_writes_are_retried_in_order_without_stopping_the_node(
         disk.enqueue(node.make(node.run(8, 9)))
         assert disk.start_writes(lambda: True) is None
         assert "Too many open files; this node has too many files and connections open" in disk.refusal
-        with trio.fail_after(5):
+        with trio.fail_after(PATIENCE_S):
             await last.wait()
         nursery.cancel_scope.cancel()
     assert reported == [Written(1), Written(2), Written(4)]

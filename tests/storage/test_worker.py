@@ -13,6 +13,7 @@ import trio
 
 from swarmtui.storage import worker as worker_module
 from swarmtui.storage.worker import DiskOverloaded, Rendezvous, open_disk_worker
+from tests.support.waiting import PATIENCE_S
 
 
 async def test_work_is_done_in_order_on_one_thread() -> None:
@@ -106,7 +107,7 @@ async def test_a_worker_leaks_no_descriptor_and_may_outlive_its_event_loop() -> 
         await trio.to_thread.run_sync(began.wait)
     release.set()
     await trio.to_thread.run_sync(disk._thread.join)
-    with trio.fail_after(5):
+    with trio.fail_after(PATIENCE_S):
         while set(os.listdir("/dev/fd")) - before:
             await trio.lowlevel.checkpoint()
     assert ended.is_set()
@@ -125,7 +126,7 @@ async def test_callbacks_run_in_submission_order() -> None:
     async with open_disk_worker() as disk:
         for number in range(100):
             disk.begin(partial(tell, number), lambda number=number: number)
-        with trio.fail_after(5):
+        with trio.fail_after(PATIENCE_S):
             await over.wait()
     assert told == list(range(100))
 
@@ -158,7 +159,7 @@ async def test_a_slow_attempt_times_out_and_calls_back_later() -> None:
         await trio.lowlevel.checkpoint()
         assert (disk.waiting, told) == (1, [])
         release.set()
-        with trio.fail_after(5):
+        with trio.fail_after(PATIENCE_S):
             await over.wait()
         assert (disk.waiting, told) == (0, [outcome.Value(True)])
 
@@ -171,7 +172,7 @@ async def test_an_attempt_does_not_block_behind_other_jobs() -> None:
         assert disk.attempt(lambda result: over.set(), 40.0, done.append, "second") is None
         assert done == []
         release.set()
-        with trio.fail_after(5):
+        with trio.fail_after(PATIENCE_S):
             await over.wait()
     assert sorted(done) == ["first", "second"]
 
@@ -198,7 +199,7 @@ async def test_an_attempt_that_races_its_timeout_gets_exactly_one_result() -> No
             if result is not None:
                 assert result == outcome.Value(number)
                 at_once += 1
-            with trio.fail_after(5):
+            with trio.fail_after(PATIENCE_S):
                 while disk.waiting:
                     await trio.lowlevel.checkpoint()
         assert at_once + later == 3000

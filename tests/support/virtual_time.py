@@ -1,4 +1,4 @@
-"""Fixtures that run a trio test in virtual time, where a bound is exact however busy the machine is.
+"""A fixture that runs a trio test in virtual time, where a bound is exact however busy the machine is.
 
 The clock jumps whenever all tasks wait, so nothing that the test waits for may be in another thread or process.
 pytest-trio uses a clock only if the test itself has the fixture as a parameter.
@@ -7,6 +7,7 @@ pytest-trio uses a clock only if the test itself has the fixture as a parameter.
 from __future__ import annotations
 
 import time
+from collections.abc import Iterator
 
 import pytest
 import trio
@@ -20,11 +21,12 @@ async def run_inline(function, *arguments, **_):
 
 
 @pytest.fixture
-def virtual_time(autojump_clock: trio.testing.MockClock, monkeypatch: pytest.MonkeyPatch) -> trio.testing.MockClock:
+def virtual_time(autojump_clock: trio.testing.MockClock) -> Iterator[trio.testing.MockClock]:
     """Like `autojump_clock`, but the `time` module follows the clock, and the work of threads takes no time."""
     wall_start = time.time()
     monotonic_start = time.monotonic()
-    monkeypatch.setattr(time, "time", lambda: wall_start + autojump_clock.current_time())
-    monkeypatch.setattr(time, "monotonic", lambda: monotonic_start + autojump_clock.current_time())
-    monkeypatch.setattr(trio.to_thread, "run_sync", run_inline)
-    return autojump_clock
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(time, "time", lambda: wall_start + autojump_clock.current_time())
+        patch.setattr(time, "monotonic", lambda: monotonic_start + autojump_clock.current_time())
+        patch.setattr(trio.to_thread, "run_sync", run_inline)
+        yield autojump_clock

@@ -9,6 +9,7 @@ from swarmtui.wire.calls import PeerRole
 from swarmtui.wire.connection import Connection
 from swarmtui.wire.dial import dial
 from swarmtui.wire.listener import serve
+from tests.support.waiting import PATIENCE_S
 from tests.wire.connections import N1, N2
 
 
@@ -55,7 +56,7 @@ class Server:
         return await self._heard.receive()
 
     async def first_refusal(self):
-        with trio.fail_after(5):
+        with trio.fail_after(PATIENCE_S):
             await self.refused_event.wait()
         return self.refused[0]
 

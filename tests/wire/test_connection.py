@@ -13,6 +13,7 @@ from swarmtui.wire.connection import Connection, ConnectionEnded
 from swarmtui.wire.frames import encode_frame
 from swarmtui.wire.messages import Hello, Request
 from swarmtui.wire.node_calls import GetStatus
+from tests.support.waiting import PATIENCE_S
 from tests.wire.connections import N1, N2, W1, identity, memory_pair, receive, receive_all, tls_pair
 
 MANAGER_1, MANAGER_2 = identity(PeerRole.MANAGER, N1), identity(PeerRole.MANAGER, N2)
@@ -30,7 +31,7 @@ async def send_raw(connection: Connection, data: bytes) -> None:
 
 async def receive_many(connection: Connection, count: int) -> list:
     received = []
-    with trio.fail_after(10):
+    with trio.fail_after(PATIENCE_S):
         while len(received) < count:
             received += await receive(connection)
     return received
@@ -219,7 +220,7 @@ async def test_a_dropped_socket_ends_the_connection_without_an_exception(certifi
     n1, n2 = certified.credentials(PeerRole.MANAGER, N1), certified.credentials(PeerRole.MANAGER, N2)
     async with tls_pair(n1, n2) as (left, right):
         left._stream.close()
-        with trio.fail_after(5):
+        with trio.fail_after(PATIENCE_S):
             assert await receive_all(right) == []
         assert right.ended == "the peer closed the connection"
 
@@ -237,7 +238,7 @@ async def test_invalid_input_that_arrives_with_the_hello_is_refused_with_a_reaso
         nursery.start_soon(greet)
         await send_raw(left, left._frame(Channel.CONTROL, Hello()) + left._frame(Channel.RAFT, Beat("x")))
         async with left:
-            with trio.fail_after(10):
+            with trio.fail_after(PATIENCE_S):
                 while await receive(left):
                     continue
         assert "raft" in left.ended
@@ -248,7 +249,7 @@ async def test_messages_before_invalid_input_are_still_delivered(certified):
     async with tls_pair(n1, n2) as (left, right):
         frames = [right._frame(Channel.RAFT, read_request(ticket, N2)) for ticket in (1, 2)]
         await send_raw(right, b"".join(frames) + encode_frame(99, b"?") + frames[0])
-        with trio.fail_after(10):
+        with trio.fail_after(PATIENCE_S):
             assert [message.ticket for _, message in await receive_all(left)] == [1, 2]
         assert "channel 99" in left.ended
 
@@ -256,7 +257,7 @@ async def test_messages_before_invalid_input_are_still_delivered(certified):
 async def test_receiving_ends_when_the_connection_is_closed_locally(certified):
     n1, n2 = certified.credentials(PeerRole.MANAGER, N1), certified.credentials(PeerRole.MANAGER, N2)
     async with tls_pair(n1, n2) as (left, _):
-        with trio.fail_after(10):
+        with trio.fail_after(PATIENCE_S):
             async with trio.open_nursery() as nursery:
                 nursery.start_soon(receive_all, left)
                 await trio.testing.wait_all_tasks_blocked()
@@ -272,5 +273,5 @@ async def test_an_exception_in_the_receive_callback_propagates(certified):
 
     async with tls_pair(n1, n2) as (left, right):
         assert right.send_soon(Channel.RAFT, read_request(1, N2))
-        with pytest.raises(KeyError, match="mine"), trio.fail_after(10):
+        with pytest.raises(KeyError, match="mine"), trio.fail_after(PATIENCE_S):
             await left.receive_loop(fails)

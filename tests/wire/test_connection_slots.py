@@ -12,7 +12,7 @@ from swarmtui.wire.calls import PeerRole
 from swarmtui.wire.connection import Connection
 from swarmtui.wire.dial import TooManyConnections, dial
 from swarmtui.wire.listener import ListenerLimits
-from tests.support.waiting import until
+from tests.support.waiting import PATIENCE_S, until
 from tests.wire.connections import N1, N2, W1
 from tests.wire.servers import Server, assert_accepts_a_node
 
@@ -38,14 +38,14 @@ def mark_all_busy(server: Server) -> None:
 
 async def served(server: Server, count: int) -> None:
     """Wait until the server has this many connections, which happens slightly after the dials return."""
-    await until(lambda: len(server.connections) >= count, timeout_s=5)
+    await until(lambda: len(server.connections) >= count)
 
 
 async def test_a_client_that_leaks_connections_loses_only_its_own(small_server, certified):
     async with AsyncExitStack() as stack:
         leaked = await leak(small_server, certified.credentials(PeerRole.TASK, W1), 4, stack)
         (admin,) = await leak(small_server, certified.credentials(PeerRole.ADMIN), 1, stack)
-        with trio.fail_after(5):
+        with trio.fail_after(PATIENCE_S):
             await leaked[0].receive_loop(lambda messages: None)
         assert leaked[0].ended == "too many connections: 4 open, 4 of them from tasks on w1"
         (observer,) = await leak(small_server, certified.credentials(PeerRole.OBSERVER), 1, stack)
@@ -79,7 +79,7 @@ async def test_an_admin_is_admitted_even_if_all_its_connections_are_busy(small_s
         await served(small_server, 4)
         mark_all_busy(small_server)
         await leak(small_server, admin, 1, stack)
-        with trio.fail_after(5):
+        with trio.fail_after(PATIENCE_S):
             await watches[2].receive_loop(lambda messages: None)
         assert "too many connections" in watches[2].ended
         assert [watches[at].ended for at in (0, 1, 3)] == [None] * 3
@@ -90,5 +90,5 @@ async def test_a_slot_is_freed_when_its_connection_ends(small_server, certified)
     for _ in range(3):
         async with AsyncExitStack() as stack:
             await leak(small_server, task, 4, stack)
-        await until(lambda: not any(connection.ended is None for connection in small_server.connections), timeout_s=5)
+        await until(lambda: not any(connection.ended is None for connection in small_server.connections))
     assert small_server.refused == []

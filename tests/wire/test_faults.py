@@ -16,6 +16,7 @@ from swarmtui.wire.faults import LinkFaults
 from swarmtui.wire.messages import Request
 from swarmtui.wire.node_calls import GetStatus, LinkFault
 from swarmtui.wire.outgoing import RETRANSMIT_S
+from tests.support.waiting import PATIENCE_S
 from tests.wire.connections import N1, N2, identity, memory_pair, receive, receive_all, set_faults, tls_pair
 
 MANAGER_1, MANAGER_2 = identity(PeerRole.MANAGER, N1), identity(PeerRole.MANAGER, N2)
@@ -88,7 +89,7 @@ async def test_the_death_of_a_peer_is_not_noticed_through_a_cut(certified):
             await trio.testing.wait_all_tasks_blocked(0.02)
         assert left.ended is None
         faults.set([])
-        with trio.fail_after(5):
+        with trio.fail_after(PATIENCE_S):
             assert await receive_all(left) == []
         assert left.ended is not None
 
@@ -121,7 +122,7 @@ async def test_a_fault_expires_on_time_even_if_the_wall_clock_jumps():
 
 async def test_waiting_for_a_link_ends_when_its_fault_expires_or_is_healed():
     faults = LinkFaults([LinkFault(N2, cut_in=True, until=time.time() + 0.05)])
-    with trio.fail_after(5):
+    with trio.fail_after(PATIENCE_S):
         await faults.wait_until_receiving(N2)
     faults.set([LinkFault(N2, cut_in=True)])
     async with trio.open_nursery() as nursery:
@@ -167,7 +168,7 @@ async def test_the_admin_the_observer_and_the_host_are_never_cut_off(role):
     left, right = memory_pair(identity(role), MANAGER_1, faults=everywhere)
     async with left, right:
         left.send_soon(Channel.CLIENT, Request(1, GetStatus()))
-        with trio.fail_after(5):
+        with trio.fail_after(PATIENCE_S):
             assert await receive(right) == [(Channel.CLIENT, Request(1, GetStatus()))]
 
 
@@ -236,6 +237,6 @@ async def test_a_connection_that_lost_frames_closes_even_if_the_other_end_is_hea
         assert left.ended == FRAMES_LOST
         assert right.ended is None, "a cut is silence, and never an end"
         theirs.set([])
-        with trio.fail_after(5):
+        with trio.fail_after(PATIENCE_S):
             assert await receive(right) == []
         assert right.ended is not None

@@ -13,13 +13,15 @@ from swarmtui.raft.messages import TimeoutNow
 from swarmtui.wire.calls import PeerRole
 from swarmtui.wire.channels import Channel
 from swarmtui.wire.connection import Connection
-from swarmtui.wire.dial import DIAL_TIMEOUT_S, DialFailed, DialRefused, dial, parse_address, probe
+from swarmtui.wire.dial import DialFailed, DialRefused, dial, parse_address, probe
 from swarmtui.wire.faults import LinkFaults
-from swarmtui.wire.listener import ListenerLimits, serve
+from swarmtui.wire.listener import HANDSHAKE_TIMEOUT_S, ListenerLimits, serve
 from swarmtui.wire.messages import Request
 from swarmtui.wire.node_calls import GetStatus, LinkFault
 from swarmtui.wire.throttle import WORK_MAX
 from swarmtui.wire.tls import TlsStream
+from tests.support.ports import free_port
+from tests.support.waiting import PATIENCE_S
 from tests.wire.connections import N1, N2, W1, receive_all, tls_pair
 from tests.wire.servers import Server, assert_accepts_a_node
 
@@ -37,7 +39,7 @@ async def open_tcp(server: Server) -> trio.SocketStream:
 @pytest.mark.parametrize("rubbish", [b"GET / HTTP/1.1\r\n\r\n", b"\xff" * 100_000, b"\x16\x03\x01\xff\xff" + bytes(50)])
 async def test_garbage_is_refused_as_not_tls_and_the_server_survives(server, certified, rubbish):
     stream = await open_tcp(server)
-    with pytest.raises(trio.BrokenResourceError) if len(rubbish) > 99_999 else trio.move_on_after(5):
+    with pytest.raises(trio.BrokenResourceError) if len(rubbish) > 99_999 else trio.fail_after(PATIENCE_S):
         await stream.send_all(rubbish)
         while await stream.receive_some(1000):
             continue
@@ -112,7 +114,7 @@ async def test_another_cluster_is_refused_on_both_sides(server, certified, other
     finally:
         credentials.client.verify_mode = ssl.CERT_REQUIRED
         credentials.client.check_hostname = True
-    with trio.fail_after(5):
+    with trio.fail_after(PATIENCE_S):
         while len(server.refused) < 2:  # the first is reported by the client's TLS alert
             await trio.lowlevel.checkpoint()
     assert [refusal.rule for refusal in server.refused] == ["wrong-cluster", "wrong-cluster"]
@@ -133,11 +135,20 @@ async def test_a_dial_raises_refused_only_if_nothing_listens(certified, nursery)
         await dial(address, n1, N2)
     assert await probe(address)
     listening.listen()
-    with trio.fail_after(DIAL_TIMEOUT_S), pytest.raises(DialFailed, match=r"timed out after 0\.2 s") as caught:
+    with trio.fail_after(PATIENCE_S), pytest.raises(DialFailed, match=r"timed out after 0\.2 s") as caught:
         await dial(address, n1, N2, timeout_s=0.2)
     assert not isinstance(caught.value, DialRefused)
     assert not await probe(address)
     listening.close()
+
+
+async def test_a_dial_ends_at_its_own_time_limit(certified, autojump_clock):
+    cut = LinkFaults([LinkFault(N2, cut_in=True)])
+    with pytest.raises(DialFailed, match=r"timed out after 0\.2 s"):
+        await dial(
+            f"127.0.0.1:{free_port()}", certified.credentials(PeerRole.MANAGER, N1), N2, faults=cut, timeout_s=0.2
+        )
+    assert autojump_clock.current_time() == pytest.approx(0.2)
 
 
 async def test_idle_handshakes_cannot_lock_out_a_node(certified, nursery):
@@ -145,7 +156,7 @@ async def test_idle_handshakes_cannot_lock_out_a_node(certified, nursery):
     server = await Server(certified.credentials(PeerRole.MANAGER, N2), nursery, limits=limits).start()
     strangers = [await open_tcp(server) for _ in range(20)]
     await assert_accepts_a_node(server, certified)
-    with trio.fail_after(5):
+    with trio.fail_after(PATIENCE_S):
         assert await strangers[0].receive_some(1) == b""  # the oldest was evicted
     assert {refusal.rule for refusal in server.refused} == {"handshake-timeout"}
 
@@ -154,7 +165,7 @@ async def test_a_handshake_has_a_time_limit(certified, nursery):
     limits = ListenerLimits(handshake_timeout_s=0.05)
     server = await Server(certified.credentials(PeerRole.MANAGER, N2), nursery, limits=limits).start()
     stream = await open_tcp(server)
-    with trio.fail_after(5):
+    with trio.fail_after(HANDSHAKE_TIMEOUT_S - 1):  # the default limit must not be what ends it
         assert await stream.receive_some(1) == b""
     assert (await server.first_refusal()).rule == "handshake-timeout"
 
@@ -199,7 +210,7 @@ async def test_a_flood_of_dials_leaves_working_connections_alone(server, certifi
                 flood.start_soon(open_tcp, server)
         message = TimeoutNow(cluster="c", source=N1, target=N2, term=1)
         connection.send_soon(Channel.RAFT, message)
-        with trio.fail_after(5):
+        with trio.fail_after(PATIENCE_S):
             assert await server.heard() == (Channel.RAFT, message)
 
 
@@ -267,7 +278,7 @@ async def test_a_flood_from_many_clients_is_handled_in_parts_so_that_other_tasks
             for id in range(requests_each):
                 connection.post(Channel.CLIENT, Request(id, GetStatus()))
             connection.flush()
-        with trio.fail_after(10):
+        with trio.fail_after(PATIENCE_S):
             while (before := len(handled)) < clients * requests_each:
                 await trio.lowlevel.checkpoint()
                 handled_per_pass.append(len(handled) - before)

@@ -75,7 +75,7 @@ async def test_new_connections_use_the_renewed_certificates(tmp_path, nursery):
             issuer.issue(PeerRole.MANAGER, node_id, now + days * DAY_S)
         async with await dial(server.address, dialler, N2) as connection:
             assert connection.identity.until == now + (90 + days) * DAY_S
-            await until(lambda: server.connections, timeout_s=5)
+            await until(lambda: server.connections)
             assert server.connections.pop().identity.until == now + (90 + days) * DAY_S
 
 

@@ -37,6 +37,7 @@ from swarmtui.wire.rpc import (
     NotSent,
 )
 from swarmtui.wire.task_calls import OutputLines, TaskOutput
+from tests.support.waiting import PATIENCE_S
 from tests.wire.connections import N1, N2, W1, identity, memory_pair, receive, tls_pair
 
 ADMIN, MANAGER = identity(PeerRole.ADMIN), identity(PeerRole.MANAGER, N2)
@@ -195,7 +196,7 @@ async def test_a_reader_that_leaves_ends_the_stream_at_its_source():
     async with calling() as (caller, node):
         async with caller.stream(Observe()) as events:
             await anext(events)
-        with trio.fail_after(5):
+        with trio.fail_after(PATIENCE_S):
             while not node.cancelled:
                 await trio.testing.wait_all_tasks_blocked()
         assert node.cancelled == [Observe()]

@@ -149,5 +149,5 @@ async def test_a_closed_connection_is_freed_without_the_cycle_collector(certifie
     store = await Store(certified, nursery, keeps=False).start()
     for _ in range(3):
         await end(store)
-        await until(lambda: not store.alive, timeout_s=5)
+        await until(lambda: not store.alive)
     assert store.served == 3

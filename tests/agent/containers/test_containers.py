@@ -31,7 +31,7 @@ from tests.agent.fakes import make_task
 from tests.objects.project_files import project
 from tests.support.real_engine.container_engine import IMAGE, OwnEngine, why_unavailable
 from tests.support.real_engine.container_registry import own_registry
-from tests.support.waiting import until
+from tests.support.waiting import PATIENCE_S, until
 
 pytestmark = [
     pytest.mark.cluster,
@@ -169,11 +169,11 @@ async def test_host_ports_are_mapped_to_container_ports(tmp_path: Path, engine: 
         nursery.start_soon(workload.wait)
         for port, word in zip(workload.ports, (b"zero\n", b"one\n"), strict=True):
             received = b""
-            with trio.fail_after(10):
+            with trio.fail_after(PATIENCE_S):
                 while received != word:
                     async with await trio.open_tcp_stream("127.0.0.1", port.published_port) as stream:
                         received = await stream.receive_some(100)
-        with trio.fail_after(10):
+        with trio.fail_after(PATIENCE_S):
             while await workload.probe() != f"nothing listens on port {workload.ports[1].published_port}":
                 await trio.sleep(0.01)
 
@@ -190,7 +190,7 @@ async def test_a_health_check_command_runs_inside_the_container(tmp_path: Path, 
         nursery.start_soon(workload.wait)
         assert await workload.probe() == "not yet"
         (tmp_path / "data" / "go").touch()
-        with trio.fail_after(10):
+        with trio.fail_after(PATIENCE_S):
             while await workload.probe():
                 await trio.sleep(0.01)
         await workload.stop()

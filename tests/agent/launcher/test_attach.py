@@ -16,7 +16,7 @@ import trio
 from swarmtui.agent.launcher.attach import INPUT_BYTES_MAX, UNREAD_BYTES_MAX
 from swarmtui.agent.launcher.client import Child, LauncherLink, LauncherRefused
 from swarmtui.agent.launcher.frames import LauncherFrameReader, pack
-from tests.support.waiting import until
+from tests.support.waiting import PATIENCE_S, until
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
@@ -145,11 +145,11 @@ async def test_an_attach_socket_is_single_use_and_bad_frames_are_harmless(link: 
     assert found.directory == os.fsencode(tmp_path)
     async with await trio.open_unix_socket(found.socket) as stream:
         await stream.send_all(pack({"size": [1]}) + pack({"type": 7}) + pack({}))  # These invalid frames are ignored.
-        with trio.fail_after(5):
+        with trio.fail_after(PATIENCE_S):
             while Path(found.socket).parent.name in os.listdir(Path(found.socket).parent.parent):
                 await trio.sleep(0.01)
         await stream.send_all(b"\xff\xff\xff\xff")  # An oversized length ends the connection.
-        with trio.fail_after(5):
+        with trio.fail_after(PATIENCE_S):
             assert await stream.receive_some() == b""
     with pytest.raises(LauncherRefused, match="is not running"):
         await link.enter("other", attach=False)

@@ -30,7 +30,7 @@ from tests.agent.helpers import ROOT, Sleepers, is_gone, running_launcher
 from tests.agent.launcher.spawning import spawn
 from tests.support.shell import PYTHON
 from tests.support.tiers import linux_only
-from tests.support.waiting import until, wait_for
+from tests.support.waiting import PATIENCE_S, until, wait_for
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
@@ -323,7 +323,7 @@ def test_bad_requests_are_answered_and_do_no_harm() -> None:
             assert response["error"], response
         ours.sendall((FRAME_BYTES_MAX + 1).to_bytes(4, "big"))
         assert ours.recv(100) == b""  # An oversized frame ends the connection and the launcher.
-        assert process.wait(10) == 0
+        assert process.wait(PATIENCE_S) == 0
 
 
 @pytest.mark.any_user
@@ -438,7 +438,7 @@ def test_a_reused_pid_is_not_signalled() -> None:
             stranger.wait(0.1)
         seen.start += 1
         kill([seen], os.getpgrp())
-        assert stranger.wait(10) == -signal.SIGKILL
+        assert stranger.wait(PATIENCE_S) == -signal.SIGKILL
 
 
 @linux_only("a subreaper")

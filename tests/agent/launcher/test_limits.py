@@ -30,6 +30,7 @@ from swarmtui.agent.launcher.shortage import RETRY_INTERVAL_S, SUSPECT_THREADS_M
 from swarmtui.util.descriptors import PREFERRED_LIMIT
 from tests.agent.helpers import ROOT, running_launcher
 from tests.agent.launcher.spawning import spawn
+from tests.support.waiting import PATIENCE_S
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
@@ -260,7 +261,7 @@ async def test_a_failed_launcher_restart_is_retried(tmp_path: Path, monkeypatch)
         monkeypatch.setattr(launcher_module, "_start", flaky_start)
         os.kill(link.pid, signal.SIGKILL)
         assert (await child.wait()).lost
-        with trio.fail_after(15):
+        with trio.fail_after(PATIENCE_S):
             assert (await (await spawn(link, tmp_path, "exit 4")).wait()).status == 4
         assert not refusals
 

@@ -11,7 +11,7 @@ import trio
 
 from tests.agent.helpers import Sleepers
 from tests.agent.processes.helpers import executor, shell, stored_output
-from tests.support.waiting import until
+from tests.support.waiting import FOREVER_S, PATIENCE_S, until
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.any_user]
 
@@ -36,10 +36,10 @@ async def test_a_shells_command_is_stopped_gracefully(program: str, tmp_path: Pa
     """The shell dies of the signal at once. Its command then gets the signal and the grace period."""
     async with executor(tmp_path) as runner:
         worker = "sh -c \"trap 'sleep 0.2; echo saved; exit' TERM; echo up; while :; do sleep 0.01; done\""
-        workload = await runner.prepare(shell(program.format(worker)), {})
+        workload = await runner.prepare(shell(program.format(worker), grace_s=FOREVER_S), {})
         await workload.start()
         await until(lambda: "up" in stored_output(tmp_path), "it to run")
-        with trio.fail_after(5):
+        with trio.fail_after(PATIENCE_S):
             await workload.stop()
         assert (await workload.wait()).code == 128 + signal.SIGTERM
     assert "saved" in stored_output(tmp_path)
@@ -53,7 +53,7 @@ async def test_a_shells_orphans_are_killed_after_the_grace_period(tmp_path: Path
         workload = await runner.prepare(shell(deaf, grace_s=0.3), {})
         await workload.start()
         await until(lambda: "up" in stored_output(tmp_path) and sleepers.pids(), "it to run")
-        with trio.fail_after(5):
+        with trio.fail_after(PATIENCE_S):
             await workload.stop()
         await workload.wait()
         assert sleepers.pids() == []

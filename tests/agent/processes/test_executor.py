@@ -26,7 +26,7 @@ from tests.agent.fakes import NODE, EventLog, FakeConnector, FakeSession, make_t
 from tests.agent.helpers import Sleepers, running_launcher
 from tests.agent.processes.helpers import executor, shell, stored_output, task_environment
 from tests.support.tiers import linux_only
-from tests.support.waiting import until
+from tests.support.waiting import FOREVER_S, PATIENCE_S, until
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.any_user]
 
@@ -76,7 +76,7 @@ async def test_stop_sends_the_stop_signal_and_kills_after_the_grace_period(tmp_p
         )
         await ignores_stop.start()
         await until(lambda: len(sleepers.pids()) == 2, "both to run")
-        with trio.fail_after(10):
+        with trio.fail_after(PATIENCE_S):
             await ignores_stop.stop()
         assert (await ignores_stop.wait()).code == 128 + signal.SIGKILL
         assert sleepers.pids() == []
@@ -100,11 +100,11 @@ async def test_a_health_check_command_does_not_need_the_output_directory(tmp_pat
 
 async def test_a_paused_task_can_be_stopped(tmp_path: Path) -> None:
     async with executor(tmp_path) as runner:
-        workload = await runner.prepare(shell("echo up; exec sleep 600"), {})
+        workload = await runner.prepare(shell("echo up; exec sleep 600", grace_s=FOREVER_S), {})
         await workload.start()
         await until(lambda: "up" in stored_output(tmp_path), "it to run")
         await workload.apply_action(TaskAction.PAUSE)
-        with trio.fail_after(5):
+        with trio.fail_after(PATIENCE_S):
             await workload.stop()
         assert (await workload.wait()).code == 128 + signal.SIGTERM
         with pytest.raises(TaskFailed, match="is not running"):
@@ -167,7 +167,7 @@ async def test_an_agent_runs_a_real_task_streams_its_output_and_stops_it(tmp_pat
         assert agent.pids() == {"t1": status.pid}
         assert 20_000 <= status.port <= 29_999
         lines: list[str] = []
-        with trio.fail_after(10):
+        with trio.fail_after(PATIENCE_S):
             async for chunk in agent.output("t1", follow=True):
                 lines += [line.text for line in chunk.lines]
                 if len(lines) == 3 and session.statuses["t1"].state is TaskState.RUNNING:
@@ -191,10 +191,10 @@ async def test_lost_output_is_reported_once(tmp_path: Path) -> None:
         events = agent._narrate
         output = tmp_path / ".swarmtui/nodes/n1/tasks/t1/output.jsonl"
         (output / "in the way").mkdir(parents=True)
-        await session.assign(shell("for i in 1 2 3; do echo $i; sleep 0.05; done; exec sleep 600"))
+        await session.assign(shell("for i in 1 2 3; do echo $i; sleep 0.05; done; touch printed; exec sleep 600"))
         await session.until_state("t1", TaskState.RUNNING)
         await until(lambda: [text for text in events.of("task") if "lost" in text], "the event")
-        await trio.sleep(0.2)
+        await until((tmp_path / "printed").exists, "the other lines")
         messages = [text for text in events.of("task") if "lost" in text]
         assert messages == ["output of web.1 is lost on n1: Is a directory"]
         *_, last = [answer async for answer in agent.output("t1")]
@@ -210,7 +210,7 @@ async def test_lost_output_is_reported_to_a_follower_and_after_the_exit(tmp_path
         await session.assign(shell(f"read word < go; printf '{text}'"))
         await session.until_state("t1", TaskState.RUNNING)
         follower = agent.output("t1", follow=True)
-        with trio.fail_after(10):
+        with trio.fail_after(PATIENCE_S):
             assert (await anext(follower)).caught_up
             await trio.Path(tmp_path / "go").write_text("go\n")
             assert [answer.missing async for answer in follower if answer.is_loss] == note

@@ -21,6 +21,7 @@ from swarmtui.agent.launcher.output import (
 )
 from swarmtui.agent.task import output
 from swarmtui.agent.task.output import OutputReader, read_output
+from tests.support.waiting import PATIENCE_S
 
 
 def read_available(reader: OutputReader, *seek_tail: float) -> list[str]:
@@ -335,11 +336,11 @@ async def test_tail_0_yields_only_new_lines(tmp_path: Path, pipes: Pipes) -> Non
     chunks = read_output("t1", tmp_path, 0, True, lambda: running)
     assert (await anext(chunks)).lines == ()
     pipes.write(b"after\n")
-    with trio.fail_after(5):
+    with trio.fail_after(PATIENCE_S):
         chunk = await anext(chunks)
     assert [line.text for line in chunk.lines] == ["after"]
     running = False
-    with pytest.raises(StopAsyncIteration), trio.fail_after(5):
+    with pytest.raises(StopAsyncIteration), trio.fail_after(PATIENCE_S):
         await anext(chunks)
 
 
@@ -350,7 +351,7 @@ async def test_the_last_chunk_of_existing_output_is_marked_caught_up(tmp_path: P
     chunks = read_output("t1", tmp_path, 10, True, lambda: running)
     assert [((await anext(chunks)).caught_up) for _ in range(2)] == [False, True]
     pipes.write(b"5\n")
-    with trio.fail_after(5):
+    with trio.fail_after(PATIENCE_S):
         assert not (await anext(chunks)).caught_up
     await chunks.aclose()
     assert [chunk.caught_up async for chunk in read_output("t2", tmp_path / "no", 10, True, lambda: False)] == [True]

@@ -17,7 +17,7 @@ from tests.commands.docker_api.served import served_cluster
 from tests.docker_swarm.real_swarm import real_swarm
 from tests.support.ports import free_port
 from tests.support.real_engine.container_engine import IMAGE, own_engine, why_unavailable
-from tests.support.waiting import wait_for
+from tests.support.waiting import PATIENCE_S, wait_for
 from tests.system.cluster.real_cluster import BARE
 
 pytestmark = [
@@ -216,7 +216,7 @@ def test_a_stack_runs_and_deploying_it_again_changes_nothing(ours):
     wait_for(lambda: page in ours.docker("service", "logs", "--raw", "shop_reader"), "the page")
     ours.cluster.wait_running("shop_web", 1)
     port = ours.sdk.services.get("shop_web").attrs["Endpoint"]["Ports"][0]["PublishedPort"]
-    with urlopen(f"http://127.0.0.1:{port}/page", timeout=10) as answer:
+    with urlopen(f"http://127.0.0.1:{port}/page", timeout=PATIENCE_S) as answer:
         assert answer.read().decode().strip() == page
     assert ours.stored("shop_reader").spec.task_template.container_spec.networks[0].network.internal
 
@@ -239,7 +239,7 @@ def test_our_own_service_create_runs_an_image_in_a_container(ours):
     run("service", "create", *options, "-p", f"{ports[0]}:80", "-p", "target=81", IMAGE, "sh", "-c", script)
 
     def is_served(port):
-        with suppress(OSError), urlopen(f"http://127.0.0.1:{port}", timeout=10) as response:
+        with suppress(OSError), urlopen(f"http://127.0.0.1:{port}", timeout=PATIENCE_S) as response:
             return response.read() == b"hello\n"
 
     wait_for(lambda: is_served(ports[0]), "the first port")

@@ -1,14 +1,14 @@
 """Commands on a swarm whose old managers n1 and n2 have returned after a recovery on n3."""
 
-import time
-
 import pytest
+import trio
 
 from swarmtui.docker_swarm import failover, split_check
 from swarmtui.docker_swarm.client import connect
 from swarmtui.interpreter.captured_run import run_captured_on_docker
 from tests.commands.docker_swarm.shell import Shell, writes
 from tests.docker_swarm.fake_engine import force_new_cluster
+from tests.support.waiting import FOREVER_S, PATIENCE_S
 
 pytestmark = pytest.mark.slow
 
@@ -94,11 +94,11 @@ async def test_a_context_that_returns_in_another_swarm_is_no_side(shell, fake_no
         assert not swarm.sides
 
 
-async def test_a_silent_manager_neither_hides_a_split_nor_delays_it_for_long(fake_nodes):
+async def test_a_silent_manager_neither_hides_a_split_nor_delays_it_for_long(fake_nodes, monkeypatch):
+    monkeypatch.setattr("swarmtui.docker_swarm.engine.RESPONSE_LIMIT_S", FOREVER_S)
     n1, _, n3, _ = fake_nodes
     force_new_cluster(n3)
     n1.intercept = lambda request: n1.hang() if request.path == "/nodes" else None
-    started = time.monotonic()
-    async with connect("n2,n1,n3") as swarm:
-        assert [side.name for side in swarm.sides] == ["n2", "n3"]
-    assert time.monotonic() - started < 20, "a request's own limit is 30 s"
+    with trio.fail_after(PATIENCE_S):
+        async with connect("n2,n1,n3") as swarm:
+            assert [side.name for side in swarm.sides] == ["n2", "n3"]

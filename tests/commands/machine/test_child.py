@@ -19,10 +19,9 @@ from swarmtui.commands.machine.child import run_program
 from tests.agent.helpers import is_gone
 from tests.support.shell import PYTHON
 from tests.support.tiers import linux_only
-from tests.support.waiting import until
+from tests.support.waiting import PATIENCE_S, until
 
 ENVIRONMENT = {"PATH": os.environ["PATH"]}
-TIMEOUT_S = 10.0
 
 
 async def shell(script: str, grace_s: float = 5.0, **environment: str) -> int:
@@ -30,7 +29,7 @@ async def shell(script: str, grace_s: float = 5.0, **environment: str) -> int:
 
 
 async def read_when_written(path: Path) -> str:
-    await until(lambda: has_full_line(path), timeout_s=TIMEOUT_S)
+    await until(lambda: has_full_line(path))
     return await trio.Path(path).read_text()
 
 
@@ -39,7 +38,7 @@ def has_full_line(path: Path) -> bool:
 
 
 async def wait_for_host_exit(pid: int) -> None:
-    await until(lambda: is_gone(pid), timeout_s=TIMEOUT_S)
+    await until(lambda: is_gone(pid))
 
 
 async def test_the_exit_code_is_passed_on():
@@ -118,7 +117,7 @@ def start_parent(script: str, before: str = "pass", left_s: str = "None", **opti
 @pytest.mark.slow
 @pytest.mark.any_user
 def test_the_exit_code_is_passed_on_if_sigchld_is_ignored():
-    assert start_parent("exit 7", before="signal.signal(signal.SIGCHLD, signal.SIG_IGN)").wait(TIMEOUT_S) == 7
+    assert start_parent("exit 7", before="signal.signal(signal.SIGCHLD, signal.SIG_IGN)").wait(PATIENCE_S) == 7
 
 
 @pytest.mark.slow
@@ -129,7 +128,7 @@ def test_a_program_runs_however_many_descriptors_are_open():
         "resource.setrlimit(resource.RLIMIT_NOFILE, (2048, resource.getrlimit(resource.RLIMIT_NOFILE)[1])); "
         "held = [os.dup(0) for _ in range(1100)]"
     )
-    assert start_parent("exit 7", before=many).wait(TIMEOUT_S) == 7
+    assert start_parent("exit 7", before=many).wait(PATIENCE_S) == 7
 
 
 @pytest.mark.slow
@@ -137,14 +136,14 @@ def test_a_program_gets_the_callers_descriptors_and_none_of_ours(tmp_path: Path)
     program = "import os; print(*(n for n in range(3, 999) if os.path.exists(f'/dev/fd/{n}')))"
     with (tmp_path / "out").open("w") as out:
         parent = start_parent(f'exec {PYTHON} -S -c "{program}"', stdout=out, pass_fds=[out.fileno()])
-        assert parent.wait(TIMEOUT_S) == 0
+        assert parent.wait(PATIENCE_S) == 0
         assert (tmp_path / "out").read_text() == f"{out.fileno()}\n"
 
 
 @pytest.mark.slow
 def test_the_exit_is_noticed_if_signals_are_blocked():
     before = "signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGCHLD, signal.SIGTERM})"
-    assert start_parent("exit 7", before=before).wait(TIMEOUT_S) == 7
+    assert start_parent("exit 7", before=before).wait(PATIENCE_S) == 7
 
 
 async def test_a_program_blocks_the_signals_that_we_block():
@@ -193,13 +192,14 @@ async def test_all_descendants_are_killed_at_the_deadline_even_if_the_parent_is_
             await wait_for_host_exit(pid)
     finally:
         parent.send_signal(signal.SIGCONT)
-    assert parent.wait(TIMEOUT_S) == 128 + signal.SIGKILL
+    assert parent.wait(PATIENCE_S) == 128 + signal.SIGKILL
 
 
 @linux_only("the setsid command")
 async def test_a_daemon_outlives_the_program(tmp_path: Path):
     """An example is `pg_ctl start` in a deployment script."""
-    assert await shell(f"setsid sh -c 'echo $$ > {tmp_path}/daemon; exec sleep 60' & sleep 0.2") == 0
+    wait = f"until [ -s {tmp_path}/daemon ]; do sleep 0.01; done"
+    assert await shell(f"setsid sh -c 'echo $$ > {tmp_path}/daemon; exec sleep 60' & {wait}") == 0
     daemon = psutil.Process(int(await read_when_written(tmp_path / "daemon")))
     assert daemon.is_running()
     daemon.kill()
@@ -221,7 +221,7 @@ def test_a_program_with_redirected_input_can_prompt_on_the_terminal(terminal: tu
     os.write(keyboard, b"7\n")
     parent = start_parent("read code < /dev/tty; exit $code", before=use_terminal)
     try:
-        assert parent.wait(TIMEOUT_S) == 7
+        assert parent.wait(PATIENCE_S) == 7
     finally:
         parent.kill()
 
@@ -238,7 +238,7 @@ async def test_an_interrupt_reaches_a_program_on_a_terminal_once(tmp_path: Path,
         await read_when_written(tmp_path / "said.2")
     finally:
         parent.terminate()
-    assert parent.wait(TIMEOUT_S) == 1
+    assert parent.wait(PATIENCE_S) == 1
 
 
 @pytest.mark.slow
@@ -250,5 +250,5 @@ async def test_sigterm_also_ends_the_programs_children_on_a_terminal(tmp_path: P
     pid = int(await read_when_written(marker))
     assert os.getpgid(pid) == os.getpgid(parent.pid)
     parent.terminate()
-    assert parent.wait(TIMEOUT_S) == 128 + signal.SIGTERM
+    assert parent.wait(PATIENCE_S) == 128 + signal.SIGTERM
     await wait_for_host_exit(pid)

@@ -31,6 +31,7 @@ from tests.commands.fake_answers import NOW
 from tests.commands.fake_machine import FakeMachine
 from tests.commands.fakes import FakeCluster
 from tests.commands.up.output import texts
+from tests.support.waiting import PATIENCE_S
 
 FILE = """
 [cluster]
@@ -672,7 +673,7 @@ async def test_a_signal_in_the_foreground_stops_the_cluster(run_command, empty, 
     write(tmp_path)
     async with trio.open_nursery() as nursery:
         nursery.start_soon(run_command, "up --foreground")
-        with trio.fail_after(10):
+        with trio.fail_after(PATIENCE_S):
             while not any("dev is up" in line for line in texts(getattr(run_command, "out", CollectedOutput()))):
                 await trio.sleep(0.01)
         signal.raise_signal(number)
@@ -689,7 +690,7 @@ async def test_an_output_error_in_the_foreground_stops_the_cluster(run_command, 
             raise OSError(errno.EIO, "Input/output error")
 
     monkeypatch.setattr(CollectedOutput, "show", show)
-    with trio.fail_after(10):
+    with trio.fail_after(PATIENCE_S):
         await run_command("up --foreground")
     assert not empty.cluster.running
 

@@ -479,7 +479,7 @@ async def test_a_no_op_update_is_also_refused_without_a_quorum(run_command, clus
         assert refused.value.exit_code == 4
 
 
-async def test_progress_reports_a_lost_quorum(run_command, cluster):
+async def test_progress_reports_a_lost_quorum(run_command, cluster, virtual_time):
     cluster.play = FakeCluster.run_services
     await run_command("service create -d --name web --replicas 2 -- sleep 1")
     cluster.stale = True

@@ -21,6 +21,7 @@ from tests.console.support.live_console import Console, run_console
 from tests.console.support.recordings import loaded_replay
 from tests.console.support.screen_helpers import costs_of
 from tests.support.ports import free_port
+from tests.support.waiting import PATIENCE_S
 from tests.system.cluster.real_cluster import RealCluster, ended
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.any_user]
@@ -48,7 +49,7 @@ def site(tmp_path: Path) -> Iterator[tuple[RealCluster, int]]:
 
 def request(port: int) -> str:
     """Return the name of the task that answered."""
-    with urllib.request.urlopen(f"http://127.0.0.1:{port}/", timeout=10) as response:
+    with urllib.request.urlopen(f"http://127.0.0.1:{port}/", timeout=PATIENCE_S) as response:
         return response.read().decode().split()[0]
 
 

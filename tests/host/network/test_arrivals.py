@@ -16,6 +16,7 @@ from swarmtui.objects.traffic import OUTSIDE, TrafficRule
 from swarmtui.wire.host_calls import Heal, SetTraffic
 from tests.host.published import PublishedService, published_service
 from tests.objects.traffic_samples import sides
+from tests.support.waiting import FOREVER_S, PATIENCE_S
 
 BURST = 15
 
@@ -81,9 +82,10 @@ async def test_healing_returns_once_the_held_connections_have_reached_their_task
         assert sum(one.relay.has_backend for one in web.network.proxy._connections) == BURST
 
 
-async def test_a_fault_does_not_wait_for_connections_that_a_full_port_cannot_accept(web, control) -> None:
+async def test_a_fault_does_not_wait_for_connections_that_a_full_port_cannot_accept(web, control, monkeypatch) -> None:
+    monkeypatch.setattr("swarmtui.host.network.arrivals.ROUTING_TIMEOUT_S", FOREVER_S)
     web.ports._free_slots = 4
     with ExitStack() as stack:
         open_burst(stack, web.port)
-        with trio.fail_after(8):  # less than ROUTING_TIMEOUT_S
+        with trio.fail_after(PATIENCE_S):
             await control.set_traffic(SetTraffic(TrafficRule(sides(OUTSIDE, "web"))))

@@ -21,7 +21,7 @@ from swarmtui.objects.traffic import Conditions, Delay
 from swarmtui.platforms.send_queue import has_undelivered_data, is_connected
 from swarmtui.util import loopback
 from tests.support.tiers import linux_only
-from tests.support.waiting import until, wait_for
+from tests.support.waiting import PATIENCE_S, until, wait_for
 
 CUT = Conditions(is_cut=True)
 MEGABYTE = 1024 * 1024
@@ -177,7 +177,7 @@ async def test_a_reset_does_not_wait_for_delayed_data_that_goes_the_other_way(re
     await relayed.client.send_all(b"too late")
     assert await is_quiet(relayed.server)
     reset(relayed.server)
-    with trio.fail_after(10):
+    with trio.fail_after(PATIENCE_S):
         assert await read_until_reset(relayed.client) == b""
 
 
@@ -226,7 +226,7 @@ async def test_a_reset_does_not_overtake_delayed_data(relayed: Relayed) -> None:
     assert await read_until_reset(relayed.client) == b"last words"
 
 
-async def test_a_delay_is_added_once_in_each_direction_however_many_chunks_wait(relayed: Relayed, nursery) -> None:
+async def test_a_delay_is_added_in_each_direction(relayed: Relayed, nursery) -> None:
     nursery.start_soon(echo, relayed.server)
     relayed.relay.set_conditions(delayed(100))
     began = trio.current_time()
@@ -234,13 +234,29 @@ async def test_a_delay_is_added_once_in_each_direction_however_many_chunks_wait(
     assert await relayed.client.receive_some() == b"ping"
     assert trio.current_time() - began >= 0.2
 
-    began = trio.current_time()
     for _ in range(100):
         await relayed.client.send_all(b".")
         await trio.sleep(0.001)
     await relayed.client.send_eof()
     assert await read_all(relayed.client) == b"." * 100
-    assert trio.current_time() - began < 5  # a sleep for each chunk would take 10 s
+
+
+async def test_a_delay_is_added_once_however_many_chunks_wait(nursery, autojump_clock) -> None:
+    """Unlike TCP, Unix sockets deliver before `send` returns, so the clock cannot jump while data is in transit."""
+    client, accepted = map(trio.SocketStream, trio.socket.socketpair())
+    backend, server = map(trio.SocketStream, trio.socket.socketpair())
+    relay = ByteRelay(accepted)
+    relay.set_conditions(delayed(100))
+    async with client, accepted, backend, server:
+        nursery.start_soon(relay.run, backend)
+        nursery.start_soon(echo, server)
+        for _ in range(100):
+            await client.send_all(b".")
+            await trio.sleep(0.001)
+        await client.send_eof()
+        sent_at = trio.current_time()
+        assert await read_all(client) == b"." * 100
+        assert trio.current_time() - sent_at == pytest.approx(0.2)
 
 
 @pytest.mark.slow

@@ -9,12 +9,11 @@ import trio
 from swarmtui.host.ports import forwarding
 from swarmtui.objects.states import TaskState
 from tests.host.network.proxy_scene import QUIET_S, Program, Scene, scene  # noqa: F401  (a fixture)
-from tests.support.waiting import until
+from tests.support.waiting import FOREVER_S, until
 
 # ruff: noqa: F811
 
 SHORT_S = 0.3
-FOREVER_S = 3600
 
 
 def set_state(scene: Scene, task_id: str, state: TaskState) -> None:

@@ -22,7 +22,7 @@ from swarmtui.wire.node_calls import RecordsChanged
 from tests.host.published import PublishedService, named, published_service, silent
 from tests.support.ports import free_port, needs_ipv6
 from tests.support.tiers import linux_only
-from tests.support.waiting import until
+from tests.support.waiting import PATIENCE_S, until
 
 # ------------------------------------------------------------------------------------------------------ choosing a task
 
@@ -194,7 +194,7 @@ async def test_connections_to_a_service_scaled_to_zero_are_closed() -> None:
     async with published_service() as web:
         web.publish("web", web.port, replicas=0)
         await web.listening()
-        with trio.fail_after(10):
+        with trio.fail_after(PATIENCE_S):
             assert await web.get() == b""
 
 
@@ -210,7 +210,7 @@ async def test_open_connections_to_a_node_are_closed_when_it_dies() -> None:
         await trio.testing.wait_all_tasks_blocked(0.02)
         web.dead.add("N1")
         web.ports.on_change()
-        with trio.fail_after(10):
+        with trio.fail_after(PATIENCE_S):
             try:
                 assert await stream.receive_some() == b""
             except trio.BrokenResourceError:

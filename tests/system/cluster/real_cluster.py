@@ -24,14 +24,12 @@ from swarmtui.objects.states import TaskState
 from swarmtui.wire.node_calls import GetStatus
 from tests.support.failure_reports import real_clusters
 from tests.support.forked import forks
-from tests.support.waiting import wait_for
+from tests.support.waiting import PATIENCE_S, wait_for
 
 T = TypeVar("T")
 TASK_OUTPUT = re.compile(r"^last output of .*\n(  .*\n)*", re.MULTILINE)  # as a failed `up` quotes it
 ROOT = Path(__file__).parents[3]
 RESTLESS = Path(__file__).with_name("restless")
-PATIENCE_S = 30.0  # a timeout that is generous for slow machines
-GONE_S = 5.0  # for the last process to exit after `down` returns
 
 BARE = """
 [cluster]
@@ -266,7 +264,7 @@ def ended(real: RealCluster) -> None:
             continue
     if real.data.exists():
         real.run("down", expect=None)
-    deadline = time.monotonic() + GONE_S
+    deadline = time.monotonic() + PATIENCE_S
     while (left := real.everything()) and time.monotonic() < deadline:
         time.sleep(0.02)
     real.kill_everything()

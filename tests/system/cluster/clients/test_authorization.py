@@ -17,9 +17,10 @@ from swarmtui.wire.calls import PeerRole
 from swarmtui.wire.certificates import Credentials, load_credentials
 from swarmtui.wire.channels import Channel
 from swarmtui.wire.dial import dial
+from swarmtui.wire.listener import HANDSHAKE_TIMEOUT_S
 from swarmtui.wire.node_calls import Fate, GetStatus, Propose, SetLinkFaults, StopNode
 from swarmtui.wire.rpc import Caller, CallRefused
-from tests.support.waiting import wait_for
+from tests.support.waiting import PATIENCE_S, wait_for
 from tests.system.cluster.real_cluster import RealCluster
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
@@ -71,10 +72,10 @@ def test_invalid_data_at_any_port_is_refused_and_the_nodes_keep_running(guarded:
     targets = [address(guarded, name) for name in ("n1", "n4")]
     host, _, port = guarded.ask(read_host_address(guarded)).rpartition(":")
     for target in [*targets, (host, int(port))]:
-        with socket.create_connection(target, timeout=5) as stranger:
+        with socket.create_connection(target, timeout=PATIENCE_S) as stranger:
             stranger.sendall(RUBBISH[what])
             stranger.shutdown(socket.SHUT_WR)
-            stranger.settimeout(15)
+            stranger.settimeout(HANDSHAKE_TIMEOUT_S - 1)  # the refusal must close it, not that timeout
             while stranger.recv(4096):
                 continue
     wait_for(lambda: "refused" in refusals(guarded), "a refusal that is told")
@@ -99,7 +100,7 @@ def test_a_client_without_a_certificate_is_refused(guarded: RealCluster):
     heard = b""
     with (
         contextlib.suppress(ssl.SSLError, OSError),
-        socket.create_connection(address(guarded, "n1"), timeout=5) as plain,
+        socket.create_connection(address(guarded, "n1"), timeout=PATIENCE_S) as plain,
         context.wrap_socket(plain) as stranger,
     ):
         stranger.sendall(b"x" * 100)

@@ -2,22 +2,21 @@
 
 from __future__ import annotations
 
-import time
-
 import pytest
 import trio
 
 import swarmtui
+from swarmtui.client import lookups
 from swarmtui.client.errors import NoLeader, NoQuorum
 from swarmtui.client.requests import quorum_reads
+from swarmtui.wire.node_calls import GetStatus
 from swarmtui.wire.rpc import Caller
-from tests.support.waiting import wait_for
+from tests.support.waiting import FOREVER_S, wait_for
 from tests.system.cluster.real_cluster import PATIENCE_S, RealCluster
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 WARM_READS = 30
-QUICKLY_S = 1.0
 ATTESTATION_TIMEOUT_S = 0.25
 
 
@@ -50,7 +49,8 @@ async def run(real: RealCluster, *words: str) -> None:
     await trio.to_thread.run_sync(lambda: real.run(*words))
 
 
-def test_a_read_from_any_manager_sees_the_latest_write(cluster: RealCluster, counted: dict[str, int]):
+def test_a_read_from_any_manager_sees_the_latest_write(cluster: RealCluster, counted: dict[str, int], monkeypatch):
+    monkeypatch.setattr(quorum_reads, "ATTESTATION_TIMEOUT_S", FOREVER_S)
     cluster.up(managers=3)
     names = [cluster.leader(), *cluster.followers()]
 
@@ -64,7 +64,7 @@ def test_a_read_from_any_manager_sees_the_latest_write(cluster: RealCluster, cou
                 assert record.value == str(number).encode()
         for key in ("attested", "confirmed"):
             counted[key] = 0
-        await trio.sleep(1.5)
+        await trio.sleep(1.5 * quorum_reads.SKIP_S)  # by the client's own clock, no manager is skipped any more
         for name in names:
             for _ in range(20):
                 await client.kv.get("k", manager=name)
@@ -92,7 +92,9 @@ def test_reads_are_attested_with_five_managers_but_not_with_one(
 
 
 @pytest.mark.release
-def test_a_paused_follower_delays_reads_only_briefly(cluster: RealCluster, counted: dict[str, int]):
+def test_a_paused_follower_delays_reads_only_briefly(cluster: RealCluster, counted: dict[str, int], monkeypatch):
+    """No read waits for its timeout. `tests/client/test_quorum_reads.py` measures the delay, in virtual time."""
+    monkeypatch.setattr(lookups, "TIMEOUT_S", FOREVER_S)
     cluster.up(managers=3)
     followers = cluster.followers()
 
@@ -100,9 +102,8 @@ def test_a_paused_follower_delays_reads_only_briefly(cluster: RealCluster, count
         await warm(client)
         for paused in followers:
             await run(cluster, "pause", paused)
-            began = time.monotonic()
-            await client.kv.get("warm")
-            assert time.monotonic() - began < QUICKLY_S
+            with trio.fail_after(PATIENCE_S):
+                await client.kv.get("warm")
             await client.kv.put("k", paused)
             attested = counted["attested"]
             with trio.fail_after(PATIENCE_S):  # the other follower may need dialling, or still be suspected
@@ -113,7 +114,7 @@ def test_a_paused_follower_delays_reads_only_briefly(cluster: RealCluster, count
                 assert (await client.kv.get("k")).value == paused.encode()
             assert counted["confirmed"] - before <= 1, "the other follower took its place"
             await run(cluster, "resume", paused)
-            await trio.sleep(0.1)
+            await client.ask(paused, GetStatus(), PATIENCE_S)
 
     cluster.ask(use)
 

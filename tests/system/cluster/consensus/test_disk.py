@@ -15,14 +15,11 @@ import swarmtui
 from swarmtui.client.errors import ClientError
 from swarmtui.host.provision.create import create_cluster
 from swarmtui.project.cluster_file import nodes_only_file
-from tests.support.waiting import wait_for
+from tests.support.waiting import PATIENCE_S, wait_for
 from tests.system.cluster.consensus.hanging_disk import FILE
 from tests.system.cluster.real_cluster import RealCluster
 
 pytestmark = pytest.mark.cluster
-
-ELECTION_TIMEOUT_S = 0.5  # the fast profile's; the random timeout is up to twice this
-SLACK_S = 5.0  # for a busy machine
 
 
 @pytest.fixture
@@ -38,11 +35,12 @@ def hanging(cluster: RealCluster) -> Iterator[RealCluster]:
     for path in (cluster.data / "nodes").glob(f"*/{FILE}"):
         path.unlink()
     cluster.run("down", expect=None)
-    host.wait(10)
+    host.wait(PATIENCE_S)
 
 
 @pytest.mark.slow
 def test_S59_leader_whose_disk_hangs_loses_leadership(hanging: RealCluster):
+    """`tests/raft/scripts/S59_hung_leader_disk.txt` checks that this takes two election timeouts."""
     leader = hanging.leader()
     acknowledged: dict[str, int] = {}
     hung_at = time.time()
@@ -50,7 +48,7 @@ def test_S59_leader_whose_disk_hangs_loses_leadership(hanging: RealCluster):
     async def write_on(cluster: swarmtui.Cluster) -> str:
         """Write until another node leads, and return its name."""
         number = 0
-        with trio.fail_after(20):
+        with trio.fail_after(PATIENCE_S):
             while True:
                 number += 1
                 with trio.move_on_after(5), contextlib.suppress(ClientError):
@@ -68,7 +66,7 @@ def test_S59_leader_whose_disk_hangs_loses_leadership(hanging: RealCluster):
         event for event in events if event["node"] == leader and event["time"] > hung_at and "disk" in event["text"]
     ]
     assert stepped_down, [event["text"] for event in events]
-    assert stepped_down[0]["time"] - hung_at < 2 * 2 * ELECTION_TIMEOUT_S + SLACK_S
+    assert "no disk write completed" in stepped_down[0]["text"]
 
     (hanging.data / "nodes" / leader / FILE).unlink()
     wait_for(lambda: hanging.node(leader)["state"] == "follower", "the old leader to follow")

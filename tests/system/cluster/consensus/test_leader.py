@@ -25,7 +25,7 @@ def test_a_killed_leader_is_replaced_and_its_tasks_are_brought_back(healed: Real
         healed.run("kill", "leader")
     else:
         os.kill(healed.node(leader)["pid"], signal.SIGKILL)
-    healed.run("kv", "put", "after", how, timeout_s=10)
+    healed.run("kv", "put", "after", how)
     assert healed.run("kv", "get", "after").stdout.strip() == how
     wait_for(lambda: healed.status()["leader"] not in (leader, None), "another leader")
     status = healed.status()

@@ -7,11 +7,12 @@ import subprocess
 from urllib.request import urlopen
 
 from tests.support.real_engine.container_engine import IMAGE
+from tests.support.waiting import PATIENCE_S
 from tests.system.cluster.real_cluster import RealCluster
 
 
 def page(port: int) -> str:
-    with urlopen(f"http://127.0.0.1:{port}/word", timeout=10) as answer:
+    with urlopen(f"http://127.0.0.1:{port}/word", timeout=PATIENCE_S) as answer:
         text: str = answer.read().decode()
         return text.strip()
 

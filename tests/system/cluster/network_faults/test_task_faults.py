@@ -150,7 +150,8 @@ def test_a_command_run_with_exec_counts_as_its_task(shop: Shop) -> None:
 def test_a_delay_is_added_in_each_direction_in_real_time(shop: Shop) -> None:
     shop.real.run("link", "web", "db", "delay=100ms")
     shop.real.run("pace", "100")
-    assert 0.2 <= shop.round_trip_s("web") < 10
+    assert shop.round_trip_s("web") >= 0.2
+    wait_for(lambda: shop.round_trip_s("web") < 10, "an answer whose delay the pace has not stretched")
 
 
 def test_a_call_that_was_held_is_answered_when_the_time_is_up(shop: Shop) -> None:

@@ -10,6 +10,7 @@ from urllib.request import urlopen
 import psutil
 import pytest
 
+from tests.support.waiting import PATIENCE_S
 from tests.system.cluster.real_cluster import RealCluster, ended, is_alive
 
 WEB = """
@@ -53,5 +54,5 @@ def temporary_processes(project: RealCluster) -> list[psutil.Process]:
 
 
 def page(address: str) -> str:
-    with urlopen(f"http://{address}/word", timeout=10) as answer:
+    with urlopen(f"http://{address}/word", timeout=PATIENCE_S) as answer:
         return answer.read().decode().strip()

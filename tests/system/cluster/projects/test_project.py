@@ -7,7 +7,7 @@ from urllib.request import urlopen
 import pytest
 
 from tests.support.ports import free_port, free_ports
-from tests.support.waiting import wait_for
+from tests.support.waiting import PATIENCE_S, wait_for
 from tests.system.cluster.real_cluster import RealCluster
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
@@ -16,7 +16,7 @@ SERVER = "python -m tests.support.web_server $PORT"
 
 
 def page(port: int) -> str:
-    with urlopen(f"http://127.0.0.1:{port}/page.txt", timeout=10) as answer:
+    with urlopen(f"http://127.0.0.1:{port}/page.txt", timeout=PATIENCE_S) as answer:
         text: str = answer.read().decode()
         return text
 

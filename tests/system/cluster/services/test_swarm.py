@@ -8,7 +8,7 @@ import psutil
 import pytest
 
 from tests.support.ports import free_port
-from tests.support.waiting import wait_for
+from tests.support.waiting import PATIENCE_S, wait_for
 from tests.system.cluster.real_cluster import RealCluster, is_alive
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
@@ -120,7 +120,7 @@ class Curl(threading.Thread):
     def run(self) -> None:
         while not self.over.wait(0.02):
             try:
-                with urllib.request.urlopen(f"http://127.0.0.1:{self.port}/", timeout=10) as answer:
+                with urllib.request.urlopen(f"http://127.0.0.1:{self.port}/", timeout=PATIENCE_S) as answer:
                     assert answer.read() == b"ok"
                 self.done += 1
             except Exception as error:
