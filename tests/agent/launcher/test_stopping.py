@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 import trio
 
+from swarmtui.agent.launcher.client import LauncherLink
 from tests.agent.helpers import Sleepers
 from tests.agent.processes.helpers import executor, shell, stored_output
 from tests.support.waiting import FOREVER_S, PATIENCE_S, until
@@ -46,7 +47,17 @@ async def test_a_shells_command_is_stopped_gracefully(program: str, tmp_path: Pa
     assert "never" not in stored_output(tmp_path)
 
 
-async def test_a_shells_orphans_are_killed_after_the_grace_period(tmp_path: Path, sleepers: Sleepers) -> None:
+async def test_a_shells_orphans_are_killed_after_the_grace_period(
+    tmp_path: Path, sleepers: Sleepers, monkeypatch
+) -> None:
+    signals = []
+    send_signal = LauncherLink.signal
+
+    async def record_signal(link: LauncherLink, task_id: str, number: int, grace_s: float = 0.0) -> None:
+        signals.append((number, grace_s))
+        await send_signal(link, task_id, number, grace_s)
+
+    monkeypatch.setattr(LauncherLink, "signal", record_signal)
     async with executor(tmp_path) as runner:
         script = f"trap '' TERM; echo up; {sleepers.sleeper()}"
         deaf = f"sh -c {shlex.quote(script)}; true"
@@ -57,3 +68,4 @@ async def test_a_shells_orphans_are_killed_after_the_grace_period(tmp_path: Path
             await workload.stop()
         await workload.wait()
         assert sleepers.pids() == []
+    assert (signal.SIGTERM, 0.3) in signals, "the task's own grace period applied, not the default"
