@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+import attrs
+
 from swarmtui.console.drawing.ink import Line, Pen, Span, line_width, one_line, shorten
 from swarmtui.console.model.locks import BUSY_TAKES_MIN, SERIES_GAP_S, LastHolder, LockRow, LocksSeen
 from swarmtui.console.panes.happened_rows import TIME_WIDTH
@@ -53,14 +55,18 @@ def _rows_of_lock(row: LockRow, view: View, width: int, room: int) -> list[Line]
     if room == 1 or line_width(_joined(head, details)) <= width:
         return [_single_row(row, time, width)]
     lines = [Pen(width).write_spans(head).line()]
-    count = min(len(details), room - 1)
-    for position in range(count):
-        is_last = position == count - 1
-        branch = (" " * TIME_WIDTH + ("╰ " if is_last else "├ "), "frame")
-        forms = [_details(row, named)[position:] for named in range(len(row.waiters), -1, -1)]
-        alone = [(branch, *form[0]) for form in forms]
-        together = [_joined(alone[0], forms[0][1:])] if is_last else []
-        lines.append(_first_that_fits([*together, *alone], width))
+    below = []
+    if row.waiters:
+        forms = [_waiters(row, named) for named in range(len(row.waiters), -1, -1)]
+        if len(details) < room:
+            below.append(_first_that_fits(forms, width - TIME_WIDTH - len("├ ")))
+        else:  # the waiters share the first row, so that the last holder has one too
+            lines = [_single_row(attrs.evolve(row, last_holder=None, takes=0), time, width)]
+        del details[0]
+    below = [*below, *details][: room - 1]
+    for number, detail in enumerate(below, 1):
+        branch = "╰ " if number == len(below) else "├ "
+        lines.append(Pen(width).move_to(TIME_WIDTH).write(branch, "frame").write_spans(detail).line())
     return lines
 
 

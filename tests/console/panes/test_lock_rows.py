@@ -161,3 +161,11 @@ def test_long_names_fit_and_stay_distinct(observed):
         assert max(map(line_width, lines)) <= width
         assert text.isprintable()
         assert width < 78 or ("pid 4311" in text and "waiting" in text)
+
+
+def test_two_rows_name_the_holder_the_waiter_and_the_expired_holder(observed):
+    expired = LastHolder("vm, pid 4311", "a", has_expired=True)
+    locks = LocksSeen((LockRow("deploy", 1.0, "vm, pid 4312", ("vm, pid 4313",), 1, expired),))
+    first, second = texts(lock_rows(locks, view_of(observed.model, observed.now), 78, 2))
+    assert first.endswith("lock deploy held by vm, pid 4312; waiting: vm, pid 4313")
+    assert second.endswith("╰ earlier, it expired while vm, pid 4311 held it")

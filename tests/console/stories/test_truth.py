@@ -23,7 +23,7 @@ from swarmtui.explain.causal_order import in_causal_order
 from swarmtui.explain.event_fields import is_spec_change
 from swarmtui.explain.faults import is_fault_or_repair
 from swarmtui.objects.events.data import EventName, event_name
-from tests.console.support.late_stamps import check_election_order, slot_order, with_late_stamps
+from tests.console.support.late_stamps import check_election_order, has_unordered_crash, slot_order, with_late_stamps
 from tests.console.support.story_actors import actors, impossible_actions
 from tests.console.support.story_console import CRASHES, StoryConsole, story_console
 from tests.console.support.story_truth import Wiretap, check_story
@@ -108,7 +108,7 @@ def check_late_stamps(stories: list[Story], late: Reports, first_index: int) -> 
     late_stories = all_stories(late, first_index)
     for story, late_story in zip(stories, late_stories, strict=True):
         check_election_order(late_story, late)
-        assert slot_order(late_story) == slot_order(story), late_story
+        assert slot_order(late_story) == slot_order(story) or has_unordered_crash(story, late), late_story
 
 
 def random_commands(world: World, managers: int, dice: random.Random) -> list[str]:

@@ -69,6 +69,13 @@ def check_election_order(story: Story, reports: Reports) -> None:
     assert names_in(counted) & reported_votes <= voted, story
 
 
+def has_unordered_crash(story: Story, reports: Reports) -> bool:
+    """Whether the old task ended by itself while the new one was to start first. No message orders those two."""
+    if story.task is None or not any(step.phase is Phase.STOP and " ended: " in step.text for step in story.steps):
+        return False
+    return any(event.object == story.task.new_id and "starts first" in event.text for event in reports.events)
+
+
 def slot_order(story: Story) -> list[Phase]:
     """Return whether an update's first slot stopped or started first."""
     if story.task is None or not story.task.is_update:
