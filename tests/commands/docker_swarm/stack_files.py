@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import json
+import re
+import subprocess
 
 import pytest
 
@@ -25,6 +27,12 @@ def shell(fake_swarm, monkeypatch, tmp_path):
         template |= {"Resources": {}, "Networks": [{"Target": "shop_default", "Aliases": ["web"]}]}
     write({"web": WEB})
     return Shell(fake_swarm.context, monkeypatch, machine=ThisMachine())
+
+
+def require_docker(major_version, feature):
+    version = subprocess.check_output(["docker", "--version"], text=True)
+    if int(re.search(r"\d+", version)[0]) < major_version:
+        pytest.skip(f"not installed: docker {major_version} or later, which reads {feature}")
 
 
 def templates(swarm):

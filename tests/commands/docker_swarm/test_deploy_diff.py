@@ -11,7 +11,7 @@ import pytest
 
 from swarmtui.commands.docker_swarm.deploy.preview import _Recorder
 from tests.commands.docker_swarm.shell import writes
-from tests.commands.docker_swarm.stack_files import DRY_RUN, WEB, templates, write, write_text
+from tests.commands.docker_swarm.stack_files import DRY_RUN, WEB, require_docker, templates, write, write_text
 from tests.commands.docker_swarm.stack_files import shell as shell
 
 
@@ -121,9 +121,7 @@ def test_a_driver_secret_is_created(shell):
 
 
 def test_a_field_that_the_engine_does_not_support_is_reported(shell):
-    version = subprocess.check_output(["docker", "--version"], text=True)
-    if int(re.search(r"\d+", version)[0]) < 25:
-        pytest.skip("not installed: docker 25 or later, which reads start_interval")
+    require_docker(25, "start_interval")
     health = {"test": "true", "start_period": "9s", "start_interval": "1s"}
     write({"web": WEB | {"healthcheck": health}})
     result = shell(DRY_RUN)

@@ -10,7 +10,7 @@ from swarmtui.health.swarm_deploy import STUCK_S, DeployedService
 from swarmtui.objects.specs import Dependency
 from swarmtui.objects.states import DependencyCondition
 from tests.commands.docker_swarm.shell import writes
-from tests.commands.docker_swarm.stack_files import DRY_RUN, WEB, templates, write
+from tests.commands.docker_swarm.stack_files import DRY_RUN, WEB, require_docker, templates, write
 from tests.commands.docker_swarm.stack_files import shell as shell
 from tests.docker_swarm.listed_objects import ON_FAILURE, service_json, task, verdict
 
@@ -82,6 +82,7 @@ def test_the_preview_says_whether_a_migration_runs_and_has_no_note_on_its_restar
 @pytest.mark.slow
 @pytest.mark.parametrize(("state", "is_under_way"), [("preparing", True), ("starting", True), ("complete", False)])
 def test_a_job_that_is_under_way_is_not_run_again(shell, fake_swarm, state, is_under_way):
+    require_docker(23, "job modes")
     mode = {"ReplicatedJob": {"MaxConcurrent": 3, "TotalCompletions": 3}}
     fake_swarm.find("services", "shop_web")["Spec"]["Mode"] = mode
     for template in templates(fake_swarm):
