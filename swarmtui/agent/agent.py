@@ -36,6 +36,7 @@ from swarmtui.agent.task.volume_claims import VolumeClaims
 from swarmtui.agent.task_runner import TaskRunner
 from swarmtui.agent.task_secrets import TaskSecrets
 from swarmtui.datadir.markers.exited import keeps_stopped_containers
+from swarmtui.datadir.markers.forced_kills import record_forced_kill
 from swarmtui.datadir.markers.left_out import are_holds_pending
 from swarmtui.engine.leftovers import remove_node_containers
 from swarmtui.objects.dispatch import Assignment
@@ -378,6 +379,7 @@ class Agent:
             partial(drain_ports, self._host),
             self._claims,
             StartCheck(task, self._host),
+            record_kill=partial(record_forced_kill, self._state_directory),
         )
         self._runners[task.id] = runner
         self._nursery.start_soon(self._run_task, runner)

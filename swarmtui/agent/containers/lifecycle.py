@@ -94,6 +94,7 @@ class ContainerWorkload:
         self._is_launcher_lost = False
         self._failure = ""  # set if swarmtui stops it on its own initiative
         self._is_stop_requested = False  # set for every stop or kill, also those for the two reasons above
+        self._is_grace_over = False
 
         # A stop from outside. These are cleared once the container runs again.
         self._is_interrupted = False  # it got its stop signal from outside, as when the engine shuts down
@@ -361,7 +362,7 @@ class ContainerWorkload:
         if await self._ran_out_of_memory(code, state):
             limit = self._plan.task.spec.resources.limits.memory_bytes
             return Exit(code, cause=out_of_memory_text(limit))
-        return Exit(code)
+        return Exit(code, has_outlasted_grace=self._is_grace_over and code == 128 + signals.SIGKILL)
 
     async def _ran_out_of_memory(self, code: int, state: ContainerState) -> bool:
         """Whether the kernel killed the container for its memory use. Sometimes only an event says so."""
@@ -443,6 +444,7 @@ class ContainerWorkload:
                 await self._try_action(action)
                 await self._ended.wait()
                 return
+            self._is_grace_over = True
         self._wait_scope.cancel()  # Even SIGKILL has had no effect, so make `wait` give up.
         await self._ended.wait()
 

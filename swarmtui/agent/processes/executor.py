@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import errno
 import functools
+import math
+import signal
 import signal as signals
 from collections.abc import Mapping
 from contextlib import suppress
@@ -132,6 +134,7 @@ class ProcessWorkload:
         self._release = release
         self._child: Child | None = None
         self._is_paused = False
+        self._grace_ends_at = math.inf
         self._published = published
         self._probe: Probe | None = None
 
@@ -210,15 +213,19 @@ class ProcessWorkload:
             raise TaskFailed("the task was not started")
         process_exit = await self._child.wait()
         code = process_exit.status if process_exit.status >= 0 else 128 - process_exit.status
+        # If a shell has died of the stop signal, that is the exit status, even if its children had to be killed later.
+        may_be_killed = -process_exit.status in (signal.SIGKILL, self._stop.signal)
         return Exit(
             code,
             process_exit.last_line,
             process_exit.lost,
             process_exit.reason,
             exceeded_limit=process_exit.exceeded_limit,
+            has_outlasted_grace=may_be_killed and trio.current_time() >= self._grace_ends_at,
         )
 
     async def stop(self) -> None:
+        self._grace_ends_at = trio.current_time() + self._stop.grace_s
         await self._try_action(TaskAction.STOP)
         with trio.move_on_after(self._stop.grace_s):
             await self.wait()

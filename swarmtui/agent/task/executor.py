@@ -63,6 +63,7 @@ class Exit:
     reason: str = ""
     cause: str = ""
     exceeded_limit: str = ""
+    has_outlasted_grace: bool = False  # whether it was killed at the end of its `stop_grace_period`
 
     @property
     def is_non_zero(self) -> bool:

@@ -16,6 +16,7 @@ from swarmtui.commands.framework.output import Note, cluster_line
 from swarmtui.commands.framework.refusal import CommandRefusal
 from swarmtui.commands.machine.deleted_cluster import remove_leftovers
 from swarmtui.commands.machine.shutdown import shut_down
+from swarmtui.commands.progress.forced_kills import warning_of_kills
 from swarmtui.commands.selection.project import ProjectNotStarted
 from swarmtui.datadir.cluster_records import describe_cluster, remember_cluster
 from swarmtui.datadir.markers.exited import clear_exited_marker
@@ -42,7 +43,8 @@ async def bring_down(context: Context, options: DownOptions) -> None:
     if options.services:
         from swarmtui.commands.down.named_services import bring_down_services  # loads the project's parsers
 
-        await bring_down_services(context, subject, options)
+        with warning_of_kills(context.out, subject.directory, options.timeout_s):
+            await bring_down_services(context, subject, options)
         return
     volume_lock = try_lock(subject.directory, alone=True) if options.volumes else nullcontext(True)
     with volume_lock as is_free:
@@ -69,7 +71,8 @@ async def _carry_out(
         case DownStep.STOP_WITH_OPTIONS:
             from swarmtui.commands.down.option_steps import stop_with_options
 
-            await stop_with_options(context, subject.directory, facts, options)
+            with warning_of_kills(context.out, subject.directory, options.timeout_s):
+                await stop_with_options(context, subject.directory, facts, options)
         case DownStep.STOP:
             await _stop(context, subject.directory, facts.name, options.timeout_s)
         case DownStep.REMOVE_LEFTOVERS:
@@ -99,7 +102,7 @@ async def _stop(context: Context, directory: Path, name: str, timeout_s: float |
                 from swarmtui.commands.down.shutdown_timeout import kill_overdue_tasks
 
                 nursery.start_soon(kill_overdue_tasks, context, directory, timeout_s)
-            await shut_down(context, directory, name, with_progress=True)
+            await shut_down(context, directory, name, with_progress=True, timeout_s=timeout_s)
             nursery.cancel_scope.cancel()
     elif clear_exited_marker(directory):  # `up --foreground` or `run` has stopped it, and kept its last run
         await machine.kill_leftovers(directory)

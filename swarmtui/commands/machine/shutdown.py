@@ -13,6 +13,7 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line, Note, Output, cluster_line
 from swarmtui.commands.machine.last_run import read_run, save_run
+from swarmtui.commands.progress.forced_kills import warning_of_kills
 from swarmtui.commands.progress.stopping import DownProgress
 from swarmtui.datadir.host_info import running_host
 from swarmtui.datadir.manifest_file import UnreadableCluster, read_manifest
@@ -27,11 +28,17 @@ FIRST_TO_KEEP_VOLUMES = "0.6.0"
 
 
 async def shut_down(
-    context: Context, directory: Path, name: str, *, out: Output | None = None, with_progress: bool = False
+    context: Context,
+    directory: Path,
+    name: str,
+    *,
+    out: Output | None = None,
+    with_progress: bool = False,
+    timeout_s: float | None = None,
 ) -> None:
     """Run `stop_cluster`, and report that the cluster is down."""
     out = context.out if out is None else out
-    await stop_cluster(context, directory, name, out, with_progress=with_progress)
+    await stop_cluster(context, directory, name, out, with_progress=with_progress, timeout_s=timeout_s)
     out.show(down_line(name))
 
 
@@ -40,30 +47,39 @@ def down_line(name: str, **fields: object) -> Line:
 
 
 async def stop_cluster(
-    context: Context, directory: Path, name: str, out: Output, *, with_progress: bool, keep_run: bool = False
+    context: Context,
+    directory: Path,
+    name: str,
+    out: Output,
+    *,
+    with_progress: bool,
+    keep_run: bool = False,
+    timeout_s: float | None = None,
 ) -> None:
     """Shut the cluster down and wait until it has exited. `keep_run` keeps containers and data for `logs` and `ps`.
 
     Pass the command's own context, because it gets the message for a Ctrl-C. `out` replaces its output.
+    `timeout_s` is the time after which the caller kills tasks.
     """
     stopping = attrs.evolve(context, out=out)
     progress = DownProgress(stopping.out, directory, name)
     earlier_note = context.interrupted
-    try:
-        if keep_run:
-            save_run(stopping, directory, await read_run(stopping, directory))
-        else:
-            clear_exited_marker(directory)
-        async with open_unwrapping_nursery() as nursery:
-            if with_progress:
-                nursery.start_soon(progress.refresh_loop)
-            await _stop_host(stopping, directory, name, progress)
-            nursery.cancel_scope.cancel()
-    finally:
-        context.interrupted = _describe_unfinished_stop(name, progress.running_services())
-    context.interrupted = earlier_note
-    if with_progress:
-        progress.finish()
+    with warning_of_kills(out, directory, timeout_s):
+        try:
+            if keep_run:
+                save_run(stopping, directory, await read_run(stopping, directory))
+            else:
+                clear_exited_marker(directory)
+            async with open_unwrapping_nursery() as nursery:
+                if with_progress:
+                    nursery.start_soon(progress.refresh_loop)
+                await _stop_host(stopping, directory, name, progress)
+                nursery.cancel_scope.cancel()
+        finally:
+            context.interrupted = _describe_unfinished_stop(name, progress.running_services())
+        context.interrupted = earlier_note
+        if with_progress:
+            progress.finish()
 
 
 def _describe_unfinished_stop(name: str, services: Sequence[str]) -> str:

@@ -20,6 +20,7 @@ piped_env        piped-env.json        up, run, a restart     agents, run       
 value_files      value-files/SERVICE   up, deploy, a restart  a restart, deploy       never
 synced_files     synced/SERVICE.json   watch                  agents, watch           when the cluster stops
 step_runs        pre-start/SERVICE/    agents                 agents                  when the cluster stops
+forced_kills     killed/SERVICE        agents                 stop, restart, down     at its next forced kill
 recreate         recreate/SERVICE      agents, --force        agents                  at the next forced update
                  renewed-volumes/…     agents, after up -V    agents                  at the next up -V
 kept_volumes     kept-volumes/VOLUME   up, run, agents        down --volumes          never

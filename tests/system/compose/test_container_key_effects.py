@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -138,3 +139,12 @@ def test_a_volume_with_a_private_selinux_label_is_mounted_and_removed(project: P
     assert mount["Mode"] == "rw,Z"
     project.run("down", "--volumes")
     assert mount["Name"] not in engine.docker("volume", "ls").stdout.decode()
+
+
+def test_down_names_the_containers_and_processes_that_it_has_killed(project: Project) -> None:
+    deaf = {"stop_signal": "SIGTERM", "stop_grace_period": "1s"}  # As PID 1, `sleep` ignores that signal.
+    child = ["sh", "-c", "(trap '' TERM; touch ready; exec sleep 300); true"]
+    process = {"image": None, "command": child, "healthcheck": {"test": "test -e ready"}}
+    write(project, db=deaf, wrapped=deaf | process, web={})
+    project.run("up", "-d")
+    assert re.findall(r"(\w+) was killed", project.run("down").stderr) == ["db", "wrapped"]

@@ -120,7 +120,7 @@ def test_no_step_is_left_by_a_dead_node_a_power_cut_or_a_stop(project: Project, 
     wait_for(lambda: len(runs(project)) == 3, "the step to begin")
     assert len(steps()) == 1
 
-    project.run("stop", "web")
+    assert "a pre_start step of web was killed" in project.run("stop", "web").stderr
     assert steps() == []
     (project.directory / "out/go").touch()
     project.run("start", "web")

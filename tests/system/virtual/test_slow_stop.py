@@ -1,11 +1,11 @@
-"""`down --timeout` shortens a stop, whichever command has begun it."""
+"""`down --timeout` shortens a stop, whichever command has begun it. A stop that ends in a kill says so."""
 
 from __future__ import annotations
 
 import pytest
 import trio
 
-from tests.system.virtual.projects import compose, running
+from tests.system.virtual.projects import compose, running, warnings_of
 from tests.system.virtual.world import World, simulated
 
 pytestmark = pytest.mark.slow
@@ -49,3 +49,34 @@ async def test_a_database_gets_its_own_time_after_its_dependents(world: World):
     await trio.sleep(4)
     assert "db" in running(world)
     await world.until(lambda: not running(world), 2, "db to be killed")
+
+
+@pytest.mark.parametrize(
+    ("line", "after_s"),
+    [
+        ("stop", 4),
+        ("restart db web cache", 4),
+        ("restart db.1", 4),
+        ("down db", 4),
+        ("down --volumes --yes", 4),
+        ("stop -t 2", 2),
+        ("down -t 2", 2),
+        ("stop -t 0", None),
+        ("down -t 0", None),
+    ],
+)
+@simulated
+async def test_a_kill_is_reported_once_unless_it_was_asked_for(world: World, line: str, after_s: int | None):
+    compose(world, db={"stop_grace_period": "4s"}, cache={"stop_grace_period": "0s"}, web={})
+    await world.must("up -d")
+    for task in world.running():
+        task.ignores_signals = task.service != "web"
+    warnings = [text for text in (await warnings_of(world, line)).splitlines() if text.startswith("warning")]
+    if after_s is None:
+        assert warnings == []
+    else:
+        (warning,) = warnings
+        assert f"db was killed, because it had not stopped after {after_s} s" in warning
+        assert "stop_signal" in warning
+        assert "stop_grace_period" in warning
+    assert "killed" not in await warnings_of(world, "down")
