@@ -203,7 +203,7 @@ def _box_texts(box: TaskBox, width: int, spare_rows: int) -> list[str]:
         return [_box_text(box, box.description, width)]
     beside = " ".join(box.tags)
     if _fits(box, beside, width):
-        if not (box.tags and spare_rows):
+        if not (box.rank is Rank.CHANGED and box.tags and spare_rows):
             return [_box_text(box, beside, width)]
         below = [box.state]  # without it, a task that is `new` seems to be running
     else:
