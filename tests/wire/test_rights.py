@@ -8,7 +8,7 @@ import trio
 from swarmtui.objects.codec import encode
 from swarmtui.objects.operations import Advance, Create, Put, Remove, Require, Transaction, Update
 from swarmtui.objects.records import Config, KeyValue, Lease, Node, Secret, Service, Task
-from swarmtui.objects.specs import ContainerSpec, NodeSpec, ServiceSpec, TaskSpec
+from swarmtui.objects.specs import ContainerSpec, Hook, NodeSpec, ServiceSpec, TaskSpec
 from swarmtui.objects.transactions import Bundle
 from swarmtui.wire.admission import RefusedInput
 from swarmtui.wire.calls import ALLOWED, Call, PeerRole
@@ -139,7 +139,9 @@ def test_an_observer_may_make_no_call_that_changes_anything() -> None:
 
 @pytest.mark.parametrize("role", [PeerRole.OBSERVER, PeerRole.ADMIN])
 async def test_an_observer_sees_only_the_names_of_variables_and_secrets(role: PeerRole) -> None:
-    template = TaskSpec(ContainerSpec(args=("run",), env=(f"DB_PASSWORD={PASSWORD}", "EMPTY=")))
+    env = (f"DB_PASSWORD={PASSWORD}", "EMPTY=")
+    hooks = (Hook(("migrate",), env=env),)
+    template = TaskSpec(ContainerSpec(args=("run",), env=env, pre_start=hooks, post_start=hooks, pre_stop=hooks))
     spec = ServiceSpec("web", task_template=template)
     records = (
         Service(id="s", spec=spec, previous_spec=spec, file_spec=spec),
