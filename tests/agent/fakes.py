@@ -17,6 +17,7 @@ from swarmtui.objects.manifest import NodeEntry
 from swarmtui.objects.records import Task, TaskStatus
 from swarmtui.objects.specs import PortConfig
 from swarmtui.objects.states import NodeRole, TaskState
+from tests.support.waiting import PATIENCE_S
 
 NODE = NodeEntry(id="node1", name="n1", role=NodeRole.MANAGER, address="127.0.0.1:1")
 
@@ -192,7 +193,7 @@ class FakeSession:
 
     async def until_state(self, task_id: str, state: TaskState) -> TaskStatus:
         """Receive reports until the task is in this state."""
-        with trio.fail_after(5):
+        with trio.fail_after(PATIENCE_S):
             while task_id not in self.statuses or self.statuses[task_id].state is not state:
                 await self.receive()
         return self.statuses[task_id]
