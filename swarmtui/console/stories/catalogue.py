@@ -89,7 +89,7 @@ def _story(
     for step in with_resumed_leader(steps):
         is_early = bool(ordered) and step.moment < ordered[-1].moment
         ordered.append(attrs.evolve(step, moment=ordered[-1].moment, is_timed=False) if is_early else step)
-    ordered = in_order_with_faults(ordered, reports.events)
+    ordered = in_order_with_faults(ordered, reports)
     chosen = choose_steps(kind, with_earlier_tasks(with_deaths(ordered, reports), reports))
     bystanders = {shown.node for step in chosen for shown in step.scene.tasks if shown.stage is not TaskStage.GONE}
     if task is not None and leader:  # a change of a service concerns all of its tasks

@@ -12,6 +12,7 @@ import attrs
 
 from swarmtui.console.model.exchange import Delivery
 from swarmtui.console.stories.leader_steps import JUST_BEFORE_S
+from swarmtui.console.stories.reports import Reports
 from swarmtui.console.stories.story import Phase, Step
 from swarmtui.explain.faults import REPORT_DELAY_S, blocking_fault, is_fault_or_repair
 from swarmtui.objects.events import Event
@@ -20,21 +21,23 @@ FAULT_PHASES = (Phase.FAULT, Phase.HEAL, Phase.QUORUM)
 STATE_PHASES = (Phase.MEMBERS, Phase.CONFLICT)  # their rows say what a node is, not what it does
 
 
-def in_order_with_faults(steps: Sequence[Step], events: Sequence[Event]) -> list[Step]:
+def in_order_with_faults(steps: Sequence[Step], reports: Reports) -> list[Step]:
     """Show each step before a fault that would have prevented it, or else after that fault's end."""
-    faults = [event for event in events if is_fault_or_repair(event)]
+    faults = [event for event in reports.events if is_fault_or_repair(event)]
+    managers = {node.name for node in reports.snapshot.managers}  # a returned node is drawn as a follower
     shown: list[Step] = []
     for step in steps:
         shown.append(step)
         for source, target in _needed_paths(step):
             moment = shown[-1].moment
             fault = blocking_fault(source, target, moment, faults)
+            ends = managers & {source, target}
             if fault is None:
-                continue
-            if _may_precede(fault.event, shown):
+                shown[-1] = _with_returned(shown[-1], {name for name in ends if _was_just_dead(name, moment, faults)})
+            elif _may_precede(fault.event, shown):
                 shown = [_not_after(fault.event.time - JUST_BEFORE_S, earlier) for earlier in shown]
             elif blocking_fault(source, target, moment + REPORT_DELAY_S, faults) is None:
-                shown[-1] = _with_returned(shown[-1], {source, target})
+                shown[-1] = _with_returned(shown[-1], ends)
     return shown
 
 
@@ -54,6 +57,12 @@ def _may_precede(fault: Event, steps: Sequence[Step]) -> bool:
     if any(step.phase in FAULT_PHASES and step.moment >= fault.time for step in earlier):
         return False
     return earlier[-1].moment - REPORT_DELAY_S < fault.time
+
+
+def _was_just_dead(name: str, moment: float, faults: Sequence[Event]) -> bool:
+    """Whether the node has only just been started, so that the history may still show it as dead."""
+    fault = blocking_fault(name, name, moment - REPORT_DELAY_S, faults)
+    return fault is not None and fault.traits.ends_process
 
 
 def _not_after(moment: float, step: Step) -> Step:

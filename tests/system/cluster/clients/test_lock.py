@@ -10,7 +10,7 @@ from pathlib import Path
 import psutil
 import pytest
 
-from tests.support.waiting import wait_for
+from tests.support.waiting import PATIENCE_S, wait_for
 from tests.system.cluster.real_cluster import RealCluster
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
@@ -85,7 +85,7 @@ def test_a_lock_has_one_holder_when_the_leader_or_the_holder_dies(cluster: RealC
         wait_for(lambda: len(lock_keys(cluster)) == 2, "third in the queue")
         second.process.terminate()
         third.wait_held()
-        assert second.process.wait(10) == 128 + signal.SIGTERM, "its command's exit code"
+        assert second.process.wait(PATIENCE_S) == 128 + signal.SIGTERM, "its command's exit code"
         assert third.version > second.version
     finally:
         for holder in holders:
