@@ -5,7 +5,6 @@ from __future__ import annotations
 import errno
 import functools
 import math
-import signal
 import signal as signals
 from collections.abc import Mapping
 from contextlib import suppress
@@ -214,7 +213,7 @@ class ProcessWorkload:
         process_exit = await self._child.wait()
         code = process_exit.status if process_exit.status >= 0 else 128 - process_exit.status
         # If a shell has died of the stop signal, that is the exit status, even if its children had to be killed later.
-        may_be_killed = -process_exit.status in (signal.SIGKILL, self._stop.signal)
+        may_be_killed = -process_exit.status in (signals.SIGKILL, self._stop.signal)
         return Exit(
             code,
             process_exit.last_line,
