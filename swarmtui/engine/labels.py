@@ -26,6 +26,7 @@ SLOT = "swarmtui.slot"  # on a container that the next task of its slot may reus
 SERVICE = "swarmtui.service"  # the service's name
 STEP = "swarmtui.step"  # on the container of a `pre_start` step, in place of SERVICE
 VERSION = "swarmtui.version"  # equal on the containers that share a run of their `pre_start` steps
+RENEWAL = "swarmtui.renewal"  # beside VERSION: changes with each forced update, which runs the steps again
 # On a container: its project's name and directory, and whether `swarmtui.start` runs it. See `one_writer`.
 PROJECT = "swarmtui.project"
 DIRECTORY = "swarmtui.directory"

@@ -28,7 +28,7 @@ from swarmtui.engine.address import NoEngine, find_engine
 from swarmtui.engine.api import Engine, EngineRefused
 from swarmtui.engine.image_platform import is_for_platform
 from swarmtui.engine.image_pull import PullProgress
-from swarmtui.engine.labels import VERSION, container_name
+from swarmtui.engine.labels import RENEWAL, VERSION, container_name
 from swarmtui.engine.registry_login import read_registry_login
 from swarmtui.objects.health import CheckKind, merge_health_checks
 from swarmtui.objects.image_pins import describe_lost_image
@@ -70,6 +70,7 @@ class ContainerExecutor:
             set_image(config, reference)
             if task.spec.container_spec.pre_start:
                 config["Labels"][VERSION] = version_digest(declared_task, image_id)
+                config["Labels"][RENEWAL] = task.container_token or "none"
             add_secrets(config, task, directory.path, image)
             add_slot_volumes(config, task, self._env, image)
         except BaseException:

@@ -28,7 +28,7 @@ from swarmtui.agent.task.environment import TaskEnvironment
 from swarmtui.agent.task.executor import OnProgress, StepFailed, TaskAction
 from swarmtui.datadir.markers.step_runs import StepRun, step_run_marker
 from swarmtui.engine.api import Engine
-from swarmtui.engine.labels import CLUSTER, STEP, VERSION
+from swarmtui.engine.labels import CLUSTER, RENEWAL, STEP, VERSION
 from swarmtui.objects.records import Task
 from swarmtui.objects.secret_references import without_values
 from swarmtui.objects.specs import TaskSpec, fields_for_digest
@@ -39,7 +39,7 @@ def version_digest(task: Task, image_id: str) -> str:
     """Return a digest that is equal for the tasks that can share a run of the steps."""
     spec = TaskSpec(container_spec=without_values(task.spec.container_spec), resources=task.spec.resources)
     ports = [attrs.asdict(port) for port in task.ports]
-    fields = [task.service_id, fields_for_digest(spec), ports, image_id, task.container_token, task.job_iteration]
+    fields = [task.service_id, fields_for_digest(spec), ports, image_id, task.job_iteration]
     return hashlib.sha256(json.dumps(fields, sort_keys=True).encode()).hexdigest()
 
 
@@ -91,7 +91,7 @@ class PreStart:
             if last_run.error:
                 raise StepFailed(last_run.error)
             return last_run
-        if await retry_while_engine_down(self._engine, self._on_progress, lambda: self._is_running(version)):
+        if await retry_while_engine_down(self._engine, self._on_progress, lambda: self._has_running_replica(plan)):
             return None
         self._record(task, None)
         run = StepRun(version, task.spec_version)
@@ -111,8 +111,10 @@ class PreStart:
         for container in await self._engine.containers({CLUSTER: self._env.manifest.id, STEP: task.service_name}):
             await self._engine.remove(container)
 
-    async def _is_running(self, version: str) -> bool:
-        labels = {CLUSTER: self._env.manifest.id, VERSION: version}
+    async def _has_running_replica(self, plan: ContainerPlan) -> bool:
+        # A rollback, which needs its pin, undoes any forced update too.
+        keys = (CLUSTER, VERSION) if plan.task.needs_pin else (CLUSTER, VERSION, RENEWAL)
+        labels = {key: plan.config["Labels"][key] for key in keys}
         return bool(await self._engine.list_containers(labels, status=RUNNING))
 
     async def _run_steps(self, plan: ContainerPlan) -> None:

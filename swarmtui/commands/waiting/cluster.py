@@ -43,6 +43,7 @@ from swarmtui.health.problems import Problem
 from swarmtui.health.readiness import UP, describe_progress, describe_replaced_script, is_fatal, why_not_ready
 from swarmtui.health.slot_progress import SlotMark
 from swarmtui.health.status import is_node_ready
+from swarmtui.health.stopped_steps import StoppedSteps
 from swarmtui.health.troubles import Trouble, TroubleKind, find_rollback_since, worst_first
 from swarmtui.health.verdict import ServiceVerdict
 from swarmtui.objects.dependencies import RecordLookup, make_lookup, why_not_running
@@ -151,6 +152,7 @@ class HealthWait:
     _port_trouble_since: dict[str, float] = attrs.field(factory=dict, init=False)
     _dependency_ports: BlockedStarts = attrs.field(init=False)
     _new_exits: NewExits = attrs.field(init=False)
+    _stopped_steps: StoppedSteps = attrs.field(factory=StoppedSteps, init=False)
     _restarted_services: set[str] = attrs.field(factory=set, init=False)  # by name
 
     def __attrs_post_init__(self) -> None:
@@ -210,7 +212,11 @@ class HealthWait:
             return None
         self._record_progress(seen)
         troubles = self._find_troubles(seen)
-        if fatal := (*self._fatal_troubles(troubles, seen), *_stopped_one_shot_troubles(seen)):
+        stopped = (
+            *_stopped_one_shot_troubles(seen),
+            *self._stopped_steps.observe(seen.poll.tables.services, seen.tasks),
+        )
+        if fatal := (*self._fatal_troubles(troubles, seen), *stopped):
             return self._end_early(seen, fatal)
         if reasons := await self._reasons_to_wait(seen, troubles):
             self.reasons = [*reasons, *seen.lost_nodes.values()]

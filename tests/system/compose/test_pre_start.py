@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
@@ -135,3 +136,24 @@ def test_each_run_of_a_job_runs_the_steps_once(project: Project) -> None:
     (project.directory / "out/fixed").touch()
     project.run("restart", "web")
     assert len(runs(project)) == 2
+
+
+@pytest.mark.release
+def test_a_rollback_after_a_forced_retry_runs_no_step_beside_a_replica_of_its_version(project: Project) -> None:
+    write(project, "echo v1 >> /out/log", scale=2)
+    project.run("up", "-d")
+    write(project, "echo v2 >> /out/log; false", scale=2)
+    project.run("up", "-d", expect=1)
+    project.run("service", "update", "--force", "web", expect=1)
+    project.run("service", "rollback", "web")
+    assert runs(project) == ["v1", "v2", "v2"]
+
+
+@pytest.mark.release
+def test_up_fails_if_another_command_stops_its_step(project: Project) -> None:
+    write(project, f"trap 'exit 0' TERM; {HOLD}")
+    with ThreadPoolExecutor() as pool:
+        up = pool.submit(project.run, "up", "-d", expect=1)
+        wait_for(lambda: runs(project), "the step to begin")
+        project.run("stop", "web")
+        assert "web was stopped before its pre_start steps had finished" in up.result().stderr
