@@ -57,7 +57,13 @@ async def test_processes_left_by_a_dead_host_are_killed(machine: Machine) -> Non
     os.kill(info.pid, signal.SIGKILL)
     await until(lambda: not is_locked(directory), "the host is dead")
     assert await wake_host(directory) is None
+    # The nodes may end their tasks by themselves, so add one that certainly remains.
+    environment = {**os.environ, "SWARMTUI_TASK": f"{machine.manifest.id}/node/task"}
+    leftover = await trio.lowlevel.open_process(["sleep", "600"], env=environment)
     with trio.fail_after(PATIENCE_S):
-        assert await clean_up_after_host(directory, machine.manifest.id)
+        await until(lambda: leftover.pid in [process.pid for process in marked(machine.manifest.id)], "it has its mark")
+        descriptions = await clean_up_after_host(directory, machine.manifest.id)
+        assert await leftover.wait() == -signal.SIGKILL
+    assert f"killing task process {leftover.pid}, left over from the last run" in descriptions
     assert not any(alive(pid) for pid in pids)
     assert not marked(machine.manifest.id)
