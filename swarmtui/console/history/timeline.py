@@ -210,23 +210,24 @@ class Timeline:
         return cursor.model, landmark_events[-1] if landmark_events else cursor.event
 
     def marks_since(self, term: int, index: int) -> list[MarkSeen]:
-        """Return the marks of `term`, from the one in which its leader first has the entry at `index`.
+        """Return the last mark of `term`'s leader without the entry at `index`, and all later marks of that term.
 
-        Return none if the timeline does not reach back to before that.
+        Return none if the timeline does not reach back that far.
         """
         newest_first: list[MarkSeen] = []
-        count = 0  # of the marks up to the leader's oldest that has the entry
+        leader = ""
         for chunk in reversed(self._chunks):
             for _, seen in reversed(chunk.observations()):
                 if not isinstance(seen, MarkSeen):
                     continue
                 mark = seen.mark
+                is_leading = mark.term == term and mark.raft_role == RaftRole.LEADER
+                if is_leading and mark.last >= index:
+                    leader = seen.node
+                elif is_leading or seen.node == leader:
+                    return [seen, *reversed(newest_first)]
                 if mark.term == term:
                     newest_first.append(seen)
-                if mark.term == term and mark.raft_role == RaftRole.LEADER and mark.last >= index:
-                    count = len(newest_first)
-                elif count and seen.node == newest_first[count - 1].node:
-                    return newest_first[:count][::-1]
         return []
 
     def next_event(self, moment: float, direction: int, words: str = "") -> float | None:

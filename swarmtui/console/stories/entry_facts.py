@@ -13,6 +13,7 @@ import attrs
 
 from swarmtui.console.model.log_cache import NO_COMMIT
 from swarmtui.console.model.observations import MarkSeen
+from swarmtui.console.stories.entry_marks import NOT_REMEMBERED, entry_marks
 from swarmtui.console.stories.members import Members, members_at
 from swarmtui.console.stories.reports import Reports
 from swarmtui.explain.entries import truncations_in
@@ -21,7 +22,6 @@ from swarmtui.objects import older_wording
 from swarmtui.objects.events import Event
 from swarmtui.objects.no_effect import NoEffect
 
-NOT_REMEMBERED = 0.0  # the time of something that is older than the history
 NO_OP = "noop"  # the kind of the entry with which a leader begins its term
 
 
@@ -38,6 +38,7 @@ class EntryFacts:
     leader: str  # "" if it is not known
     members: Members | None  # at this index, if they are known
     appended_at: float
+    may_be_older: bool  # than `appended_at`, by as long as the leader was paused
     committed_at: float
     is_committed: bool
     is_superseded: bool  # whether another entry is committed at its index
@@ -103,8 +104,12 @@ def entry_facts(index: int, reports: Reports, term: int = 0) -> EntryFacts | Non
     members = members_at(index, term, reports)
     holders = {name: log for name, log in logs.items() if index in log.lines and log.lines[index][0] == term}
     discards = _discards(index, term, reports)
-    marks = [seen for seen in reports.marks_since(term, index) if seen.mark.time <= reports.snapshot.now]
-    appended_at = marks[0].mark.time if marks else NOT_REMEMBERED
+    copies = [*holders, *(event.node for event in discards)]
+    rival_holders = {event.node for other in texts.keys() - {term} for event in _discards(index, other, reports)}
+    without_rival = set(copies) - rival_holders
+    dated = entry_marks(index, term, without_rival, reports)
+    marks = dated.marks
+    appended_at = dated.appended_at
     commit_times = _commit_times(index, marks)
     committed_at = commit_times.get(leader, appended_at)
     informed_at = {name: committed_at for name, log in holders.items() if log.term == term and log.commit >= index}
@@ -115,10 +120,10 @@ def entry_facts(index: int, reports: Reports, term: int = 0) -> EntryFacts | Non
     later_terms = [led_term for _, led_term, _ in reports.snapshot.leaders if led_term > term]
     receivers = [name for name, log in holders.items() if all(log.term < later for later in later_terms)]
     receivers += [event.node for event in discards if all(event.term <= later for later in later_terms)]
+    receivers += [seen.node for seen in marks if seen.node in without_rival and _has_index(seen, index)]
     commits = {name: log.commits[index] for name, log in holders.items() if index in log.commits}
     committer = min(commits, key=lambda name: commits[name][2], default="")
     counted, _, counted_term = commits.get(committer, NO_COMMIT)
-    copies = [*holders, *(event.node for event in discards)]
     if members is not None:  # a node that joined later has the entry too, but had no part in it
         names = {*members.voters, *members.learners}
         counted = tuple(name for name in counted if name in members.voters)  # the list also has learners
@@ -139,6 +144,7 @@ def entry_facts(index: int, reports: Reports, term: int = 0) -> EntryFacts | Non
         leader=leader,
         members=members,
         appended_at=appended_at,
+        may_be_older=dated.may_be_older,
         committed_at=committed_at,
         is_committed=term == committed_term or bool(counted or commit_times),
         is_superseded=committed_term not in (0, term),
@@ -172,6 +178,10 @@ def _commit_times(index: int, marks: Sequence[MarkSeen]) -> dict[str, float]:
         if seen.mark.first <= index <= seen.mark.commit:
             times.setdefault(seen.node, seen.mark.time)
     return times
+
+
+def _has_index(seen: MarkSeen, index: int) -> bool:
+    return seen.mark.first <= index <= seen.mark.last
 
 
 def _stored_by(name: str, index: int, term: int, marks: Sequence[MarkSeen], reports: Reports) -> float:

@@ -183,7 +183,11 @@ def progress_steps(task: NewTask, record: Task | None, stopping: StoppingTasks, 
     if assigned and node:
         old_end = stopping.get(node)
         is_stopping = node in stopping and (old_end is None or old_end.time >= assigned.time)
-        placed = [*_placed_just_before(task, record, assigned, reports), task.shown(node, TaskStage.ASSIGNED)]
+        placed = [
+            *_placed_without_report(task, record, assigned, reports),
+            *_placed_just_before(task, record, assigned, reports),
+            task.shown(node, TaskStage.ASSIGNED),
+        ]
         yield Step(
             Phase.SCHEDULE,
             f"the scheduler on {assigned.node} chose {node} for {task.label}",
@@ -218,6 +222,26 @@ def _placed_just_before(task: NewTask, record: Task | None, assigned: Event, rep
         if counts[other.id][0] < counts[record.id][0] and other.spec == record.spec and not has_ended:
             node = facts.node_name(other.node_id)
             yield ShownTask(other.id, facts.task_name(other), node, TaskStage.ASSIGNED, task.generation)
+
+
+def _placed_without_report(
+    task: NewTask, record: Task | None, assigned: Event, reports: Reports
+) -> Iterator[ShownTask]:
+    """Yield the tasks that an earlier leader placed on the chosen node just before it failed, and never reported."""
+    if record is None:
+        return
+    facts = reports.snapshot.facts
+    reported_ids = {event.object for event in reports.events if recorded_state(event) == ASSIGNED}
+    ended_ids = {end.object for end in end_reports(reports).values() if end.time <= assigned.time}
+    for start in start_reports(reports).values():
+        other = facts.tasks.get(start.object)
+        if other is None or other.id in reported_ids or other.id in ended_ids:
+            continue
+        is_alike = (other.service_id, other.node_id, other.spec) == (record.service_id, record.node_id, record.spec)
+        is_older = other.spec_version < record.spec_version
+        if is_alike and is_older and abs(start.time - assigned.time) < RECORD_DELAY_S:
+            stage = TaskStage.RUNNING if start.time <= assigned.time else TaskStage.ASSIGNED
+            yield ShownTask(other.id, facts.task_name(other), start.node, stage, task.generation)
 
 
 def _why_chosen(record: Task | None, node: str, reports: Reports, *, is_stopping: bool) -> str:

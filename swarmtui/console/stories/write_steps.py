@@ -17,7 +17,8 @@ import attrs
 from swarmtui.console.drawing.ink import Span
 from swarmtui.console.drawing.log_boxes import EntryState
 from swarmtui.console.model.exchange import Arrow, Delivery, Exchange, event_at, messages
-from swarmtui.console.stories.entry_facts import NOT_REMEMBERED, EntryFacts, begins_term, entries_at, entry_facts
+from swarmtui.console.stories.entry_facts import EntryFacts, begins_term, entries_at, entry_facts
+from swarmtui.console.stories.entry_marks import NOT_REMEMBERED
 from swarmtui.console.stories.fault_steps import ends_fault, fault_step, same_command
 from swarmtui.console.stories.leader_steps import election_in_one_step, new_term_steps
 from swarmtui.console.stories.outcomes import outcome_of
@@ -156,6 +157,8 @@ class _Narrator:
     def _append(self) -> None:
         entry = self._entry
         self._mark([self._leader], EntryState.UNCOMMITTED, "appended")
+        if entry.may_be_older:
+            self._mark(self._followers, EntryState.UNKNOWN)
         managers = {node.name for node in self._reports.snapshot.managers}
         for name in self._absent_followers():
             log = self._reports.log.nodes.get(name)
