@@ -23,6 +23,7 @@ from swarmtui.explain.causal_order import in_causal_order
 from swarmtui.explain.event_fields import is_spec_change
 from swarmtui.explain.faults import is_fault_or_repair
 from swarmtui.objects.events.data import EventName, event_name
+from tests.console.support import story_situations
 from tests.console.support.late_stamps import check_election_order, has_unordered_crash, slot_order, with_late_stamps
 from tests.console.support.story_actors import actors, impossible_actions
 from tests.console.support.story_console import CRASHES, StoryConsole, story_console
@@ -108,6 +109,7 @@ def check_late_stamps(stories: list[Story], late: Reports, first_index: int) -> 
     late_stories = all_stories(late, first_index)
     for story, late_story in zip(stories, late_stories, strict=True):
         check_election_order(late_story, late)
+        assert set(slot_order(late_story)) == set(slot_order(story)), late_story
         assert slot_order(late_story) == slot_order(story) or has_unordered_crash(story, late), late_story
 
 
@@ -184,8 +186,8 @@ def in_turn(*lines: str):
     return lambda world, managers, dice: [next(remaining).format(leader=world.leader)]
 
 
-def check_seed(seed: int, commands=random_commands, waits_s=(0.05, 1, 3, 8)) -> Counter[Phase]:
-    """Return how many steps of each phase were checked."""
+def check_seed(seed: int, commands=random_commands, waits_s=(0.05, 1, 3, 8), situation=None) -> Counter[Phase]:
+    """Return how many steps of each phase were checked. The run must go through the `situation`, if there is one."""
     dice = random.Random(seed)
     managers = dice.choice((3, 5))
     stamp_dice = random.Random(seed)
@@ -196,6 +198,7 @@ def check_seed(seed: int, commands=random_commands, waits_s=(0.05, 1, 3, 8)) -> 
             first_index = console.reports.log.last_index
             turning_points = TurningPoints(world, tap)
             drawn = []
+            has_occurred = situation is None
             for _ in range(COMMANDS_PER_RUN):
                 for line in commands(world, managers, dice):
                     await world.run(line)
@@ -212,32 +215,13 @@ def check_seed(seed: int, commands=random_commands, waits_s=(0.05, 1, 3, 8)) -> 
                         drawn.append(story)
                     checked.update(step.phase for step in story.steps)
                 check_late_stamps(stories, with_late_stamps(reports, stamp_dice), first_index)
+                has_occurred = has_occurred or situation(stories, reports)
+            assert has_occurred, "this seed no longer produces its situation; choose another"
 
     with pytest.MonkeyPatch.context() as monkeypatch:
         tap = Wiretap(monkeypatch)
         simulate(scenario, seed)
     return checked
-
-
-def check_actors(seed: int) -> None:
-    """Check only that the steps agree with the faults on their cards."""
-    dice = random.Random(seed)
-    managers = dice.choice((3, 5))
-    checked = []
-
-    async def scenario(world: World) -> None:
-        async with story_console(world, managers, hurry=dice.random() < 0.3) as console:
-            first_index = console.reports.log.last_index
-            for _ in range(COMMANDS_PER_RUN):
-                for line in halting_commands(world, managers, dice):
-                    await world.run(line)
-                await trio.sleep(dice.choice((0.05, 1, 3, 8)))
-                for story in all_stories(console.reports, first_index):
-                    if story not in checked:
-                        assert not list(impossible_actions(story, console.timeline))
-                        checked.append(story)
-
-    simulate(scenario, seed)
 
 
 def press(console: StoryConsole, key: str) -> Story | None:
@@ -322,17 +306,17 @@ def test_every_kind_of_step_is_true():
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    "seed",
+    ("seed", "situation"),
     [
-        pytest.param(7, id="a task fails before it is recorded as running"),
-        pytest.param(17, id="the old task of another slot has just stopped on the chosen node"),
-        pytest.param(28, id="a task that a scale has added pauses the update"),
-        pytest.param(30, id="a restarted task causes the rollback"),
-        pytest.param(35, id="an update stops both tasks of a slot"),
+        (7, story_situations.a_task_fails_before_it_is_recorded_as_running),
+        (17, story_situations.another_slot_has_just_stopped_on_the_chosen_node),
+        (28, story_situations.a_task_that_a_scale_has_added_pauses_the_update),
+        (30, story_situations.a_restarted_task_causes_the_rollback),
+        (35, story_situations.an_update_stops_both_tasks_of_a_slot),
     ],
 )
-def test_the_stories_of_overlapping_changes_are_true(seed):
-    assert check_seed(seed, failing_commands)
+def test_the_stories_of_overlapping_changes_are_true(seed, situation):
+    assert check_seed(seed, failing_commands, situation=situation)
 
 
 @pytest.mark.soak
@@ -388,5 +372,5 @@ def test_a_write_that_is_reported_after_a_fault_is_shown_before_it(fault):
 
 @pytest.mark.soak
 @pytest.mark.parametrize("seed", range(60))
-def test_no_halted_node_acts_and_no_message_crosses_a_cut(seed):
-    check_actors(seed)
+def test_the_stories_of_a_fault_beside_a_write_are_true(seed):
+    assert check_seed(seed, halting_commands)

@@ -10,6 +10,7 @@ import attrs
 
 from swarmtui.console.stories.reports import Reports
 from swarmtui.console.stories.story import Phase, Story
+from swarmtui.console.stories.task_facts import end_reports, is_stop, start_reports
 from swarmtui.objects.events import Event
 
 DELAY_MAX_S = 0.05  # of each node, and again of each event
@@ -70,10 +71,16 @@ def check_election_order(story: Story, reports: Reports) -> None:
 
 
 def has_unordered_crash(story: Story, reports: Reports) -> bool:
-    """Whether the old task ended by itself while the new one was to start first. No message orders those two."""
-    if story.task is None or not any(step.phase is Phase.STOP and " ended: " in step.text for step in story.steps):
+    """Whether the old task ended by itself just as the new one, which was to start first, started on another node.
+
+    No message orders those two, so late stamps can swap them.
+    """
+    end = end_reports(reports).get(story.task.old_id)
+    start = start_reports(reports).get(story.task.new_id)
+    if end is None or start is None or is_stop(end) or end.node == start.node:
         return False
-    return any(event.object == story.task.new_id and "starts first" in event.text for event in reports.events)
+    starts_first = any(event.object == start.object and "starts first" in event.text for event in reports.events)
+    return starts_first and abs(end.time - start.time) <= 2 * DELAY_MAX_S
 
 
 def slot_order(story: Story) -> list[Phase]:
