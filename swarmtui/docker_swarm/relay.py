@@ -7,7 +7,7 @@ limit, so the engine is pinged meanwhile. If it is silent or a connection breaks
 from __future__ import annotations
 
 import re
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import aclosing, asynccontextmanager, suppress
 
 import httpcore
@@ -23,9 +23,12 @@ PING_INTERVAL_S = 2.0
 SILENCE_LIMIT_S = 30.0
 CHUNK_BYTES = 64 * 1024
 _REQUEST = re.compile(rb"[A-Z]+ /")
+_SERVICE_CHANGE = re.compile(rb"POST (/v[\d.]+)?/services/")
 _READS = (b"GET ", b"HEAD ")
 _REFUSAL = re.compile(rb"HTTP/1\.\d 4")
 _UPGRADE = re.compile(rb"HTTP/1\.\d 101")
+
+Precondition = Callable[[], Awaitable[bool]]
 
 
 class Relay:
@@ -36,6 +39,7 @@ class Relay:
         self.environment = docker_environment()
         self.failure: SwarmError | None = None  # why the command was cut off from the engine
         self.changes_sent = 0  # without those that the engine has refused
+        self.precondition: Precondition | None = None  # of docker's first change to a service
         self._engine = engine
         self._socket_parent = socket_parent
         self._client_scopes: list[trio.CancelScope] = []
@@ -47,6 +51,14 @@ class Relay:
             nursery.start_soon(self._watch_engine)
             yield
             nursery.cancel_scope.cancel()
+
+    async def allows(self, request: bytes) -> bool:
+        """Whether the request may pass. If not, docker is cut off, and fails."""
+        if self.precondition and _SERVICE_CHANGE.match(request):
+            if not await self.precondition():
+                return False
+            self.precondition = None
+        return True
 
     async def _watch_engine(self) -> None:
         """Fail once a ping gets no answer. The engine answers pings however long the command's requests take."""
@@ -117,6 +129,8 @@ class _Exchange:
             async for data in self._client:
                 # If the engine refuses a large request early, the rest of its body follows the answer.
                 if not self._awaits_answer and not self._is_upgraded and _REQUEST.match(data):
+                    if not await self._relay.allows(bytes(data)):
+                        break
                     self._awaits_answer = True
                     self._is_change = not data.startswith(_READS)
                     if self._is_change:

@@ -20,7 +20,10 @@ from swarmtui.objects.slots.lifecycle import has_ended
 from swarmtui.objects.states import NodeState
 
 DISABLE_CHECK = "healthcheck: {disable: true}"
-STOPPED_FOR_CHECK = "Docker has stopped it for failing its health check, so it may be half done"
+STOPPED_FOR_CHECK = (
+    "Docker has stopped it for failing its health check, so it may be half done, "
+    "although Docker lists the task as Complete"
+)
 DISABLE_CHECK_ADVICE = f"Docker applies a health check to a migration too, even the image's, so give it {DISABLE_CHECK}"
 
 

@@ -14,6 +14,7 @@ from swarmtui.commands.machine import docker_command
 from swarmtui.docker_swarm.engine import reports_no_leader
 from swarmtui.docker_swarm.errors import ChangeUnconfirmed, NoSwarmLeader
 from swarmtui.docker_swarm.redaction import redacted_error
+from swarmtui.docker_swarm.relay import Precondition
 
 
 def docker_command_line(context_name: str, words: str) -> str:
@@ -28,12 +29,15 @@ async def run_docker(
     stdin: bytes = b"",
     quiet: bool = False,
     ignore: re.Pattern[str] | None = None,
+    precondition: Precondition | None = None,
 ) -> None:
     """Run docker and show its output and warnings. Raises CommandFailed or SwarmError.
 
     `quiet` hides the output, and `ignore` matches warnings to hide. Secret values in `specs` are redacted from errors.
+    The command fails unless the `precondition` holds when it is about to change its first service.
     """
     async with context.swarm.docker_command() as relay:
+        relay.precondition = precondition
         result = await docker_command.run_docker(
             relay.environment,
             (*relay.argv, *words),

@@ -9,7 +9,7 @@ import subprocess
 import pytest
 
 from swarmtui.commands.machine.machine import ThisMachine
-from tests.commands.docker_swarm.shell import Shell
+from tests.commands.docker_swarm.shell import Shell, writes
 
 DRY_RUN = "stack deploy --dry-run --resolve-image never"
 WEB = {"image": "box:1", "command": ["sleep", "100000"], "deploy": {"replicas": 3}}
@@ -38,6 +38,14 @@ def require_docker(major_version, feature):
 def templates(swarm):
     services = (service["Spec"]["TaskTemplate"] for service in swarm.services.values())
     return [*services, *(task["Spec"] for task in swarm.tasks.values())]
+
+
+def updates(swarm):
+    return [request.body["Name"] for request in writes(swarm) if request.path.endswith("/update")]
+
+
+def accept_network(request):
+    return (201, {"Id": "n"}) if request.path == "/networks/create" else None
 
 
 def write(services, name="compose.yaml", **tables):

@@ -10,7 +10,15 @@ from swarmtui.health.swarm_deploy import STUCK_S, DeployedService
 from swarmtui.objects.specs import Dependency
 from swarmtui.objects.states import DependencyCondition
 from tests.commands.docker_swarm.shell import writes
-from tests.commands.docker_swarm.stack_files import DRY_RUN, WEB, require_docker, templates, write
+from tests.commands.docker_swarm.stack_files import (
+    DRY_RUN,
+    WEB,
+    accept_network,
+    require_docker,
+    templates,
+    updates,
+    write,
+)
 from tests.commands.docker_swarm.stack_files import shell as shell
 from tests.docker_swarm.listed_objects import ON_FAILURE, service_json, task, verdict
 
@@ -162,14 +170,6 @@ def two_stages(shell, fake_swarm):
     fake_swarm.add_service("shop_db", stack="shop")
     deploy = {"replicas": 1, "update_config": {"monitor": "1s"}}
     write({"db": box(deploy=deploy), "web": box(deploy=deploy, depends_on=["db"])})
-
-
-def updates(swarm):
-    return [request.body["Name"] for request in writes(swarm) if request.path.endswith("/update")]
-
-
-def accept_network(request):
-    return (201, {"Id": "n"}) if request.path == "/networks/create" else None
 
 
 @pytest.mark.slow

@@ -70,6 +70,7 @@ async def test_a_migration_that_docker_has_stopped_holds_the_stage_back(fake_swa
     problem, notes = await wait_for_migration(has_ended_earlier=has_ended_earlier)
     assert problem["next_step"].endswith(DISABLE_ADVICE)
     assert "  | adding a column" in notes
+    assert ("lists the task as Complete" in problem["cause"]) is (exit_code == 0)
 
 
 @pytest.mark.parametrize(("error", "is_advised"), [("dockerexec: unhealthy container", True), ("", False)])

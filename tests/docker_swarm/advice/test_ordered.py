@@ -157,6 +157,23 @@ def test_after_ctrl_c_or_a_timeout_the_next_deploy_waits_for_the_same_run(shop, 
     assert "app_old" not in shop.names("service")
 
 
+def test_two_deploys_of_one_release_keep_the_spec_to_roll_back_to(shop):
+    shop.release(1, JOB)
+    shop.result()
+    first_spec = shop.state_of("app_web")[0]
+    (shop.database / "slow").touch()
+    shop.release(2, JOB)
+    with shop.deploying(*ORDERED) as first:
+        assert any(line.startswith("app_migrate:") for line in first.stdout)
+        eventually(lambda: shop.lines("runs") == ["1", "2"], "the migration to begin")
+        with shop.deploying(*ORDERED) as second:
+            assert any(line.startswith("app_migrate:") for line in second.stdout)
+            (shop.database / "slow").unlink()
+            assert "stack app is healthy" in first.stdout.read()
+            assert "stack app is healthy" in second.stdout.read()
+    assert shop.state_of("app_web")[1] == first_spec
+
+
 @pytest.mark.parametrize("action", ["pause", "rollback"])
 def test_an_unhealthy_database_holds_back_the_migration(shop, action):
     shop.release(1)

@@ -9,6 +9,7 @@ preview, diff  the specs that a deploy would post, and how they differ from the 
 report         that diff as text and JSON
 send           gives the services to the docker command
 ordered        the deploy of --ordered (`stages`: their order; `gate`: when the next may be sent)
+release        whether someone else has sent another release, or this one, in the meantime
 starts         whether the program of a task that is not healthy yet has started
 wait           the wait after a deploy (`stack_poll`: what it reads)
 result         the last line of that wait, for scripts

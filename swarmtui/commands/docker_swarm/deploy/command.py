@@ -27,7 +27,12 @@ from swarmtui.commands.docker_swarm.deploy.diff import (
     without_replacements,
 )
 from swarmtui.commands.docker_swarm.deploy.images import Registries, check_images
-from swarmtui.commands.docker_swarm.deploy.migrations import check_migrations, find_released_services, find_running_jobs
+from swarmtui.commands.docker_swarm.deploy.migrations import (
+    check_migrations,
+    find_released_services,
+    find_running_jobs,
+    stopped_migration_warnings,
+)
 from swarmtui.commands.docker_swarm.deploy.ordered import deploy_in_stages
 from swarmtui.commands.docker_swarm.deploy.plan import (
     DeployPlan,
@@ -37,6 +42,7 @@ from swarmtui.commands.docker_swarm.deploy.plan import (
 )
 from swarmtui.commands.docker_swarm.deploy.ports import label_port_changes
 from swarmtui.commands.docker_swarm.deploy.preview import Preview
+from swarmtui.commands.docker_swarm.deploy.release import Release
 from swarmtui.commands.docker_swarm.deploy.report import DeployReport
 from swarmtui.commands.docker_swarm.deploy.result import Rollout
 from swarmtui.commands.docker_swarm.deploy.secrets import (
@@ -95,7 +101,8 @@ async def deploy(context: Context, arguments: Arguments) -> None:
             context.out.show(Note(line))
 
     known_credentials = {*credentials.find_in_pairs(project.variables), *reader.credentials()}
-    watch = StackWatch(context.swarm, stack, context.out, known_credentials, quiet=arguments.get_flag("quiet"))
+    quiet = arguments.get_flag("quiet")
+    watch = StackWatch(context.swarm, stack, context.out, known_credentials, quiet=quiet, release=prepared.release)
     await watch.record_earlier_tasks()
     context.interrupted = "no service was changed"
     plan = prepared.plan
@@ -179,12 +186,14 @@ async def _prepare_deploy(
             running_jobs = find_running_jobs(plan, diffs, deployed)
             plan.changes += [f"wait for the run of {name} that is under way" for name in sorted(running_jobs)]
             diffs = without_replacements(diffs, {*running_jobs, *(service.name for service in stalled)})
+            plan.warnings += stopped_migration_warnings(plan, project.file, diffs, deployed)
             report = _build_report(context, project, plan, preview, deployed, diffs)
             check_volume_subpaths(plan, preview.specs, report.services)
             check_networks(plan, preview.created)
             plan.warnings += [text for diff in report.services for text in volume_warnings(diff)]
             if not plan.errors:
-                return CheckedDeploy(plan, values, preview, report, running_jobs)
+                release = Release(preview.specs, deployed.services, deployed.form)
+                return CheckedDeploy(plan, values, preview, report, running_jobs, release)
     finally:
         for warning in plan.warnings:
             if warning not in shown_warnings:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
 from msgspec.structs import replace
@@ -17,7 +17,7 @@ from swarmtui.health.swarm_deploy import is_rolled_back
 from swarmtui.health.swarm_rollback import judge_rollback
 from swarmtui.health.troubles import Trouble
 from swarmtui.health.verdict import ServiceVerdict
-from swarmtui.objects.states import DependencyCondition, TaskState
+from swarmtui.objects.states import DependencyCondition, NodeState, TaskState
 from swarmtui.project.export.dependencies import completion_dependencies
 from swarmtui.project.export.stack_file import SwarmFile
 
@@ -27,9 +27,8 @@ def check_migrations(plan: DeployPlan, file: SwarmFile, specs: Mapping[str, Any]
 
     It is an error if a stage needs that service, because the stage would then never be sent.
     """
-    awaited_names = {plan.full_name(dependency.service) for _, dependency in completion_dependencies(file.dependencies)}
     needed_names = _needed_migrations(plan)
-    for name in sorted(awaited_names & specs.keys()):
+    for name in sorted(_awaited_migrations(plan, file) & specs.keys()):
         config = specs[name].get("UpdateConfig") or {}
         tolerates_all_failures = config.get("MaxFailureRatio", 0) >= 1
         if config.get("FailureAction") == "rollback" and not tolerates_all_failures:
@@ -58,6 +57,32 @@ def _is_under_way(task: Mapping[str, Any]) -> bool:
     """Whether a node has this task of a job. With a health check, it may be `starting` for its whole run."""
     state = read_task_state(task["Status"]["State"])
     return task["DesiredState"] == "complete" and TaskState.ASSIGNED <= state <= TaskState.RUNNING
+
+
+def stopped_migration_warnings(
+    plan: DeployPlan, file: SwarmFile, diffs: Iterable[ServiceDiff], deployed: Deployed
+) -> Iterator[str]:
+    """Warn of each migration whose program runs now, and whose tasks the deploy replaces."""
+    replaced = {diff.name for diff in diffs if diff.replacement not in (None, Replacement.NONE)}
+    for name in sorted(replaced & _awaited_migrations(plan, file)):
+        tasks = deployed.tasks.get(deployed.services[name]["ID"], ())
+        if any(_is_running(task, deployed) for task in tasks):
+            yield (
+                f"{name}: this migration is still running, and the deploy will stop it, which may leave it half done; "
+                "to avoid that, deploy once it has ended"
+            )
+
+
+def _is_running(task: Mapping[str, Any], deployed: Deployed) -> bool:
+    """Whether the task's program runs. Docker lists a task on a node that is down as running too."""
+    node = deployed.nodes.get(task.get("NodeID", ""))
+    if node is None or node.status.state is NodeState.DOWN:
+        return False
+    return read_task_state(task["Status"]["State"]) in (TaskState.STARTING, TaskState.RUNNING)
+
+
+def _awaited_migrations(plan: DeployPlan, file: SwarmFile) -> set[str]:
+    return {plan.full_name(dependency.service) for _, dependency in completion_dependencies(file.dependencies)}
 
 
 def _needed_migrations(plan: DeployPlan) -> set[str]:

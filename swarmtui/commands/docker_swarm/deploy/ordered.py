@@ -13,6 +13,7 @@ import attrs
 from swarmtui.commands.docker_swarm.deploy.gate import Gate
 from swarmtui.commands.docker_swarm.deploy.images import Registries
 from swarmtui.commands.docker_swarm.deploy.plan import DeployPlan
+from swarmtui.commands.docker_swarm.deploy.release import ReleaseReplaced, read_stored_services
 from swarmtui.commands.docker_swarm.deploy.result import FINISH_ORDERED_ADVICE, Rollout
 from swarmtui.commands.docker_swarm.deploy.send import (
     CheckedDeploy,
@@ -28,7 +29,7 @@ from swarmtui.commands.docker_swarm.deploy.stages import services_of
 from swarmtui.commands.docker_swarm.deploy.wait import StackWatch
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.errors import CommandFailed, Reworded
-from swarmtui.commands.framework.output import Line
+from swarmtui.commands.framework.output import Line, Note
 from swarmtui.docker_swarm.errors import SwarmError
 
 
@@ -50,6 +51,8 @@ async def deploy_in_stages(
             context.out.show(Line(f"Stage {index + 1} of {len(stages)}: {', '.join(stage.services)}"))
         try:
             await _send_stage(context, arguments, prepared, watch, index)
+        except ReleaseReplaced:
+            raise  # without the advice to finish this deploy
         except (CommandFailed, SwarmError) as error:
             raise Reworded(error, f"{error}; {context.interrupted}") from None
         if unsent := stages[index + 1 :]:
@@ -73,11 +76,12 @@ async def _send_stage(
     names = plan.stages[index].services
     sent = services_of(plan.stages[:index])
     later = services_of(plan.stages[index + 1 :])
-    part = _with_only(plan, set(names).difference(prepared.running_jobs))
+    to_send = set(names).difference(prepared.running_jobs)
     if sent:
         with result_on_failure(context, arguments, plan.stack, Rollout(sent, (*names, *later))):
-            await _check_images_unchanged(context, arguments, prepared, part)
+            await _check_images_unchanged(context, arguments, prepared, _with_only(plan, to_send))
             await watch.record_earlier_tasks()
+            to_send = await _check_stage(context, prepared, watch, to_send)
     rollout = Rollout(sent, later)  # Docker may accept any part of this stage
     warning = "; ".join(filter(None, (f"{', '.join(names)} may be updated", str(rollout), FINISH_ORDERED_ADVICE)))
     with result_on_failure(context, arguments, plan.stack, rollout), warning_after_change(context, warning):
@@ -85,8 +89,47 @@ async def _send_stage(
             await create_values(context, arguments, prepared.values)
         if not later:  # until now, the old release may have needed what this removes
             await prune(context, arguments, plan)
-        if part.tables["services"]:
-            await send_services(context, arguments, part, prepared.preview)
+        if sent:
+            await _send_later_stage(context, arguments, prepared, watch, to_send)
+        elif to_send:
+            await send_services(context, arguments, _with_only(plan, to_send), prepared.preview)
+
+
+async def _check_stage(context: Context, prepared: CheckedDeploy, watch: StackWatch, names: set[str]) -> set[str]:
+    """Return those of the services that still have to be sent, or raise ReleaseReplaced.
+
+    A second update with the same spec would overwrite the spec that a rollback returns to, or run a job again.
+    """
+    services = await read_stored_services(context.swarm, prepared.plan.stack)
+    watch.fail_if_replaced(prepared.release.find_replaced(services))
+    already_sent = prepared.release.find_already_sent(names, services)
+    for name in already_sent:
+        context.out.show(Note(f"{name} has got this release in the meantime, so it is not sent again"))
+    return names.difference(already_sent)
+
+
+async def _send_later_stage(
+    context: Context, arguments: Arguments, prepared: CheckedDeploy, watch: StackWatch, names: set[str]
+) -> None:
+    """Send the services, except those that another deploy sends first.
+
+    Deploys that wait for one migration get here together. So the check is repeated once the docker command has read
+    the services' versions. From then on, Docker itself rejects the update of a service that has changed.
+    """
+
+    async def is_still_due() -> bool:
+        services = await read_stored_services(context.swarm, prepared.plan.stack)
+        return not prepared.release.find_replaced(services) and not prepared.release.find_already_sent(names, services)
+
+    while names:
+        try:
+            await send_services(context, arguments, _with_only(prepared.plan, names), prepared.preview, is_still_due)
+            return
+        except CommandFailed:
+            remaining = await _check_stage(context, prepared, watch, names)
+            if remaining == names:
+                raise
+            names = remaining
 
 
 def _with_only(plan: DeployPlan, names: Collection[str]) -> DeployPlan:

@@ -66,6 +66,13 @@ def failed_change_problem(stack: str, error: Exception, *, is_ordered: bool = Fa
     return Problem(ProblemKind.SERVICE, stack, "FAILED", str(error), next_step)
 
 
+def replaced_problem(name: str, swarm_name: str) -> Problem:
+    """Return the problem of a service whose release is no longer the one that the deploy has found or sent."""
+    cause = f"someone else has given {name} another release during this deploy"
+    next_step = f"deploy again only if yours should replace it; see: swarmtui service ps {name}"
+    return Problem(ProblemKind.SERVICE, name, "REPLACED", cause, add_docker_flags(next_step, swarm_name))
+
+
 def outage_problem(error: SwarmError, swarm_name: str) -> Problem:
     """Return the only known problem of a swarm that has stopped answering."""
     health = QuorumHealth.NO_LEADER if isinstance(error, NoSwarmLeader) else QuorumHealth.UNKNOWN

@@ -14,6 +14,7 @@ from swarmtui.commands.docker_swarm.deploy.plan import (
     DeployPlan,
 )
 from swarmtui.commands.docker_swarm.deploy.preview import Preview, preview_deploy
+from swarmtui.commands.docker_swarm.deploy.release import Release, ReleaseReplaced
 from swarmtui.commands.docker_swarm.deploy.report import DeployReport
 from swarmtui.commands.docker_swarm.deploy.result import Rollout, failed_change_problem, result_line
 from swarmtui.commands.docker_swarm.deploy.secrets import (
@@ -24,6 +25,7 @@ from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line
 from swarmtui.docker_swarm.errors import SwarmError, SwarmRefused
+from swarmtui.docker_swarm.relay import Precondition
 from swarmtui.project.export.cluster_toml import escape_dollars
 
 # These warnings of the docker command are hidden. We omit --detach on purpose, to support older clients, and
@@ -44,6 +46,7 @@ class CheckedDeploy:
     preview: Preview
     report: DeployReport
     running_jobs: Collection[str]
+    release: Release
 
 
 @contextmanager
@@ -54,6 +57,8 @@ def result_on_failure(
     earlier_changes = context.swarm.changes_sent
     try:
         yield
+    except ReleaseReplaced:
+        raise  # its result has been shown
     except (CommandFailed, SwarmError) as error:
         is_rejected = isinstance(error, CommandFailed | SwarmRefused)
         has_sent = context.swarm.changes_sent != earlier_changes or bool(rollout and rollout.updated)
@@ -94,7 +99,9 @@ async def prune(context: Context, arguments: Arguments, plan: DeployPlan) -> Non
             context.out.show(Line(f"Removing {kind} {docker_object['Spec']['Name']}"))
 
 
-async def send_services(context: Context, arguments: Arguments, plan: DeployPlan, preview: Preview) -> None:
+async def send_services(
+    context: Context, arguments: Arguments, plan: DeployPlan, preview: Preview, precondition: Precondition | None = None
+) -> None:
     options = ["--with-registry-auth"] if plan.sends_logins else []
     shown_warnings = map(re.escape, docker_warnings(preview))
     await run_docker(
@@ -104,6 +111,7 @@ async def send_services(context: Context, arguments: Arguments, plan: DeployPlan
         stdin=_file_for_docker(plan),
         quiet=arguments.get_flag("quiet"),
         ignore=re.compile("|".join([_REDUNDANT_WARNINGS.pattern, *shown_warnings])),
+        precondition=precondition,
     )
 
 

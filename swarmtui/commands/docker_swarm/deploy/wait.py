@@ -16,7 +16,14 @@ from swarmtui.commands.docker_swarm.deploy.exits import (
 )
 from swarmtui.commands.docker_swarm.deploy.gate import Gate, exited_dependency_trouble
 from swarmtui.commands.docker_swarm.deploy.migrations import with_new_release
-from swarmtui.commands.docker_swarm.deploy.result import Rollout, outage_problem, result_line, unfinished_problem
+from swarmtui.commands.docker_swarm.deploy.release import Release, ReleaseReplaced, read_stored_services
+from swarmtui.commands.docker_swarm.deploy.result import (
+    Rollout,
+    outage_problem,
+    replaced_problem,
+    result_line,
+    unfinished_problem,
+)
 from swarmtui.commands.docker_swarm.deploy.stack_poll import judge_other_services, poll_stack
 from swarmtui.commands.docker_swarm.deploy.starts import find_started_tasks
 from swarmtui.commands.docker_swarm.status import judge_swarm, list_notes
@@ -49,16 +56,25 @@ class StackWatch:
 
     A deploy in stages calls that and `wait` once for each stage. The waits then share their time limit, and each also
     follows the services of the earlier ones. `credentials` are hidden in the output of a failed task.
+    A wait ends at once if someone else replaces the `release`.
     """
 
     def __init__(
-        self, swarm: DockerSwarm, stack: str, out: Output, credentials: Collection[str], *, quiet: bool
+        self,
+        swarm: DockerSwarm,
+        stack: str,
+        out: Output,
+        credentials: Collection[str],
+        *,
+        quiet: bool,
+        release: Release | None = None,
     ) -> None:
         self._swarm = swarm
         self._stack = stack
         self._out = out
         self._credentials = credentials
         self._quiet = quiet
+        self._release = release
         self._label_filter = [f"{STACK_LABEL}={stack}"]
         self._earlier_exit_ids: set[str] = set()
         self._earlier_live_ids: set[str] = set()
@@ -121,6 +137,24 @@ class StackWatch:
         await self._report_result(unhealthy if has_failed else (), troubles, self._list_unfinished(limit_s))
         if has_failed:
             raise CommandFailed(self._describe_failure(limit_s, has_timed_out=timeout.cancelled_caught))
+
+    def fail_if_replaced(self, replaced: Collection[str]) -> None:
+        """If there are `replaced` services, show the deploy's result and raise ReleaseReplaced."""
+        if not replaced:
+            return
+        problems = [replaced_problem(name, self._swarm.name) for name in replaced]
+        for problem in problems:
+            self._out.show(Failure(str(problem)))
+        unready = [state.name for state in self._states if state.mark is not SlotMark.RUNNING]
+        rollout = self._make_rollout({*replaced, *unready})
+        self._out.show(result_line(self._stack, problems, (), has_failed=True, rollout=rollout))
+        raise ReleaseReplaced(f"the deploy of stack {self._stack} has stopped, because its release was replaced")
+
+    async def _check_release(self) -> None:
+        if self._release is not None:
+            services = await read_stored_services(self._swarm, self._stack)
+            self._release.record_sent(self._services, services)
+            self.fail_if_replaced(self._release.find_replaced(services))
 
     @property
     def _held(self) -> Sequence[str]:
@@ -284,6 +318,7 @@ class StackWatch:
 
     async def _poll_services(self, services: Collection[DeployedService]) -> list[SlotProgress]:
         snapshot, self._verdicts = await poll_stack(self._swarm, self._stack, {service.name for service in services})
+        await self._check_release()  # after the poll, so that its verdicts are known to be about this release
         polled_at = trio.current_time()
         self._exits.observe(self._tasks_of_release())
         self._report_new_stalls(snapshot)
