@@ -131,6 +131,20 @@ def test_a_default_that_the_engine_adds_is_not_taken_for_another_release(shell, 
     assert shell(ORDERED).json[-1]["Healthy"]
 
 
+def test_a_tag_that_moves_after_the_preview_of_an_unchanged_service_is_no_other_release(shell, fake_swarm):
+    write({"web": WEB})
+    fake_swarm.intercept = accept_network
+    shell(AT_ONCE)
+
+    def resolve_differently(request):
+        if request.path.endswith("/update"):
+            request.body["TaskTemplate"]["ContainerSpec"]["Image"] += f"@sha256:{'1' * 64}"
+        return accept_network(request)
+
+    fake_swarm.intercept = resolve_differently
+    assert shell(AT_ONCE).json[-1]["Healthy"]
+
+
 def test_a_service_that_has_got_this_release_keeps_its_spec_to_roll_back_to(shell, fake_swarm):
     web = fake_swarm.find("services", "shop_web")
     good_spec = copy.deepcopy(web["Spec"])

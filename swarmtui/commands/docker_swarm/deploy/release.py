@@ -47,12 +47,13 @@ class Release:
         """Record the spec of each service that is read for the first time since it was sent.
 
         It may differ from the planned one, for example by a new engine's defaults. But if the planned release is
-        already the previous one, then another update has followed it.
+        already the previous one, then another update has followed it, unless the service had that release before.
         """
         for name in (services.keys() & names) - self._sent.keys():
             service = services[name]
             planned = self._planned[name]
-            is_followed = service.is_rolled_back or _is_same_release(service.previous_spec, planned)
+            is_new = name not in self._previewed or not _is_same_release(self._previewed[name].spec, planned)
+            is_followed = service.is_rolled_back or (is_new and _is_same_release(service.previous_spec, planned))
             self._sent[name] = planned if is_followed else service.spec
 
     def find_replaced(self, services: Mapping[str, StoredService]) -> list[str]:
