@@ -19,7 +19,12 @@ NOT_FOLLOWED = {
     "_option_values",  # reads the names that `changed_options` returns
     "_LogReader",  # passes them to `make_source`, as `logs` does on a cluster of ours
 }
-NOT_PARAMETERS = {"for_run", "takes_new_name", "with_manual_jobs"}  # commands set these fields of `UpOptions`
+NOT_PARAMETERS = {
+    "for_run",
+    "run_words",
+    "takes_new_name",
+    "with_manual_jobs",
+}  # commands set these fields of `UpOptions`
 
 
 @cache
