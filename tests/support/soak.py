@@ -42,7 +42,7 @@ GENERATORS = {
     "console/stories/test_truth.py": (
         "test_the_keys_play_no_older_story_in_many_runs",
         "test_the_stories_of_many_runs_are_true",
-        "test_no_halted_node_acts_and_no_message_crosses_a_cut",
+        "test_the_stories_of_a_fault_beside_a_write_are_true",
         "test_the_stories_of_overwritten_writes_failed_updates_and_lost_quorums_are_true",
     ),
     "system/virtual/faults/test_progress.py": (
