@@ -70,7 +70,7 @@ async def test_a_write_to_a_silent_leader_is_retried_once_another_leads(
     assert world.store.get(KeyValue, "a").version == index + 1
 
 
-async def test_a_slow_leader_that_still_leads_is_waited_for(world, cluster, quick_watchdog):
+async def test_a_slow_leader_that_still_leads_is_waited_for(world, cluster, quick_watchdog, virtual_network):
     await cluster.kv.put("warm", "")
     world.nodes["n1"].lost_answers = 1
     looks = world.nodes["n1"].calls["GetStatus"]
