@@ -168,7 +168,10 @@ def paused_update_advice(service: Service, convergence: Convergence) -> str:
 
 def needs_forced_retry(service: Service, convergence: Convergence) -> bool:
     """Whether resuming a paused update would not retry its failed tasks. On Docker, it replaces only outdated ones."""
-    return bool(convergence.failures) or service.spec.task_template.restart_policy.condition is RestartCondition.NONE
+    if service.spec.task_template.restart_policy.condition is RestartCondition.NONE:
+        return True
+    # The leader pauses the update before it records that the slot has ended, which `failures` waits for.
+    return bool(convergence.failures) or any(slot.is_wanted and slot.failure for slot in convergence.accounts)
 
 
 def find_rollback_since(service: Service, since: float) -> Trouble | None:

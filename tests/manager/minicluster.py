@@ -39,7 +39,7 @@ from swarmtui.objects.specs import (
     TaskSpec,
     UpdateConfig,
 )
-from swarmtui.objects.states import Availability, NodeRole, NodeState, TaskState, UpdateOrder
+from swarmtui.objects.states import Availability, NodeRole, NodeState, TaskCause, TaskState, UpdateOrder
 from swarmtui.objects.transactions import encode_transactions
 from swarmtui.placement.rebalance import plan_moves
 from swarmtui.store import Store
@@ -60,6 +60,7 @@ class Program:
     ends: float | None = None
     code: int = 0
     rejected: bool = False
+    has_failing_step: bool = False
     stop_s: float = 0.0
     starts_s: float = 0.0
     healthy_s: float | None = None  # the healthy time to report; None for the real one
@@ -202,6 +203,8 @@ class FakeAgent:
             self.set(process, TaskState.REJECTED, error="no such program")
         elif state < TaskState.READY:
             self.set(process, TaskState.READY)
+        elif state is TaskState.READY and desired >= TaskState.RUNNING and program.has_failing_step:
+            self.set(process, TaskState.FAILED, error="pre_start[0] exited with code 1", cause=TaskCause.STEP_FAILED)
         elif state is TaskState.READY and desired >= TaskState.RUNNING:
             begun = TaskState.STARTING if program.starts_s else TaskState.RUNNING
             process.healthy_at = now + program.starts_s if program.starts_s else None

@@ -85,6 +85,19 @@ def test_a_failed_step_holds_all_replicas_and_dependents_until_the_next_command(
 
 
 @pytest.mark.release
+def test_start_reports_its_own_run_of_a_failed_releases_steps(project: Project) -> None:
+    write(project, "true", scale=2)
+    project.run("up", "-d")
+    write(project, "echo tried >> /out/log; test -e /out/fixed || exit $$(wc -l < /out/log)", scale=2)
+    project.run("up", "-d", expect=1)
+    assert "pre_start[0] exited with code 2" in project.run("start", "web", expect=1).stderr
+    (project.directory / "out/fixed").touch()
+    project.run("start", "web")
+    assert len(runs(project)) == 3
+    assert "PAUSED" not in project.run("status").stdout
+
+
+@pytest.mark.release
 @pytest.mark.parametrize("order", ["stop-first", "start-first"])
 @pytest.mark.parametrize("failure_action", ["pause", "continue", "rollback"])
 def test_each_up_tries_a_failed_release_once(project: Project, order: str, failure_action: str) -> None:
