@@ -19,7 +19,7 @@ from swarmtui.health.troubles import Trouble, TroubleKind, needs_forced_retry, w
 from swarmtui.objects.matching import matches_spec
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.slots.crash_loops import end_advice, failure_hint, list_exits
-from swarmtui.objects.slots.lifecycle import is_running
+from swarmtui.objects.slots.lifecycle import has_ended, is_running
 from swarmtui.objects.states import RestartCondition, TaskState
 
 KEEP_MIGRATION_ADVICE = "set the migration's deploy.update_config.failure_action to continue"
@@ -33,7 +33,8 @@ def with_swarm_advice(
     """Return the trouble of a service that is not known to be a migration, with a next step that suits a swarm."""
     name = service.name
     if trouble.kind is TroubleKind.FAILED and convergence.failures and not list_exits(convergence.accounts):
-        return replace(trouble, see=f"its restart policy is no; use: swarmtui restart {name}")
+        caution = _lost_run_caution(convergence) if _may_be_migration(service, tasks) else ""
+        return replace(trouble, see=f"its restart policy is no; {caution}use: swarmtui restart {name}")
     rollback = judge_rollback(service, tasks, nodes)
     is_paused = trouble.kind is TroubleKind.PAUSED
     is_update_stuck = trouble.kind is TroubleKind.STUCK and convergence.updating
@@ -104,7 +105,16 @@ def migration_advice(kind: TroubleKind, service: Service, convergence: Convergen
         return f"{hint}; Docker keeps retrying it, so fix the cause or deploy a corrected release"
     # Without --detach, the command would fail if Docker pauses the update because the run has ended quickly.
     rerun = f"swarmtui service update --force --detach {name}"
+    if caution := _lost_run_caution(convergence):
+        return f"{caution}run it again with: {rerun}"
     return f"{hint}; deploy a corrected release, or fix the cause and try again with: {rerun}"
+
+
+def _lost_run_caution(convergence: Convergence) -> str:
+    """Return the words before the advice to run a migration again, or "" if its last run is known to have ended."""
+    if all(slot.final is None or has_ended(slot.final) for slot in convergence.accounts):
+        return ""
+    return "its node may only be cut off, so once you are sure that it no longer runs there, "
 
 
 def _may_be_migration(service: Service, tasks: Sequence[Task]) -> bool:

@@ -1,6 +1,7 @@
 """What a stage waits for if a health check is in the image, or if a job's node is down."""
 
 import pytest
+import trio
 
 from swarmtui.commands.docker_swarm.deploy import starts, wait
 from swarmtui.commands.docker_swarm.deploy.gate import Gate
@@ -46,6 +47,11 @@ def end(engine, task, state, exit_code=0, error=""):
     end_containers(engine, "shop_migrate", state, exit_code, error)
 
 
+def problem_of_migration(problems):
+    (problem,) = (problem for problem in problems if problem["kind"] == "service")
+    return problem
+
+
 async def wait_for_migration(*, has_ended_earlier=False):
     """Return the migration's problem, or None if the next stage may be sent, and the notes."""
     out = CollectedOutput()
@@ -58,7 +64,7 @@ async def wait_for_migration(*, has_ended_earlier=False):
         try:
             await watch.wait(["shop_migrate"], 60, ["shop_migrate"], (), gate)
         except CommandFailed:
-            (problem,) = out.items[-1].more_fields["Problems"]
+            problem = problem_of_migration(out.items[-1].more_fields["Problems"])
     return problem, [item.text for item in out.items if isinstance(item, Note)]
 
 
@@ -120,6 +126,19 @@ async def test_a_job_on_a_node_that_is_down_is_named_once_and_awaited(fake_swarm
     assert (problem, lost["Status"]["State"]) == (None, "complete")
     assert note.startswith(f"shop_migrate: its run is on {node['Description']['Hostname']}, which is down")
     assert note.endswith("service update --force --detach shop_migrate")
+
+
+@pytest.mark.parametrize("has_exited", [False, True])
+def test_a_second_run_is_advised_with_caution_if_the_first_may_go_on(fake_swarm, shell, has_exited):
+    task = add_migration(fake_swarm, node="n2", check=DISABLED)
+    if has_exited:
+        end(fake_swarm, task, "failed", exit_code=1)
+    task["DesiredState"] = "shutdown"
+    fake_swarm.nodes[task["NodeID"]]["Status"]["State"] = "down"
+    problem, _ = trio.run(wait_for_migration)
+    (status,) = shell("status --format json").json
+    for advice in (problem["next_step"], problem_of_migration(status["problems"])["next_step"]):
+        assert ("its node may only be cut off" in advice) != has_exited, advice
 
 
 @pytest.mark.parametrize(
