@@ -36,6 +36,21 @@ class BlockedStarts:
         seen_at = [self._first_seen_at.setdefault(task.id, now) for task in earlier]
         return any(now < time + RESUME_S for time in seen_at)
 
+    def is_about_to_wait(self, service: Service, lookup: RecordLookup, report: HostReport) -> bool:
+        """Whether the port of a dependency is taken, and a task of the service has yet to report its wait."""
+        taken_names = {port.service for port in report.published if port.is_taken}
+        dependencies = guarded_dependencies(service, lookup.service) if taken_names else []
+        if not any(other.name in taken_names for other in dependencies):
+            return False
+        unstarted = (task for task in lookup.tasks(service.id) if task.status.state <= TaskState.READY)
+        return any(is_runnable(task) and not task.status.error and not self._was_cleared(task) for task in unstarted)
+
+    def _was_cleared(self, task: Task) -> bool:
+        """Whether the task found the ports free before the command. It asks again only when it is told to start."""
+        status = task.status
+        is_held = status.state is TaskState.READY and task.desired_state is TaskState.READY
+        return is_held and not status.awaited_ports and status.timestamp < self._since
+
     def fail_if_waiting(self, service: Service, lookup: RecordLookup, nodes: Collection[Node]) -> None:
         """Raise CommandFailed if the service waits for a port, or waits for a dependency that does."""
         is_blocked = any(task.desired_state is TaskState.READY for task in lookup.tasks(service.id))
@@ -65,12 +80,3 @@ def waiting_failures(troubles: Iterable[Trouble]) -> Iterator[Failure]:
         yield from (Failure(trouble.text) for trouble in others)
         advice = taken_port_choices(dependency, [trouble.service for trouble in (*others, last)])
         yield Failure(f"{last.text}; {advice}", last.text)
-
-
-def is_about_to_wait(service: Service, lookup: RecordLookup, report: HostReport) -> bool:
-    """Whether the port of a dependency is taken, and a task of the service has yet to report that it waits for it."""
-    taken_names = {port.service for port in report.published if port.is_taken}
-    if not taken_names or not any(other.name in taken_names for other in guarded_dependencies(service, lookup.service)):
-        return False
-    unstarted = (task for task in lookup.tasks(service.id) if task.status.state <= TaskState.READY)
-    return any(is_runnable(task) and not task.status.error for task in unstarted)

@@ -25,7 +25,7 @@ from swarmtui.commands.framework.output import Failure, Note, ProgressLine
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.progress.starting import UpProgress, nodes_line, service_line, trouble_line
 from swarmtui.commands.query.port_notes import describe_ipv6_holders, pending_ports
-from swarmtui.commands.waiting.blocked_starts import BlockedStarts, is_about_to_wait, waiting_failures
+from swarmtui.commands.waiting.blocked_starts import BlockedStarts, waiting_failures
 from swarmtui.commands.waiting.cluster_poll import ClusterPoll, complete_poll, poll_cluster
 from swarmtui.commands.waiting.dependencies import is_any_service_running, unfinished_one_shots
 from swarmtui.commands.waiting.env_notes import outdated_env_notes
@@ -150,7 +150,7 @@ class HealthWait:
     _ports: PortFindings = attrs.field(factory=PortFindings, init=False)  # of the last poll that looked at them
     # When each trouble with a published port was first seen, keyed by its text.
     _port_trouble_since: dict[str, float] = attrs.field(factory=dict, init=False)
-    _dependency_ports: BlockedStarts = attrs.field(init=False)
+    _blocked_starts: BlockedStarts = attrs.field(init=False)
     _new_exits: NewExits = attrs.field(init=False)
     _stopped_steps: StoppedSteps = attrs.field(factory=StoppedSteps, init=False)
     _restarted_services: set[str] = attrs.field(factory=set, init=False)  # by name
@@ -158,7 +158,7 @@ class HealthWait:
     def __attrs_post_init__(self) -> None:
         self._poller = Poller(allows_slow_starts=self._options.allows_slow_starts)
         self._port_wait = PortWait(self._context)
-        self._dependency_ports = BlockedStarts(self._began_at)
+        self._blocked_starts = BlockedStarts(self._began_at)
         self._new_exits = NewExits(self._began_at)
 
     async def wait(self, *, has_written: bool = True) -> HealthOutcome:
@@ -318,8 +318,10 @@ class HealthWait:
         A port that cannot be published is one, once it is known which processes wait for it.
         """
         states = seen.states
-        are_waits_known = not self._dependency_ports.may_resume(seen.tasks)
-        are_waits_known &= not any(is_about_to_wait(state.service, seen.lookup, seen.report) for state in states)
+        are_waits_known = not self._blocked_starts.may_resume(seen.tasks)
+        are_waits_known &= not any(
+            self._blocked_starts.is_about_to_wait(state.service, seen.lookup, seen.report) for state in states
+        )
         by_name = {state.service.name: state for state in states}
         exit_times = {task_exit.task_id: task_exit.at for state in states for task_exit in state.exits}
         new_exit_ids = self._new_exits.observe(exit_times)

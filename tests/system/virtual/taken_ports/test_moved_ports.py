@@ -16,6 +16,7 @@ from tests.system.virtual.taken_ports.project import (
     STYLES,
     WORKER,
     cut_power,
+    free_port,
     port_of,
     starts,
     take_port,
@@ -124,6 +125,21 @@ async def test_the_port_of_a_killed_dependency_is_checked_anew(world: World, is_
     await trio.sleep(SETTLE_S)
     assert bool(world.running("worker")) is not is_taken
     assert ("is taken" in await world.must("status")) is is_taken
+
+
+@simulated
+async def test_up_does_not_wait_for_a_task_that_found_the_port_free_before_it_was_taken_again(world: World):
+    compose(world, db={"ports": [f"{PORT}:auto"]}, migrate=MIGRATE, web=AFTER_MIGRATION | ALWAYS)
+    take_port(world)
+    await world.must_fail("up -d")
+    await world.must("kill --yes db")
+    free_port(world)
+    await trio.sleep(SETTLE_S)
+    take_port(world)
+    began = trio.current_time()
+    assert "free the port and run: swarmtui up" in await world.must_fail("up -d")
+    assert trio.current_time() - began < 10
+    assert starts(world, "migrate", "web") == []
 
 
 @pytest.mark.parametrize("style", STYLES)
