@@ -14,7 +14,7 @@ from rich.cells import cell_len
 from swarmtui.console.arrangement import WRITES, PaneNeeds, arrange
 from swarmtui.console.layouts import EVENTS, OUTPUT, RAFT, SERVICES, TASKS, ScreenLayout
 from swarmtui.console.panes.too_small import HEIGHT_MIN, WIDTH_MIN
-from tests.console.support.driver import lines_after, on_cluster, press
+from tests.console.support.driver import lines_after, on_cluster, press, resize
 
 WIDTHS, HEIGHTS, MANAGERS = range(40, 251), range(10, 91), range(1, 16)
 BARS = 2  # the header and the key bar
@@ -100,7 +100,7 @@ def draw_sample(seed: int) -> None:
             cluster.event("n1", "task", "not UTF-8: \udc90\x1b[2J")
             cluster.step(1, writes=3)
             width, height = dice.choice(WIDTHS), dice.choice(HEIGHTS)
-            await pilot.resize_terminal(width, height)
+            await resize(pilot, width, height)
             screen = await press(app, pilot, key)
             assert max(map(cell_len, screen.splitlines())) <= width
             assert ("make the window" in screen) == (width < WIDTH_MIN or height < HEIGHT_MIN)

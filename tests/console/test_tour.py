@@ -10,7 +10,7 @@ from swarmtui.commands.teaching.catalogue import load_tour
 from swarmtui.commands.teaching.player import Player
 from swarmtui.console.share.presenter import Share
 from swarmtui.console.tour_app import TourApp
-from tests.console.support.driver import press
+from tests.console.support.driver import press, resize
 from tests.console.support.fake_cluster import ScriptedCluster
 from tests.console.support.raw_input import MODIFIERS_ALONE, SHIFT_K, type_burst
 
@@ -106,9 +106,9 @@ def test_the_steps_about_tasks_give_the_rows_of_the_log_to_the_cards():
                 assert app.main_screen.nodes.size.height >= usual_height + 3
             assert "Replicated log" in await press(app, pilot, "1")
             assert "Replicated log" not in await press(app, pilot, "0")
-            await pilot.resize_terminal(80, 40)
+            await resize(pilot, 80, 40)
             assert "Replicated log" in await press(app, pilot)
-            await pilot.resize_terminal(80, 24)
+            await resize(pilot, 80, 24)
             assert "Replicated log" in await turn_to("A partition", pilot)
 
     asyncio.run(watch())

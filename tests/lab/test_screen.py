@@ -12,6 +12,7 @@ from swarmtui.lab.run import LabRun
 from swarmtui.lab.screen.app import LabApp, LabScreen
 from swarmtui.lab.screen.keys import KEYS
 from swarmtui.lab.script import Script, find_script
+from tests.console.support.driver import resize
 
 pytestmark = pytest.mark.slow
 
@@ -107,7 +108,7 @@ def test_a_dialog_survives_the_narrowest_windows(key):
     async def user(app, pilot):
         await pilot.press(key)
         for width in (*range(9, 0, -1), 80):
-            await pilot.resize_terminal(width, 24)
+            await resize(pilot, width, 24)
             await pilot.pause()
         assert "esc" in screen_text(app)
 

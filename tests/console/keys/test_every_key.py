@@ -13,7 +13,7 @@ from swarmtui.console.modals.confirm import Confirm
 from swarmtui.console.modals.partition import Partition
 from swarmtui.console.modals.text import TextPage
 from swarmtui.interpreter.answer import Answer
-from tests.console.support.driver import settle, shown, until, wait_for_dialog
+from tests.console.support.driver import resize, settle, shown, until, wait_for_dialog
 
 
 def test_no_key_has_two_meanings() -> None:
@@ -496,16 +496,16 @@ def test_q_exits_with_code_0(ui) -> None:
 @pytest.mark.slow
 def test_a_small_window_says_how_large_it_must_be(ui) -> None:
     async def scene(app, cluster, pilot):
-        await pilot.resize_terminal(50, 12)
+        await resize(pilot, 50, 12)
         await settle(app, pilot)
         text = shown(app)
         assert "HEALTHY" in text
         assert "make the window 60x16 or larger (now 50x12)" in text
-        await pilot.resize_terminal(160, 48)
+        await resize(pilot, 160, 48)
         await settle(app, pilot)
         text = shown(app)
         assert all(title in text for title in ("log <1>", "Services <2>", "Tasks <3>", "Events <5>"))
-        await pilot.resize_terminal(80, 24)
+        await resize(pilot, 80, 24)
         await settle(app, pilot)
         assert not app.main_screen.service_list.display
 

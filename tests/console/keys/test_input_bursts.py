@@ -14,7 +14,7 @@ from swarmtui.console.keys.table import KEYS, MOVE_KEYS
 from swarmtui.console.modals.partition import Partition
 from swarmtui.console.modals.stop_or_leave import StopOrLeave
 from swarmtui.console.modals.text import TextPage
-from tests.console.support.driver import until, wait_for_text
+from tests.console.support.driver import resize, until, wait_for_text
 from tests.console.support.raw_input import MODIFIERS_ALONE, type_burst, wait_until_read
 
 # These keys quit, write files or start other programs.
@@ -82,7 +82,7 @@ def test_the_console_still_responds_after_bursts_of_random_input(ui, seed: int, 
                 await pass_turns(dice.choice([0, 0, 1, 3, 10, 30]))
             app.paint()
             await wait_until_read(app)
-        await pilot.resize_terminal(80, 24)
+        await resize(pilot, 80, 24)
         await pilot.press("escape")
         await wait_until_read(app)
         await pilot.press(*["escape"] * len(app.screen_stack))

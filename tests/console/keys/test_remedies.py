@@ -5,7 +5,7 @@ import pytest
 
 from swarmtui.objects.records import UpdateStatus
 from swarmtui.objects.states import TaskState, UpdateState
-from tests.console.support.driver import press, settle, wait_for_text
+from tests.console.support.driver import press, resize, settle, wait_for_text
 from tests.console.support.scenes import run_for
 from tests.console.support.screen_helpers import click
 
@@ -108,12 +108,12 @@ def test_no_key_changes_the_cluster_in_a_window_that_is_too_small(ui):
     async def scene(app, cluster, pilot):
         cluster.apply_command("kill", "n5")
         await press(app, pilot)
-        await pilot.resize_terminal(50, 14)
+        await resize(pilot, 50, 14)
         await press(app, pilot, "K", "ctrl+k", "S", "P", "R", "D", "M", "H", "u", "minus", "U", "X")
         await settle(app, pilot)
         assert not cluster.ran
         await wait_for_text(app, pilot, "too small")
-        await pilot.resize_terminal(60, 16)
+        await resize(pilot, 60, 16)
         await press(app, pilot, "H")
         await settle(app, pilot)
         assert cluster.ran == [("heal",)]

@@ -14,7 +14,7 @@ from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.console.panes.node_selection import Item
 from swarmtui.interpreter.answer import Answer
 from swarmtui.objects.states import TaskState
-from tests.console.support.driver import settle, shown, until, wait_for_dialog
+from tests.console.support.driver import resize, settle, shown, until, wait_for_dialog
 
 
 def add_service(cluster, name: str) -> None:
@@ -121,7 +121,7 @@ def test_notifications_are_converted_in_ascii_mode(ui) -> None:
 def test_exactly_one_title_is_highlighted_whatever_has_the_focus(ui) -> None:
     async def scene(app, cluster, pilot):
         for size in ((80, 24), (160, 48)):
-            await pilot.resize_terminal(*size)
+            await resize(pilot, *size)
             for key in ("0", "1", "2", "3", "4", "5", "tab", "tab", "escape", "colon", "escape"):
                 await pilot.press(key)
                 await settle(app, pilot)

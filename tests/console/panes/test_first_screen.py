@@ -25,7 +25,7 @@ from swarmtui.objects.events import Event
 from swarmtui.objects.states import TaskState
 from swarmtui.wire.host_calls import FaultReport, Power
 from tests.console.support.cards import card_rows, task_line
-from tests.console.support.driver import lines_after, on_cluster, settle, shown, wait_for_dialog
+from tests.console.support.driver import lines_after, on_cluster, resize, settle, shown, wait_for_dialog
 from tests.console.support.raft_rules import forbidden_statements, frame_of
 from tests.console.support.scenes import troubled
 
@@ -48,7 +48,7 @@ def test_80x24_shows_the_leader_the_tasks_the_log_and_the_first_key(ui) -> None:
         assert "won 4 votes" in shown(app)
         assert lines[9].count("voted") == 3
         assert lines[-1].split()[:5] == ["H", "heal", "all", "R", "start"]
-        await pilot.resize_terminal(160, 48)
+        await resize(pilot, 160, 48)
         await settle(app, pilot)
         assert "╳ last gap 96 ms" in shown(app)
 
@@ -85,11 +85,11 @@ def test_a_node_that_catches_up_does_not_scroll_the_log_back(ui) -> None:
 @pytest.mark.slow
 def test_panes_that_a_wider_window_reveals_are_current(ui) -> None:
     async def scene(app, cluster, pilot):
-        await pilot.resize_terminal(80, 24)
+        await resize(pilot, 80, 24)
         cluster.scale("web", 9)
         cluster.emit_records()
         await lines_after(app, cluster, pilot)
-        await pilot.resize_terminal(160, 48)
+        await resize(pilot, 160, 48)
         await pilot.pause()
         assert re.search(r"web +5/9", shown(app))
 

@@ -7,7 +7,7 @@ from swarmtui.console.model.observations import HostSeen
 from swarmtui.console.panes.port_notes import header_text
 from swarmtui.health.notes import HealthNote
 from swarmtui.wire.host_calls import PortNote, SilentPort, WrongConnection
-from tests.console.support.driver import press
+from tests.console.support.driver import press, resize
 from tests.console.support.fake_cluster import ScriptedCluster
 from tests.console.support.recordings import loaded_replay, record
 
@@ -56,7 +56,7 @@ def test_a_note_leaves_the_header_to_a_problem(ui):
         header = (await press(app, pilot)).splitlines()[0]
         report_notes(app, cluster, PortNote("web", 3000, cluster.now - 40))
         assert header in await press(app, pilot)
-        await pilot.resize_terminal(200, 24)
+        await resize(pilot, 200, 24)
         assert "web: port 3000 closed" in (await press(app, pilot)).splitlines()[0]
 
     ui(scene)

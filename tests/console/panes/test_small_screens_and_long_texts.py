@@ -17,7 +17,7 @@ from swarmtui.console.modals.text import TextPage
 from swarmtui.console.model.log_cache import Cell, LogRow
 from swarmtui.console.panes.log_table import ENTRY_WIDTH_FAIR, column_widths, log_line
 from swarmtui.interpreter.answer import Answer
-from tests.console.support.driver import settle, shown, until, wait_for_dialog
+from tests.console.support.driver import resize, settle, shown, until, wait_for_dialog
 
 
 @pytest.mark.slow
@@ -83,7 +83,7 @@ def test_three_broken_nodes_are_all_named_on_a_narrow_screen(ui) -> None:
 def test_a_long_filter_is_truncated_but_still_shown(ui) -> None:
     async def scene(app, cluster, pilot):
         for size in ((80, 24), (60, 20)):
-            await pilot.resize_terminal(*size)
+            await resize(pilot, *size)
             await pilot.press("slash", *"no row of this pane holds that", "enter")
             await settle(app, pilot)
             row = "".join(text for text, _ in app.main_screen.log_grid._lines[0])

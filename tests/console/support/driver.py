@@ -8,6 +8,7 @@ from tests.console.support.fake_cluster import ScriptedCluster
 from tests.console.support.fake_nodes import fake_manifest
 from tests.console.support.scenes import run_for
 from tests.support.last_seen import last_seen
+from tests.support.waiting import PATIENCE_S
 
 TURNS_MAX = 50
 
@@ -39,6 +40,15 @@ async def settle(app, pilot) -> None:
 async def wait_for_dialog(app, pilot, kind) -> None:
     """Wait until a dialog of this class is open."""
     await until(app, pilot, lambda: isinstance(app.screen, kind))
+
+
+async def resize(pilot, width: int, height: int) -> None:
+    """Resize the terminal, and wait until the screen has followed. Textual tells it only after a timer."""
+    await pilot.resize_terminal(width, height)
+    async with asyncio.timeout(PATIENCE_S):
+        while pilot.app.screen.outer_size != (width, height):
+            await pilot.pause()
+    await pilot.pause()
 
 
 async def wait_for_text(app, pilot, text):

@@ -11,7 +11,7 @@ from swarmtui.console.panes.badge import health_badge
 from swarmtui.health.problems import HealthFacts, find_problems
 from swarmtui.health.troubles import Trouble, TroubleKind
 from swarmtui.wire.task_calls import OutputLine, OutputLines
-from tests.console.support.driver import press, wait_for_text
+from tests.console.support.driver import press, resize, wait_for_text
 from tests.console.support.scenes import scripted
 
 
@@ -67,7 +67,7 @@ def test_stopping_a_service_opens_a_confirmation_that_stays_centred(ui):
     async def scene(app, cluster, pilot):
         await pilot.press("v", "end", "S")
         assert "R starts it again" in await wait_for_text(app, pilot, "web: 5 of 5 running becomes 0")
-        await pilot.resize_terminal(140, 40)
+        await resize(pilot, 140, 40)
         await wait_for_text(app, pilot, "Stop web?")
         assert app.screen.query_one(".dialog").region.center == pytest.approx((70, 20), abs=1)
 
