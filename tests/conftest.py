@@ -30,7 +30,7 @@ pytest_plugins = [
     "tests.support.cpu_time",
     "tests.support.slow_files",
     "tests.support.soak",
-    "tests.support.release_limit",
+    "tests.support.time_limits",
     "tests.support.virtual_time",
     "tests.docker_swarm.fake_engine",
     "tests.docker_swarm.real_swarm",

@@ -53,7 +53,6 @@ async def outcome(line, docker, container):
 
 
 @pytest.mark.skipif(bool(why_unavailable()), reason=why_unavailable())
-@pytest.mark.timeout(300)
 async def test_output_and_exit_code_are_dockers_with_input_that_is_unread_large_or_closed(monkeypatch):
     with real_swarm(ssh=True) as real:
         for name, value in real.environment.items():

@@ -19,7 +19,7 @@ from tests.support.command_lines import command_lines
 from tests.support.waiting import wait_for
 from tests.system.cluster.real_cluster import RealCluster, ended, is_alive, is_whole
 
-pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.timeout(600)]
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 # Its task leaves two orphans: one with a child, one without the task's mark.
 NEIGHBOR = """

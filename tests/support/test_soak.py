@@ -35,7 +35,9 @@ import pytest
     "expected_s",
     [
         pytest.param(30, marks=pytest.mark.timeout(30)),
+        pytest.param(600, marks=pytest.mark.slow),
         pytest.param(1200, marks=pytest.mark.release),
+        pytest.param(1200, marks=[pytest.mark.slow, pytest.mark.release]),
         pytest.param(1200, marks=[pytest.mark.release, pytest.mark.timeout(30)]),
         pytest.param(7200, marks=[pytest.mark.release, pytest.mark.timeout(7200)]),
         pytest.param(0, marks=[pytest.mark.release, pytest.mark.timeout(0)]),
@@ -47,7 +49,7 @@ def test_limit(request, expected_s):
 
 
 def run_pytest(directory: Path, *options: str) -> str:
-    (directory / "pytest.ini").write_text("[pytest]\nmarkers =\n  soak\n  release\n")
+    (directory / "pytest.ini").write_text("[pytest]\nmarkers =\n  slow\n  soak\n  release\n")
     command = [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", *options]
     return subprocess.run(command, cwd=directory, capture_output=True, text=True, check=False).stdout
 
@@ -88,6 +90,6 @@ def test_a_failure_is_printed_although_the_run_never_reaches_its_summary(tmp_pat
 
 
 @pytest.mark.slow
-def test_a_release_test_gets_a_long_time_limit_unless_its_own_is_longer(tmp_path):
+def test_a_slow_or_release_test_gets_a_long_time_limit_unless_its_own_is_longer(tmp_path):
     (tmp_path / "test_a.py").write_text(LIMITED)
-    assert "\n5 passed in" in run_pytest(tmp_path, "-p", "tests.support.release_limit")
+    assert "\n7 passed in" in run_pytest(tmp_path, "-p", "tests.support.time_limits")

@@ -285,7 +285,6 @@ async def test_a_flood_from_many_clients_is_handled_in_parts_so_that_other_tasks
     assert max(handled_per_pass) <= 3 * WORK_MAX  # this task runs first in some passes and last in others
 
 
-@pytest.mark.timeout(10)
 async def test_data_after_a_tls_close_notify_ends_the_connection(certified):
     n1, n2 = certified.credentials(PeerRole.MANAGER, N1), certified.credentials(PeerRole.MANAGER, N2)
     async with tls_pair(n1, n2) as (left, right):

@@ -7,8 +7,6 @@ import pytest
 from tests.docker_swarm.advice.following import eventually
 from tests.docker_swarm.projects import box
 
-pytestmark = pytest.mark.timeout(400)
-
 # It refuses to run while the file `locked` exists, and otherwise records its release.
 MIGRATE = "if [ -e /db/locked ]; then echo the table is locked; exit 1; fi; echo $$RELEASE >> /db/schemas"
 RETRIED = {"restart_policy": {"condition": "on-failure", "delay": "1s"}}

@@ -21,7 +21,7 @@ from tests.support.waiting import wait_for
 from tests.system.cluster.real_cluster import RealCluster, ended
 from tests.system.connections.real_servers import HELLO, KINDS, NO_ANSWER, PATIENCE_S, RealServer, run_client
 
-pytestmark = [pytest.mark.cluster, pytest.mark.timeout(300), linux_only("the queue of a listener")]
+pytestmark = [pytest.mark.cluster, linux_only("the queue of a listener")]
 
 PROGRAMS = ("node", "redis-server", "redis-cli", "postgres", "initdb", "psql")
 MODULES = ("uvicorn", "django", "flask", "remote_pdb")

@@ -31,7 +31,6 @@ def passes(seed: int, variant: Variant, engine: OwnEngine | None) -> None:
 
 @pytest.mark.slow
 @pytest.mark.cluster
-@pytest.mark.timeout(300)
 @pytest.mark.parametrize("seed", SEEDS[Variant.PROCESSES])
 def test_processes_follow_the_manual(seed: int) -> None:
     passes(seed, Variant.PROCESSES, None)

@@ -95,7 +95,6 @@ def test_work_finishes_under_the_next_leader(work, fault, entries):
 
 
 @pytest.mark.soak
-@pytest.mark.timeout(600)
 @pytest.mark.parametrize("fault", ["kill", "pause"])
 @pytest.mark.parametrize("work", WORK)
 def test_work_finishes_whichever_entry_is_the_leaders_last(work, fault):

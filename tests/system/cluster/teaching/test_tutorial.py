@@ -55,7 +55,6 @@ def check(cluster: RealCluster, command: str, shown: str) -> None:
         assert not missing_lines(shown, output), output
 
 
-@pytest.mark.timeout(240)
 def test_the_tutorials_commands_print_what_it_says(cluster: RealCluster) -> None:
     text = (ROOT / "docs/getting-started/tutorial.md").read_text().replace("8000", str(free_port()))
     checked = 0
