@@ -7,11 +7,13 @@ search starts at a hash of the task ID, which makes collisions unlikely.
 from __future__ import annotations
 
 import zlib
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 
 from swarmtui.agent.task.executor import TaskRejected
+from swarmtui.objects.addresses import LOOPBACK
 from swarmtui.objects.specs import PortConfig
 from swarmtui.platforms.free_ports import is_free
+from swarmtui.platforms.ports import is_unclaimed
 
 ATTEMPTS_MAX = 500
 
@@ -33,11 +35,17 @@ class Ports:
     def release(self, port: int) -> None:
         self._taken.discard(port)
 
-    def _candidate_ports(self, task_id: str, hint: int) -> list[int]:
+    def _candidate_ports(self, task_id: str, hint: int) -> Iterator[int]:
+        """Yield the ports to try, the best first."""
+        if self._first <= hint <= self._last:
+            yield hint
         count = self._last - self._first + 1
         start = zlib.crc32(task_id.encode()) % count
         in_range = [self._first + (start + step) % count for step in range(min(count, ATTEMPTS_MAX))]
-        return [hint, *in_range] if self._first <= hint <= self._last else in_range
+        # Another program's connections in TIME_WAIT would fail a server that binds without SO_REUSEADDR, for a minute.
+        # A port that is allocated is not probed, because the probe could fail the bind of its task.
+        yield from (port for port in in_range if port not in self._taken and is_unclaimed(LOOPBACK, port))
+        yield from in_range
 
 
 def fixed_task_port(ports: Sequence[PortConfig]) -> int:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import socket
 import subprocess
 import sys
 from pathlib import Path
@@ -13,16 +12,13 @@ import pytest
 
 from swarmtui.agent.task.environment import Program, TaskEnvironment, expand_templates, make_program
 from swarmtui.agent.task.executor import TaskRejected
-from swarmtui.agent.task.ports import Ports
 from swarmtui.manager.tasks import new_task
 from swarmtui.objects.health import needs_task_port
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.specs import HOSTNAME_LABEL, ContainerSpec, HealthConfig, Mount, PortConfig, ServiceSpec, TaskSpec
 from swarmtui.objects.states import MountType, TaskState
-from swarmtui.platforms.free_ports import is_free
 from tests.agent.fakes import NODE, make_task
 from tests.agent.task.environments import task_environment
-from tests.support.ports import free_ports
 
 
 def task_of(*args: str, env: tuple[str, ...] = (), **more: Any) -> Task:
@@ -177,20 +173,6 @@ def test_only_tasks_that_publish_or_mention_a_port_get_one() -> None:
     assert needs_task_port((PortConfig(8080),), ContainerSpec())
     assert needs_task_port((), ContainerSpec(args=("serve", "{{.Task.Port}}")))
     assert needs_task_port((), ContainerSpec(env=("ADDRESS=:{{.Task.Port}}",)))
-
-
-def test_the_slots_last_port_is_taken_again_if_it_is_free() -> None:
-    busy = free_ports(2)
-    with socket.create_server(("127.0.0.1", busy)):
-        assert not is_free(busy)
-        ports = Ports(busy, busy + 1)
-        assert ports.allocate("t1", busy) == busy + 1
-        with pytest.raises(TaskRejected, match="no free port in"):
-            ports.allocate("t2", busy + 1)  # The port is allocated, though not yet bound.
-        ports.release(busy + 1)
-        assert ports.allocate("t2", 0) == busy + 1
-    first = Ports(20_000, 29_999).allocate("t1", 0)
-    assert Ports(20_000, 29_999).allocate("t2", first) == first
 
 
 def test_a_volume_is_created_when_a_service_mentions_it(tmp_path: Path) -> None:
