@@ -25,6 +25,7 @@ from textual.widgets import Input
 
 from swarmtui.console.arrangement import HEADER_AND_KEY_ROWS, NODES, WHAT_HAPPENED, PaneNeeds
 from swarmtui.console.arranger import Arranger
+from swarmtui.console.drawing.frame import FRAME_CELLS
 from swarmtui.console.facts import BarMode, ScreenFacts, SelectionFacts
 from swarmtui.console.hints import Hints
 from swarmtui.console.keys.commands import KeyTarget
@@ -65,6 +66,7 @@ from swarmtui.console.terminal.textual_internals import remove_empty_toasts
 from swarmtui.console.view import View
 
 MOVE_ACTIONS = frozenset(("move", "page", "move_sideways", "home", "end", "next_pane", "previous_pane"))
+PANES_WIDTH_MIN = WIDTH_MIN - FRAME_CELLS  # a view of the past has a frame around the panes
 
 FocusablePane = ListPane | NodeStrip | WhatHappenedPane
 
@@ -218,6 +220,7 @@ class ClusterScreen(Screen[None]):
         navigation = self.navigation
         screen = self.app.size
         width, height = self._body.size if self._body.size else (screen.width, screen.height - HEADER_AND_KEY_ROWS)
+        width = max(width, PANES_WIDTH_MIN)  # a narrower window hides the panes, but they are still drawn
         has_notice = navigation.layout is not ScreenLayout.RAFT or snapshot.has_warnings
         node_heights, task_rows = strip_heights(snapshot, width, screen.height)
         return PaneNeeds(

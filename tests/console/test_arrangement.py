@@ -114,3 +114,16 @@ def draw_sample(seed: int) -> None:
 )
 def test_a_cluster_of_up_to_100_nodes_is_drawn_at_any_size(seed: int) -> None:
     draw_sample(seed)
+
+
+@pytest.mark.parametrize("keys", ["v", "4f"], ids=["beside the services", "alone"])
+def test_the_output_pane_outlasts_a_window_of_a_few_cells(ui, keys: str) -> None:
+    async def scene(app, cluster, pilot) -> None:
+        assert "GET / 200" in await press(app, pilot, *keys)
+        for size in ((50, 12), (3, 30), (3, 2), (1, 1)):
+            await resize(pilot, *size)
+            await press(app, pilot)
+        await resize(pilot, 80, 24)
+        assert "GET / 200" in await press(app, pilot)
+
+    ui(scene)
