@@ -53,6 +53,7 @@ from swarmtui.objects.states import TaskState
 
 STAMP_DELAY_MAX_S = 1.0  # an event that is stamped this long after another is not its cause
 BURST_S = 0.1  # a voter's answers that are this close together count as one
+SAME_REFUSAL_S = 0.1  # a voter and an asker that report a refusal this close together mean the same one
 MESSAGE_S = 1e-6  # how long before its effect a cause is placed
 
 ASSIGNED = TaskState.ASSIGNED.name.lower()
@@ -151,8 +152,12 @@ def _message_links(events: Sequence[Event]) -> Iterator[Link]:
         for message in _received(event):
             positions = senders.get(message, ())
             first = bisect_left(positions, event.time - STAMP_DELAY_MAX_S, key=lambda sender: events[sender].time)
-            if first < len(positions):
-                yield positions[first], position
+            if first == len(positions):
+                continue
+            sender = positions[first]
+            yield sender, position
+            if message[0] is Topic.REFUSAL and abs(events[sender].time - event.time) < SAME_REFUSAL_S:
+                del senders[message][first]  # it arrives only once, and the next pre-vote gets one just like it
 
 
 def _sent(event: Event) -> Iterator[Message]:

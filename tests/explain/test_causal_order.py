@@ -77,6 +77,30 @@ def test_the_answers_of_a_voter_that_was_paused_are_to_the_old_requests():
     assert in_causal_order(events) == events
 
 
+@pytest.mark.parametrize("apart_s", [0.2, 0.6, 0.98])
+def test_each_repeated_refusal_is_sent_before_it_is_received(apart_s):
+    events = []
+    for began in (100, 100 + apart_s, 100 + 2 * apart_s):
+        events += [
+            at(began, narrated("n1", "pre-vote asked again", term=6)),
+            at(began + 0.03, narrated("n2", "pre-vote refused", term=6, to="n1")),
+            at(began + 0.001, narrated("n1", "pre-vote refused", term=6, by="n2")),
+        ]
+    ordered = in_causal_order(events)
+    assert seqs(ordered) == seqs(events)
+    assert in_causal_order(ordered) == ordered
+
+
+def test_a_refusal_that_took_long_to_arrive_does_not_move_the_next_one():
+    events = [
+        at(100.0, narrated("n2", "pre-vote refused", term=6, to="n1")),
+        at(100.45, narrated("n1", "pre-vote refused", term=6, by="n2")),
+        at(100.5, narrated("n2", "pre-vote refused", term=6, to="n1")),
+        at(100.95, narrated("n1", "pre-vote refused", term=6, by="n2")),
+    ]
+    assert in_causal_order(events) == events
+
+
 def test_an_event_long_after_is_no_cause():
     events = campaign()
     won = at(100, events["won"])
