@@ -11,7 +11,7 @@ from collections.abc import Iterable
 
 import attrs
 
-from swarmtui.objects.causes import was_evicted
+from swarmtui.objects.causes import was_evicted, was_lost_in_restart
 from swarmtui.objects.records import JobStatus, Service, Task
 from swarmtui.objects.schedules import check_schedule, check_timezone, format_local_time
 from swarmtui.objects.specs import REPLICAS_MAX, JobMode, ReplicatedJobMode, ServiceSpec, UpdateConfig, replicas_of
@@ -107,7 +107,7 @@ def _lost_its_node(task: Task) -> bool:
 
 
 def has_finished(service: Service, tasks: Iterable[Task]) -> bool:
-    """Whether a job, or another service that runs once, ended by itself and not because it was stopped."""
+    """Whether a job, or another service that runs once, ended by itself and was neither stopped nor lost."""
     if service.is_job:
         run = run_progress(service, tasks)
         return not service.schedule and run.is_over and run.completed + run.failed >= run.total
@@ -115,7 +115,8 @@ def has_finished(service: Service, tasks: Iterable[Task]) -> bool:
     runs_once = service.spec.task_template.restart_policy.condition is not RestartCondition.ANY
     if not runs_once or not statuses or not all(status.state.is_terminal for status in statuses):
         return False
-    return max(statuses, key=lambda status: status.timestamp).state in (TaskState.COMPLETE, TaskState.FAILED)
+    last = max(statuses, key=lambda status: status.timestamp)
+    return last.state in (TaskState.COMPLETE, TaskState.FAILED) and not was_lost_in_restart(last)
 
 
 def desired_task_count(service: Service, run: JobRun) -> int:

@@ -152,6 +152,15 @@ def test_services_without_a_restart_policy_come_back_after_a_power_cut(name: str
 
 
 @pytest.mark.parametrize("command", [User.start, User.restart])
+@pytest.mark.parametrize("between", [(), (move(User.stop, "debug"),), (STOP,)], ids=["lost", "stop it", "stop all"])
+def test_a_server_of_a_profile_that_a_power_cut_has_ended_is_not_finished(between: tuple[Move, ...], command) -> None:
+    services = {"web": Definition("web0"), "debug": Definition("debug0", restarts=False, in_profile=True)}
+    files = Files(MAIN, containers=False, compose=True, services=services)
+    moves = (move(User.up, profile=True), move(User.power_cut), UP, *between, move(command))
+    assert_passed(run_virtually(steps_of([files], moves), SEED))
+
+
+@pytest.mark.parametrize("command", [User.start, User.restart])
 def test_the_order_holds_across_a_service_that_up_left_out(command) -> None:
     check(UP, move(User.stop, "proxy"), move(User.power_cut), move(User.up, "migrate"), move(command))
 
