@@ -21,8 +21,9 @@ def check_last_line(line: str, result: Result, status: dict, service: str) -> No
         problems = [problem for problem in problems if problem["subject"] == service]
     contradiction = f"`{line}` ended with `{last}`, but status lists {problems}"
     if result.code:
-        # A rollback removes the problem, and a job that never ran leaves none.
-        assert problems or re.search("rolled back|no task ran", result.error), contradiction
+        # A rollback removes the problem. A job that never ran leaves none, nor does one that fails too slowly to crash.
+        has_no_problem = re.search("rolled back|no task ran|keeps failing and will be retried", result.error)
+        assert problems or has_no_problem, contradiction
     elif problems:
         assert "but not healthy" in last, contradiction
         assert problems[0]["word"] in last, contradiction

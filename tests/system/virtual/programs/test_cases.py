@@ -13,6 +13,7 @@ FINDINGS = {
     Case(program="turns-unhealthy", restart="none", command="up", parallelism="2"): "up replaces unhealthy tasks",
     Case(program="unplaceable", mode="global-job", command="up"): "up says why a global job has no tasks",
     Case(program="unplaceable", mode="global", restart="none", then="rollback"): "a rollback restores a global service",
+    Case(program="fails-late", mode="replicated-job", stage="create", then="repeat"): "a slow failure is no crash loop",
 }
 
 
