@@ -379,6 +379,7 @@ class Host:
                 return
             self._presence_files.restore_missing(self.manifest)
             self._renewals.renew_if_due(self.manifest, wall_time())
+            self._startup.withdraw_late_request()
             polls += 1
             if polls % POLLS_PER_LOG_CHECK == 0:
                 for supervisor in self.power.supervisors.values():

@@ -40,10 +40,21 @@ class Startup:
     _feed: Feed
     _next_change: Callable[[], trio.Event]
     _shutdown: trio.Event
+    _is_past_holds: trio.Event = attrs.field(init=False, factory=trio.Event)
 
     async def run(self) -> None:
         await self._hold_services()
+        self._is_past_holds.set()
         await self._clear_shutdown_flag()
+
+    def withdraw_late_request(self) -> None:
+        """Withdraw a request for holds that came too late, so that no starting node waits for it.
+
+        An `up` can find the cluster stopped, and ask only after another `up` has started it. A request that comes
+        during a shutdown is meant for the next host.
+        """
+        if self._is_past_holds.is_set() and not self._shutdown.is_set() and are_holds_pending(self._directory):
+            set_holds_pending(self._directory, False)
 
     async def _hold_services(self) -> None:
         """Keep all services from starting tasks until `up` has applied the file, if `up` has asked for that.

@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
+from unittest.mock import patch
+
 import pytest
 import trio
 
+from swarmtui.commands.up import bring_up
+from swarmtui.datadir.markers.left_out import are_holds_pending, set_holds_pending
 from swarmtui.objects.records import Task
 from swarmtui.objects.states import TaskState
 from tests.system.virtual.projects import compose
@@ -87,3 +91,52 @@ async def test_a_task_that_was_pending_at_down_waits_for_the_file_and_its_depend
     project_on_two_nodes("2")
     await world.must("up -d")
     assert started(world) == ["db", "web2"]
+
+
+@pytest.mark.parametrize("is_interrupted", [False, True])
+@simulated
+async def test_an_up_that_asks_for_holds_after_another_has_started_the_host_delays_no_node(world, is_interrupted):
+    found_cluster_stopped = trio.Event()
+    may_ask = trio.Event()
+    has_asked = trio.Event()
+    prepare_cluster = bring_up.prepare_cluster
+
+    async def prepare_late(*arguments):
+        found_cluster_stopped.set()
+        await may_ask.wait()
+        deployment = await prepare_cluster(*arguments)
+        has_asked.set()
+        return deployment
+
+    compose(world, web={"restart": "always"})
+    await world.must("up -d")
+    await world.must("down")
+    with patch.object(bring_up, "prepare_cluster", prepare_late):
+        slow_up = world.start("up -d")
+        await found_cluster_stopped.wait()
+    await world.must("up -d")
+    await world.must("kill n1")
+
+    may_ask.set()
+    await has_asked.wait()
+    if is_interrupted:
+        slow_up.process.kill()
+        world.start("start n1")
+    await world.until(lambda: world.running("web"), 5, "n1 to register and run its tasks")
+    if not is_interrupted:
+        assert (await slow_up.wait()).code == 0
+
+
+@simulated
+async def test_a_host_that_is_shutting_down_leaves_a_request_for_holds_to_the_next_one(world):
+    project(world, "1", restart="always")
+    await world.must("up -d")
+    for task in world.running():
+        task.ignores_signals = True  # so that the shutdown takes the whole grace period
+    host = world.hosts[world.cluster_directory]
+    down = world.start("down")
+    await world.until(lambda: any("shutting down" in line for line in world.trace()), 5, "the shutdown to begin")
+    assert host.process.is_alive
+    set_holds_pending(world.cluster_directory, True)
+    await down.wait()
+    assert are_holds_pending(world.cluster_directory)
