@@ -75,15 +75,17 @@ class Healing:
         timeout_s = cluster.parameters.options.election_timeout_s
         lost_count = sum(1 for node in cluster.nodes.values() if node.lost)
         began = cluster.now
-        deadline = began + max(HEALING_S, HEALING_TIMEOUTS * timeout_s) + REPLACING_S * lost_count
-        deadline_with_transfers = deadline + TRANSFERS * CHUNK_S * self._chunks_of_largest_snapshot()
+        usual_deadline = began + max(HEALING_S, HEALING_TIMEOUTS * timeout_s) + REPLACING_S * lost_count
+        deadline = usual_deadline
+        chunk_count = 0  # of the largest snapshot so far, which may be taken only during the recovery
         step_s = timeout_s / 4
         target_index = 0  # the index of the test entry that all members must apply; 0 until it is proposed
         term = 0
         while cluster.now < deadline:
             cluster.run_until(cluster.now + step_s)
             if self._is_sending_snapshot():
-                deadline = min(deadline + step_s, deadline_with_transfers)
+                chunk_count = max(chunk_count, self._chunks_of_largest_snapshot())
+                deadline = min(deadline + step_s, usual_deadline + TRANSFERS * CHUNK_S * chunk_count)
             leader = cluster.leader
             if leader is None or leader.core is None or self._replace_lost_member(leader):
                 continue
