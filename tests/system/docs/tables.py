@@ -16,6 +16,7 @@ from swarmtui.commands.query import event_lines
 from swarmtui.commands.query.filters import NODE_FILTERS, SERVICE_FILTERS, VALID_VALUES, task_filters
 from swarmtui.commands.verbs import secret
 from swarmtui.console.keys.table import ALIASES, KEY_BY_ID, KEYS, Key
+from swarmtui.console.model.capabilities import DOCKER_SWARM
 from swarmtui.interpreter.global_options import GLOBAL_OPTIONS
 from swarmtui.objects.constraints import _CONSTRAINT_KEYS, ENGINE_LABELS, NODE_LABELS
 from swarmtui.objects.states import TaskState
@@ -154,8 +155,8 @@ def variables() -> str:
 def actions() -> str:
     meanings = {key.id: key.help for key in KEYS if key.help} | ACTIONS
     _check_same_names(KEY_BY_ID, meanings)
-    rows = [(_key_names(key), f"`{key.id}`", meanings[key.id]) for key in KEYS]
-    return _table(("Key", "Action", "Description"), rows)
+    rows = [(_key_names(key), f"`{key.id}`", meanings[key.id], _on_docker(key)) for key in KEYS]
+    return _table(("Key", "Action", "Description", "With `--docker`"), rows)
 
 
 TABLES: Mapping[str, Callable[[], str]] = {
@@ -174,6 +175,14 @@ def _key_names(key: Key) -> str:
         if action == key.id:
             names.append(alias if alias.startswith("ctrl+") else alias.upper())
     return ", ".join(f"`{name}`" for name in names)
+
+
+def _on_docker(key: Key) -> str:
+    if key.is_offered(read_only=True, capabilities=DOCKER_SWARM):
+        return "yes"
+    if key.is_offered(read_only=False, capabilities=DOCKER_SWARM):
+        return "needs `--write`"
+    return "no"
 
 
 def _filter_key(key: str) -> str:
