@@ -200,11 +200,13 @@ async def execute(
 
 def _report_unexpected(error: Exception, terminal: Terminal) -> int:
     """Write an internal error's traceback to a file, and print one line that names the file."""
+    from swarmtui.commands.framework.typed_words import hide_secrets, shell_line  # slow to import
+
     details = "".join(traceback.format_exception(error))
     try:
         handle, name = tempfile.mkstemp(prefix=f"swarmtui-error-{time.strftime('%Y%m%d-%H%M%S')}-", suffix=".txt")
         with os.fdopen(handle, "w", encoding="utf-8", errors="replace") as file:
-            file.write(f"swarmtui {' '.join(sys.argv[1:])}\n\n{details}")
+            file.write(f"swarmtui {shell_line(hide_secrets(sys.argv[1:]))}\n\n{details}")
         details_note = f"details are in {name}"
     except OSError:
         details_note = "details could not be written"

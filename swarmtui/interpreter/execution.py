@@ -38,7 +38,7 @@ def with_global_options(parsed: Parsed, place: Place) -> tuple[Place, Arguments]
             if after_command := arguments.get(option):
                 before_command = values.get(option.name, ())
                 values[option.name] = (*before_command, *after_command) if option.repeated else after_command
-        arguments = Arguments({**arguments.values, **values}, arguments.words)
+        arguments = Arguments({**arguments.values, **values}, arguments.words, arguments.global_words)
     project = ProjectOptions(
         tuple(filter(None, values.get("file", ()))),
         values.get("project_name", ""),

@@ -71,6 +71,7 @@ class Parsed(NamedTuple):
     docker: str = ""  # the name of a Docker context
     may_write: bool = False  # --write allows changes to that context's swarm
     words: tuple[str, ...] = ()  # as typed after the command's name
+    global_words: tuple[str, ...] = ()  # as typed before it
 
     @property
     def command(self) -> Command | None:
@@ -84,7 +85,7 @@ class Parsed(NamedTuple):
     def arguments(self) -> Arguments:
         from swarmtui.commands.framework.command import Arguments
 
-        return Arguments(self.values, self.words)
+        return Arguments(self.values, self.words, self.global_words)
 
 
 class _Line(NamedTuple):
@@ -123,17 +124,22 @@ def split_line(line: str) -> list[str]:
 
 
 def _advise_first_context(contexts: str, words: Sequence[str]) -> str:
-    return shlex.join(["docker", "--context", contexts.partition(",")[0], *words]) if contexts else ""
+    if not contexts:
+        return ""
+    from swarmtui.commands.docker_swarm.docker_advice import advised_command  # slow to import
+
+    return advised_command(contexts.partition(",")[0], words)
 
 
 def parse(words: Sequence[str], advise: DockerAdvice = _advise_first_context) -> Parsed:
     """Parse a command line. Raises UsageProblem. `advise` is called only if the line needs the docker command."""
     try:
-        options, words = split_global_options(list(words))
+        options, rest = split_global_options(list(words))
     except ValueError as error:
         raise UsageProblem(str(error)) from None
-    parsed = _parse_command(options, words, advise)
-    parsed = parsed._replace(docker=options.get("docker", ""), may_write="write" in options)
+    global_words = tuple(words[: len(words) - len(rest)])
+    parsed = _parse_command(options, rest, advise)
+    parsed = parsed._replace(docker=options.get("docker", ""), may_write="write" in options, global_words=global_words)
     if parsed.may_write and not parsed.docker:
         raise UsageProblem("--write needs --docker CONTEXT")
     if parsed.docker and (parsed.cluster is not None or parsed.project):
@@ -293,7 +299,7 @@ def _parse_arguments(
     bytes_allowed = any(parameter.is_bytes for parameter in command.parameters)
     for word in (*words, *program_words):
         if not bytes_allowed and not _is_utf8(word):
-            raise UsageProblem(f"{word.encode(errors='surrogateescape')!r} is not valid UTF-8", command.name)
+            raise UsageProblem(f"{_describe_invalid_word(word)} is not valid UTF-8", command.name)
     if "--help" in words or "-h" in words:
         stop = words.index("--") if "--" in words else len(words)
         if {"--help", "-h"} & set(words[:stop]):
@@ -439,6 +445,13 @@ def _parse_format_option(text: str | None, help_words: Sequence[str]) -> Format:
 def _is_utf8(word: str) -> bool:
     """Whether the argument was valid UTF-8. Python decodes invalid bytes to surrogates."""
     return not any("\ud800" <= character <= "\udfff" for character in word)
+
+
+def _describe_invalid_word(word: str) -> str:
+    """Leave out the value of a KEY=VALUE, which may be a secret."""
+    key, equals, _ = word.partition("=")
+    shown = f"{key}=..." if equals else word
+    return repr(shown.encode(errors="surrogateescape"))
 
 
 def _lower_first(text: str) -> str:

@@ -166,6 +166,34 @@ def test_an_unexpected_error_prints_one_line_and_saves_its_traceback(swarmtui, m
     assert "Traceback" in details
 
 
+def test_the_report_of_an_unexpected_error_has_no_value_of_a_variable(swarmtui, machine, tmp_path, monkeypatch):
+    line = "service create -d --name x -e COLOR=hunter2 -- sleep 1"
+    monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
+    monkeypatch.setattr("sys.argv", ["swarmtui", *line.split()])
+    machine.cluster.fails = ZeroDivisionError()
+    swarmtui(line)
+    details = next(tmp_path.glob("swarmtui-error-*.txt")).read_text()
+    assert "-e COLOR=" in details
+    assert "hunter2" not in details
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "run -e A=1 B=hunter2 web",
+        "exec -e A=1 B=hunter2 web sh",
+        "run -e 'A=hunter2\udcff' web",
+        "service create -e =hunter2 -- sleep 1",
+        "--docker m1 service create --config app -e COLOR=hunter2 nginx",
+    ],
+)
+def test_the_error_for_a_mistyped_line_has_no_value_of_a_variable(swarmtui, line):
+    outcome = swarmtui(line)
+    assert outcome.code != 0
+    assert "=" in outcome.error
+    assert "hunter2" not in outcome.error
+
+
 def test_an_interrupted_wait_says_that_the_operation_continues(swarmtui, machine):
     def interrupt(*_: Any, **__: Any) -> Any:
         raise KeyboardInterrupt

@@ -6,9 +6,9 @@ import shlex
 from collections.abc import Sequence
 
 from swarmtui.commands.docker_swarm.docker_cli import docker_command_line
+from swarmtui.commands.framework.typed_words import hide_secrets, shell_line
 from swarmtui.docker_swarm.client import connect
 from swarmtui.docker_swarm.errors import SwarmError
-from swarmtui.docker_swarm.redaction import redacted
 
 OWN_FLAGS = ("-y", "--yes")  # docker never asks, and would reject them
 
@@ -25,9 +25,8 @@ async def find_answering_context(name: str) -> str:
 
 
 def advised_command(context_name: str, words: Sequence[str]) -> str:
-    """Return the docker command with the user's words. Credentials are hidden, because errors end up in logs."""
-    shown_words = redacted({"Args": list(words)})["Args"]
-    return docker_command_line(context_name, shlex.join(_in_dockers_syntax(shown_words)))
+    """Return the docker command with the user's words, but without their secrets."""
+    return docker_command_line(context_name, shell_line(_in_dockers_syntax(hide_secrets(words))))
 
 
 def _in_dockers_syntax(words: list[str]) -> list[str]:

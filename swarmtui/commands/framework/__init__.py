@@ -4,6 +4,7 @@ command            `Command`, `Parameter`, `Arguments` and `Context`: start here
 errors             the errors that commands raise
 signals            receives the signals that are not ignored
 advice             makes an advised command select the same cluster
+typed_words        repeats the user's command line without its secrets
 output             the items that commands print
 follow_ups         actions that the CLI runs after a command, such as opening the console
 up_behind_console  finishes `up` while the console is already open

@@ -164,7 +164,8 @@ class Arguments(Struct, frozen=True):
     """
 
     values: Mapping[str, Any]
-    words: tuple[str, ...] = ()  # as typed after the command's name, for advice that repeats them
+    words: tuple[str, ...] = ()  # as typed after the command's name, for advice that repeats them (`typed_words`)
+    global_words: tuple[str, ...] = ()  # as typed before it
 
     @classmethod
     def of(cls, parameters: Iterable[Parameter], **values: Any) -> Arguments:

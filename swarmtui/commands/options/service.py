@@ -59,7 +59,7 @@ LABEL = option("-l --label", "Service label", metavar="KEY=VALUE", repeated=True
 
 def parse_env(text: str) -> str:
     if not text.partition("=")[0]:
-        raise ValueError(f"invalid variable {text!r}: expected KEY=VALUE")
+        raise ValueError("the variable has no name: expected KEY=VALUE")
     check_template(text)
     return text
 

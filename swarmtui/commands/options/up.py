@@ -6,7 +6,6 @@ To add an option, declare it in `verbs.up` and add a field with the same name he
 from __future__ import annotations
 
 import math
-import shlex
 from typing import Any
 
 import attrs
@@ -66,6 +65,7 @@ class UpOptions:
     # Set by other commands, and not from the command line
     for_run: bool = False  # `run` is starting a service's dependencies
     run_words: tuple[str, ...] = ()  # what the user has typed after `run`
+    words_before_run: tuple[str, ...] = ()  # the global options, which may select the project
     with_manual_jobs: bool = False  # the command reads the project without starting it, as `build` does
     # If the file's `name` has changed since the cluster was created, the cluster keeps its old name. With this, the
     # project is read under the new name.
@@ -113,7 +113,9 @@ class UpOptions:
     @property
     def run_without_dependencies(self) -> str:
         """The user's `run` with --no-deps. Without its words, the service's own command would run instead."""
-        return shlex.join(["swarmtui", "run", "--no-deps", *self.run_words])
+        from swarmtui.commands.framework.typed_words import hide_secrets, shell_line  # slow to import
+
+        return shell_line(hide_secrets(["swarmtui", *self.words_before_run, "run", "--no-deps", *self.run_words]))
 
     @property
     def selection_arguments(self) -> tuple[str, ...]:

@@ -15,7 +15,7 @@ from swarmtui.commands.options.one_off import COMMAND_OPTIONS, check_process_opt
 from swarmtui.commands.ports.unmoved import describe_typed_ports
 from swarmtui.commands.query.running_task import TARGET, locate_task, replica_name
 from swarmtui.commands.verbs.lock import LOCK_VARIABLE
-from swarmtui.commands.verbs.run import VARIABLES, env_overrides
+from swarmtui.commands.verbs.run import VARIABLES, env_overrides, refuse_variable_as_name
 from swarmtui.datadir.markers.moved_ports import read_port_table
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.util.exception_groups import open_unwrapping_nursery
@@ -36,6 +36,7 @@ def _required_command(arguments: Arguments) -> tuple[str, ...]:
 
 
 async def run_exec(context: Context, arguments: Arguments) -> None:
+    refuse_variable_as_name(arguments.value(TARGET))
     command = _required_command(arguments)
     task, node, surroundings = await locate_task(
         context, replica_name(arguments.value(TARGET), arguments), attach=False

@@ -59,7 +59,13 @@ async def run_run(context: Context, arguments: Arguments) -> None:
     from swarmtui.commands.run.earlier_jobs import keeping_input_and_output, run_earlier_jobs  # slow to import
 
     name = arguments.get_text("service")
-    options = attrs.evolve(UpOptions.from_arguments(arguments), with_manual_jobs=True, run_words=arguments.words)
+    refuse_variable_as_name(name)
+    options = attrs.evolve(
+        UpOptions.from_arguments(arguments),
+        with_manual_jobs=True,
+        run_words=arguments.words,
+        words_before_run=arguments.global_words,
+    )
     project = _load_with_service(context, options, name)
 
     async def run_earlier_job(job: str) -> int:
@@ -218,6 +224,13 @@ def env_overrides(arguments: Arguments, context: Context) -> dict[str, str]:
         if equals or name in context.place.environment:
             variables[name] = value if equals else context.place.environment[name]
     return variables
+
+
+def refuse_variable_as_name(name: str) -> None:
+    """Refuse a KEY=VALUE that lacks its -e, because the error for an unknown service would show the value."""
+    key, equals, _ = name.partition("=")
+    if equals:
+        raise CommandFailed(f"no such service: {key}=...; put -e before each variable")
 
 
 def _load_with_service(context: Context, options: UpOptions, name: str) -> LoadedProject:

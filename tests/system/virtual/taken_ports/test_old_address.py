@@ -42,8 +42,9 @@ async def test_the_advice_names_every_way_out(world: World, line: str):
 async def test_the_advice_of_run_keeps_the_users_command(world: World, port: int):
     await wait_for_old_port(world, "dotenv")
     write_project(world, port, "dotenv", address_port=PORT)
-    words = "-e DRY=1 migrate -- echo 'only look'"
-    assert f"swarmtui run --no-deps {words}" in await world.must_fail(f"run {words}")
+    said = await world.must_fail("-f compose.yaml run -e TOKEN=hunter2 migrate -- echo 'only look'")
+    assert """swarmtui -f compose.yaml run --no-deps -e TOKEN="${HIDDEN_1?}" migrate -- echo 'only look'""" in said
+    assert "hunter2" not in said
 
 
 @pytest.mark.parametrize("style", STYLES)
