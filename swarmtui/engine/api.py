@@ -82,8 +82,10 @@ class Engine:
     async def image(self, name: str, platform: str = "") -> Json | None:
         """Inspect an image, or return None if it is missing. Newer engines describe the variant for `platform`."""
         oci_platform = parse_platform(platform)
-        if oci_platform and await self.use_version(IMAGE_PLATFORM_MINOR):
-            return await self._http.get_or_none(f"/images/{name}/json", {"platform": json.dumps(oci_platform)})
+        if oci_platform and await self.newest_version() >= IMAGE_PLATFORM_MINOR:
+            # Only this request gets the newer version, in which `create` refuses the sysctls of an interface.
+            query = {"platform": json.dumps(oci_platform)}
+            return await self._http.get_or_none(f"/images/{name}/json", query, minor=IMAGE_PLATFORM_MINOR)
         return await self._http.get_or_none(f"/images/{name}/json")
 
     async def pull(self, name: str, login: str, platform: str = "") -> AsyncIterator[Json]:

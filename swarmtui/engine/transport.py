@@ -56,26 +56,38 @@ class Transport:
     async def ping(self) -> None:
         await self.request("GET", "/_ping")
 
-    async def get_or_none(self, path: str, query: Mapping[str, str] | None = None) -> Json | None:
+    async def get_or_none(self, path: str, query: Mapping[str, str] | None = None, *, minor: int = 0) -> Json | None:
         try:
-            return await self.request("GET", path, query)
+            return await self.request("GET", path, query, minor=minor)
         except EngineRefused as error:
             if error.status == 404:
                 return None
             raise
 
     async def request(
-        self, method: str, path: str, query: Mapping[str, str] | None = None, body: Mapping[str, Any] | None = None
+        self,
+        method: str,
+        path: str,
+        query: Mapping[str, str] | None = None,
+        body: Mapping[str, Any] | None = None,
+        *,
+        minor: int = 0,
     ) -> Json:
         """Return the response's JSON object, or an empty one if it has none."""
-        result = await self.request_json(method, path, query, body)
+        result = await self.request_json(method, path, query, body, minor=minor)
         return result if isinstance(result, dict) else {}
 
     async def request_json(
-        self, method: str, path: str, query: Mapping[str, str] | None = None, body: Mapping[str, Any] | None = None
+        self,
+        method: str,
+        path: str,
+        query: Mapping[str, str] | None = None,
+        body: Mapping[str, Any] | None = None,
+        *,
+        minor: int = 0,
     ) -> Any:
         """Return the response's JSON object or list, or None if it has neither."""
-        async with self.open_response(method, path, query, body) as response:
+        async with self.open_response(method, path, query, body, minor=minor) as response:
             data = await read_body(response)
         try:
             return json.loads(data) if data.startswith((b"{", b"[")) else None
@@ -92,8 +104,9 @@ class Transport:
         *,
         headers: Mapping[str, str] | None = None,
         may_block: bool = False,
+        minor: int = 0,
     ) -> AsyncIterator[httpcore.Response]:
-        response = await self.send(method, path, query, body, headers=headers, may_block=may_block)
+        response = await self.send(method, path, query, body, headers=headers, may_block=may_block, minor=minor)
         try:
             yield response
         finally:

@@ -39,3 +39,11 @@ async def test_the_platform_is_sent_to_an_engine_that_knows_it(tmp_path: Path, v
     assert image["Id"] == "variant"
     sent = parse_qs(urlsplit(fake.requests[-1].split()[1]).query).get("platform", [])
     assert list(map(json.loads, sent)) == ([{"os": "linux", "architecture": "amd64"}] if prefix else [])
+
+
+async def test_asking_for_a_platform_leaves_the_version_of_later_requests(tmp_path: Path) -> None:
+    async with canned_engine(tmp_path) as (fake, address), aclosing(Engine(address)) as engine:
+        fake.responses["GET /version"] = json_response({"ApiVersion": "1.51"})
+        await engine.image("db:1", "linux/amd64")
+        await engine.image("db:1")
+    assert fake.targets[-1] == "/v1.41/images/db:1/json"

@@ -27,6 +27,9 @@ RECURSIVE_MINOR = 44
 SUBPATH_MINOR = 45
 IMAGE_MOUNT_MINOR = 48
 GW_PRIORITY_MINOR = 48
+# From this version on, a read-only bind mount includes the file systems below it, and a MAC address no longer conflicts
+# with a network mode. The engine keeps the earlier behaviour for requests of an earlier version.
+CURRENT_DEFAULTS_MINOR = 44
 _PROXY_KINDS = ("http", "https", "ftp", "no", "all")
 
 
@@ -97,6 +100,9 @@ async def _with_mounts(
 
 async def _select_api_version(engine: Engine, spec: ContainerSpec) -> None:
     """Switch to the API version that the spec's features need. Raises EngineRefused if a mount needs a newer engine."""
+    has_read_only_bind = any(mount.type is MountType.BIND and mount.read_only for mount in spec.mounts)
+    if has_read_only_bind or "MacAddress" in spec.engine_options:
+        await engine.use_version(CURRENT_DEFAULTS_MINOR)  # As with Compose, an older engine keeps its own defaults.
     if "HostConfig.Annotations" in spec.engine_options:
         await engine.use_version(ANNOTATIONS_MINOR)  # As with Compose, an older engine ignores annotations.
     if any(attachment.gw_priority for attachment in spec.networks):

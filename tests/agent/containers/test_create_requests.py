@@ -63,6 +63,15 @@ async def test_gw_priority_selects_the_api_version_that_has_it(engine: AsyncMock
     engine.use_version.assert_awaited_once_with(48)
 
 
+@pytest.mark.parametrize(
+    "keys", ["volumes: ['./a:/a:ro']", "volumes: ['./a:/a:ro,z']", "mac_address: 02:42:ac:11:00:09"]
+)
+async def test_current_defaults_are_asked_for_but_not_required(engine: AsyncMock, tmp_path: Path, keys: str) -> None:
+    engine.use_version.return_value = False
+    await create(engine, tmp_path, keys)
+    engine.use_version.assert_awaited_once_with(44)
+
+
 async def test_a_network_without_ipv4_selects_the_api_version_that_has_it(engine: AsyncMock) -> None:
     engine.network.return_value, engine.use_version.return_value = None, False
     spec = NetworkSpec("six", enable_ipv4=False, enable_ipv6=True)
