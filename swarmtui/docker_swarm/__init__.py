@@ -15,6 +15,7 @@
     records      converts it to nodes, services and tasks
     end_causes   adds why a task's container has ended, which `container_ends` asks its node
     addresses    adds the networks in which a new task waits for an address
+    rollback_needs  what a previous spec uses, and may have been removed
     quorum       the managers, and whether a majority is reachable
     snapshot     the whole swarm at one moment
     poller       keeps a snapshot up to date

@@ -34,11 +34,13 @@ from swarmtui.docker_swarm.fields import JsonFields
 from swarmtui.docker_swarm.private_socket import find_parent_for_docker
 from swarmtui.docker_swarm.redaction import redacted
 from swarmtui.docker_swarm.relay import Relay
+from swarmtui.docker_swarm.rollback_needs import NETWORK, RollbackNeed
 from swarmtui.docker_swarm.snapshot import RAW_LISTING, Listing, Snapshot, SnapshotBuilder, network_ids
 from swarmtui.docker_swarm.transport import docker_environment
 from swarmtui.engine.responses import parse_json_object
 from swarmtui.health.split import SwarmSide, describe_split, split_advice
 from swarmtui.objects.records import Cluster, Node, Service
+from swarmtui.objects.secret_references import KINDS
 
 NO_ENGINE = "unix:///dev/null"  # for a docker command that must not connect to anything
 FILTERED_SERVICES_MAX = 50  # most services in one filter, since the engine looks up each separately
@@ -245,14 +247,40 @@ class DockerSwarm:
         return builder.set_services(listing, await self.network_names(network_ids(listing)))
 
     async def refresh_tasks(self, builder: SnapshotBuilder, service_ids: Collection[str] | None) -> set[str]:
-        """Read the tasks of these services, or of all. Return the IDs of the services whose tasks changed."""
+        """Read the tasks of these services, or of all, and what else the advice about them depends on.
+
+        Return the IDs of the services whose tasks changed.
+        """
         changed_ids = await self._read_tasks(builder, service_ids)
+        builder.removed_needs |= await self._find_removed(builder.unchecked_rollback_needs(service_ids))
         builder.networks = None
         if builder.has_task_without_addresses(self.now()):
             builder.networks = []
             with suppress(SwarmRefused):
                 builder.networks = read_networks(await self.get("/networks"))
         return changed_ids
+
+    async def _find_removed(self, needs: Collection[RollbackNeed]) -> set[RollbackNeed]:
+        """Return those that no longer exist. If Docker refuses to tell, an object is taken to exist."""
+        removed: set[RollbackNeed] = set()
+        for kind in KINDS:
+            if needs_by_id := {need.id: need for need in needs if need.kind == kind}:
+                with suppress(SwarmRefused):
+                    listing = await self.get_unredacted(f"/{kind}s", filters(id=sorted(needs_by_id))) or ()
+                    stored_ids = {stored["ID"] for stored in listing}
+                    removed.update(need for id, need in needs_by_id.items() if id not in stored_ids)
+        for need in needs:
+            if need.kind == NETWORK and await self._is_network_removed(need.id):
+                removed.add(need)
+        return removed
+
+    async def _is_network_removed(self, id: str) -> bool:
+        try:  # the listing omits the swarm's own `host` and `bridge` networks
+            await self.get(f"/networks/{id}")
+        except SwarmRefused as error:
+            # Docker also says "not found" if it cannot ask the leader, so make sure that it can.
+            return error.status == HTTPStatus.NOT_FOUND and bool(await self._get_listing("/nodes"))
+        return False
 
     async def _read_tasks(self, builder: SnapshotBuilder, service_ids: Collection[str] | None) -> set[str]:
         if service_ids is not None:

@@ -29,6 +29,7 @@ from swarmtui.docker_swarm.records import (
     with_update_failure,
 )
 from swarmtui.docker_swarm.redaction import redacted
+from swarmtui.docker_swarm.rollback_needs import RollbackNeed, read_rollback_needs
 from swarmtui.objects.records import Cluster, Node, Service, Task
 
 TASKS_PER_CHECKPOINT = 100
@@ -60,6 +61,8 @@ class SnapshotBuilder:
         self._services: dict[int, Service] = {}
         self._tasks: dict[str, dict[int, Task]] = {}  # by service ID
         self._has_same_previous_spec: dict[str, bool] = {}  # by service ID
+        self._rollback_needs: dict[str, list[RollbackNeed]] = {}  # by service ID
+        self.removed_needs: set[RollbackNeed] = set()  # those that are known to have been removed
         self._network_names: Mapping[str, str] = {}
         self.networks: Sequence[SwarmNetwork] | None = None  # None unless a task lacks its addresses
 
@@ -90,10 +93,12 @@ class SnapshotBuilder:
             fields = _decode(raw, network_names)
             services[key] = read_service(fields)
             self._has_same_previous_spec[services[key].id] = has_same_previous_spec(fields)
+            self._rollback_needs[services[key].id] = read_rollback_needs(JsonFields(msgspec.json.decode(raw)))
         self._services = services
         self._has_same_previous_spec = {
             service.id: self._has_same_previous_spec[service.id] for service in services.values()
         }
+        self._rollback_needs = {service.id: self._rollback_needs[service.id] for service in services.values()}
         self._tasks = {service.id: self._tasks.get(service.id, {}) for service in self._services.values()}
         return {service.id for key, service in self._services.items() if key not in old_services}
 
@@ -130,6 +135,11 @@ class SnapshotBuilder:
         """Return those of the IDs that were in the latest listing of services."""
         return self._tasks.keys() & service_ids
 
+    def unchecked_rollback_needs(self, service_ids: Collection[str] | None) -> set[RollbackNeed]:
+        """Return what the rollbacks of these services, or of all, need and is not yet known to have been removed."""
+        ids = self._rollback_needs.keys() if service_ids is None else self.known_services(service_ids)
+        return {need for id in ids for need in self._rollback_needs[id]} - self.removed_needs
+
     def has_task_without_addresses(self, now: float) -> bool:
         return any(lacks_addresses(task, now) for tasks in self._tasks.values() for task in tasks.values())
 
@@ -154,6 +164,8 @@ class SnapshotBuilder:
         service = with_rollback_result(service, tasks, now)
         if self._has_same_previous_spec[service.id]:
             service = with_rollback_as_update(service)
+        if missing := [str(need) for need in self._rollback_needs[service.id] if need in self.removed_needs]:
+            service = attrs.evolve(service, missing_for_rollback=tuple(missing))
         return with_update_failure(service, tasks)
 
 

@@ -14,13 +14,12 @@ from collections.abc import Sequence
 from msgspec.structs import replace
 
 from swarmtui.health.convergence import Convergence
-from swarmtui.health.swarm_rollback import RollbackOutlook, RollbackVerdict, judge_rollback
+from swarmtui.health.swarm_rollback import RollbackOutlook, RollbackVerdict, judge_rollback, may_be_migration
 from swarmtui.health.troubles import Trouble, TroubleKind, needs_forced_retry, waits_for_node
-from swarmtui.objects.matching import matches_spec
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.slots.crash_loops import end_advice, failure_hint, list_exits
-from swarmtui.objects.slots.lifecycle import has_ended, is_running
-from swarmtui.objects.states import RestartCondition, TaskState
+from swarmtui.objects.slots.lifecycle import has_ended
+from swarmtui.objects.states import RestartCondition
 
 KEEP_MIGRATION_ADVICE = "set the migration's deploy.update_config.failure_action to continue"
 """What keeps Docker from rolling back a migration that succeeds."""
@@ -33,16 +32,13 @@ def with_swarm_advice(
     """Return the trouble of a service that is not known to be a migration, with a next step that suits a swarm."""
     name = service.name
     if trouble.kind is TroubleKind.FAILED and convergence.failures and not list_exits(convergence.accounts):
-        caution = _lost_run_caution(convergence) if _may_be_migration(service, tasks) else ""
+        caution = _lost_run_caution(convergence) if may_be_migration(service, tasks) else ""
         return replace(trouble, see=f"its restart policy is no; {caution}use: swarmtui restart {name}")
     rollback = judge_rollback(service, tasks, nodes)
     is_paused = trouble.kind is TroubleKind.PAUSED
     is_update_stuck = trouble.kind is TroubleKind.STUCK and convergence.updating
-    if _may_be_migration(service, tasks) and (is_paused or is_update_stuck or trouble.kind is TroubleKind.FAILED):
+    if may_be_migration(service, tasks) and (is_paused or is_update_stuck or trouble.kind is TroubleKind.FAILED):
         advice = migration_advice(trouble.kind, service, convergence)
-        has_completed_before = any(task.status.state is TaskState.COMPLETE for task in tasks)
-        if (is_paused or is_update_stuck) and rollback.is_advised and not has_completed_before:
-            advice += f"; only if it is not a migration, {way_back(service, rollback)}"
     elif is_paused:
         advice = paused_swarm_update_advice(service, rollback, convergence)
     elif trouble.kind is TroubleKind.STUCK and waits_for_node(service, convergence):
@@ -76,12 +72,42 @@ def way_back(service: Service, rollback: RollbackVerdict) -> str:
         step = f"{rollback.serving} still serves, so deploy that release again"
     if rollback.outlook is RollbackOutlook.NO_PREVIOUS:
         return step
-    return f"do not roll back, because {rollback.outlook.value}; {step}"
+    reason = _describe_missing(service) or rollback.outlook.value
+    return f"do not roll back, because {reason}; {step}"
+
+
+def rollback_refusal(service: Service) -> str:
+    """Say why a rollback could start no task, or return ""."""
+    if not service.missing_for_rollback:
+        return ""
+    return (
+        f"cannot roll back {service.name}, because {_describe_missing(service)}; nothing was changed; "
+        "deploy the earlier release again, with: swarmtui stack deploy STACK"
+    )
+
+
+def _describe_missing(service: Service) -> str:
+    missing = service.missing_for_rollback
+    if not missing:
+        return ""
+    verb = "has" if len(missing) == 1 else "have"
+    return f"the previous spec uses {' and '.join(missing)}, which {verb} been removed"
+
+
+def migration_warning(service: Service, tasks: Sequence[Task], rollback: RollbackVerdict) -> str:
+    """Warn if a rollback may run an earlier migration, or return "". Docker runs a job again after every change."""
+    runs_again = service.is_job or rollback.outlook is not RollbackOutlook.SAME
+    if not runs_again or not may_be_migration(service, tasks):
+        return ""
+    return (
+        f"if {service.name} is a migration, this runs the previous one again, and the swarm can then look healthy "
+        "on the old schema; deploy a corrected release instead"
+    )
 
 
 def rollback_warning(service: Service, rollback: RollbackVerdict) -> str:
     """Say what a rollback that is not advised will do, or return "" if it does no harm."""
-    if rollback.is_advised or service.is_job:
+    if rollback.outlook in (RollbackOutlook.GOOD, RollbackOutlook.MIGRATION) or service.is_job:
         return ""
     if rollback.outlook is RollbackOutlook.SAME and not rollback.serving:
         return ""
@@ -115,10 +141,3 @@ def _lost_run_caution(convergence: Convergence) -> str:
     if all(slot.final is None or has_ended(slot.final) for slot in convergence.accounts):
         return ""
     return "its node may only be cut off, so once you are sure that it no longer runs there, "
-
-
-def _may_be_migration(service: Service, tasks: Sequence[Task]) -> bool:
-    """Whether it stays ended after a success, and nothing shows that it is a server."""
-    if service.spec.task_template.restart_policy.condition is RestartCondition.ANY or service.spec.endpoint_spec.ports:
-        return False
-    return not any(is_running(task) and not matches_spec(task, service) for task in tasks)

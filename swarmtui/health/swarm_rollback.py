@@ -7,6 +7,7 @@ those. A local cluster needs none of this, because it never keeps a failed versi
 The evidence is the tasks that Docker still lists, and the first row that applies decides:
 
     there is no previous spec                                          NO_PREVIOUS
+    a secret, config or network that it uses has been removed          INCOMPLETE
     the previous spec runs the same tasks as the current one           SAME
     a task of the previous version is known to have been ready         GOOD
     one of its tasks has failed, or fits on no node                    FAILED
@@ -14,6 +15,7 @@ The evidence is the tasks that Docker still lists, and the first row that applie
     otherwise                                                          GOOD
 
 Docker lists only the last few tasks of a slot, so the failures of a version may be gone. UNPROVEN covers that.
+What may be a migration gets MIGRATION in place of GOOD, because its rollback runs the previous migration again.
 """
 
 from __future__ import annotations
@@ -27,13 +29,14 @@ from msgspec import Struct
 
 from swarmtui.objects.constraints import meets_placement
 from swarmtui.objects.health import enabled_health_check, health_timing
+from swarmtui.objects.matching import matches_spec
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.slots.crash_loops import RECOVERED_AFTER_S
 from swarmtui.objects.slots.exits import unrequested_exit
 from swarmtui.objects.slots.lifecycle import creation_order, is_running
 from swarmtui.objects.spec_changes import changed_settings
 from swarmtui.objects.specs import TaskSpec
-from swarmtui.objects.states import TaskState
+from swarmtui.objects.states import RestartCondition, TaskState
 from swarmtui.objects.updates import is_rolling_back
 
 START_AND_STOP_S = 60.0  # allowed for in a task's lifetime, besides the time of its health checks
@@ -45,9 +48,11 @@ class RollbackOutlook(enum.Enum):
 
     GOOD = ""
     NO_PREVIOUS = "there is no previous spec"
+    INCOMPLETE = "the previous spec uses something that has been removed"
     SAME = "the previous spec runs the same tasks"
     FAILED = "the previous version has failed"
     UNPROVEN = "the previous version is not known to work"
+    MIGRATION = "it may be a migration, and that would run the previous one"
 
 
 class RollbackVerdict(Struct, frozen=True):
@@ -64,7 +69,18 @@ class RollbackVerdict(Struct, frozen=True):
 def judge_rollback(service: Service, tasks: Sequence[Task], nodes: Sequence[Node]) -> RollbackVerdict:
     """Judge a rollback by the service's own `tasks`."""
     history = _History(service, tasks, nodes)
-    return RollbackVerdict(_find_outlook(service, history), _describe_serving(service, history))
+    outlook = _find_outlook(service, history)
+    if outlook is RollbackOutlook.GOOD and may_be_migration(service, tasks):
+        outlook = RollbackOutlook.MIGRATION
+    return RollbackVerdict(outlook, _describe_serving(service, history))
+
+
+def may_be_migration(service: Service, tasks: Sequence[Task]) -> bool:
+    """Whether it stays ended after a success, and nothing shows that it is a server."""
+    stays_ended = service.is_job or service.spec.task_template.restart_policy.condition is not RestartCondition.ANY
+    if not stays_ended or service.spec.endpoint_spec.ports:
+        return False
+    return not any(is_running(task) and not matches_spec(task, service) for task in tasks)
 
 
 class _History:
@@ -106,6 +122,8 @@ class _History:
 def _find_outlook(service: Service, history: _History) -> RollbackOutlook:
     if service.previous_spec is None:
         return RollbackOutlook.NO_PREVIOUS
+    if service.missing_for_rollback:
+        return RollbackOutlook.INCOMPLETE
     current = service.spec.task_template
     previous = service.previous_spec.task_template
     if _is_same_version(previous, current) and service.previous_spec.endpoint_spec == service.spec.endpoint_spec:

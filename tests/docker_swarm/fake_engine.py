@@ -138,9 +138,7 @@ class FakeSwarmEngine(FakeState):
                 return 500, {"message": NO_LEADER}
             case ["GET", "networks"]:
                 return 200, self.networks
-            case "GET", "secrets" | "configs":
-                return 200, []
-            case "GET", "nodes" | "services" | "tasks" as table:
+            case "GET", "nodes" | "services" | "tasks" | "secrets" | "configs" as table:
                 return 200, self._list(table, request.query)
             case "GET", "nodes" | "services" | "tasks" as table, name:
                 return 200, self.find(table, name)

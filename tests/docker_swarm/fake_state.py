@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import base64
 import copy
 import hashlib
 import itertools
@@ -27,6 +28,8 @@ class FakeState:
         self.nodes: dict[str, Json] = {}
         self.services: dict[str, Json] = {}
         self.tasks: dict[str, Json] = {}
+        self.secrets: dict[str, Json] = {}
+        self.configs: dict[str, Json] = {}
         self.networks: list[Json] = []
         self.events: list[Json] = []
         self.messages: list[tuple[Json, int, bytes]] = []
@@ -120,6 +123,25 @@ class FakeState:
             self._reconcile(service, [])
             self._announce("service", "create", service)
             return service
+
+    def add_value(self, kind: str, name: str, **labels: str) -> Json:
+        """Add a secret or a config. As in Docker, only a config is listed with its data."""
+        data = {"Data": base64.b64encode(b"made-up-value").decode()} if kind == "config" else {}
+        with self.changed:
+            value = self._new(Spec={"Name": name, "Labels": labels, **data})
+            getattr(self, f"{kind}s")[value["ID"]] = value
+            self._announce(kind, "create", value)
+            return value
+
+    def use_value(self, service_name: str, kind: str, name: str) -> None:
+        """Update the service, so that this is its only secret, or its only config."""
+        with self.changed:
+            service = self.find("services", service_name)
+            spec = copy.deepcopy(service["Spec"])
+            title = kind.title()
+            reference = {f"{title}ID": self.find(f"{kind}s", name)["ID"], f"{title}Name": name, "File": {"Name": kind}}
+            spec["TaskTemplate"]["ContainerSpec"][f"{title}s"] = [reference]
+            self.update_service(service, spec)
 
     def populate(self, services: int, replicas: int) -> None:
         for number in range(services):

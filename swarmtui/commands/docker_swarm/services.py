@@ -31,7 +31,7 @@ from swarmtui.commands.query.views import fetch
 from swarmtui.docker_swarm.changes import SwarmChange, begin_change
 from swarmtui.docker_swarm.redaction import redacted_error
 from swarmtui.engine.registry_login import image_registry
-from swarmtui.health.swarm_advice import rollback_warning
+from swarmtui.health.swarm_advice import migration_warning, rollback_refusal, rollback_warning
 from swarmtui.health.swarm_rollback import judge_rollback
 from swarmtui.objects.records import Service
 
@@ -107,7 +107,7 @@ async def rollback(context: Context, arguments: Arguments) -> None:
         arguments,
         f"roll back {service.name}",
         details,
-        effects=lambda view: [_describe_bad_rollback(service, view), *rollback_warnings(service, view), *effects(view)],
+        effects=lambda view: [*_check_rollback(service.id, view), *rollback_warnings(service, view), *effects(view)],
     )
     await write_change(context, change)
     # The console would turn the name alone into "web rolled back".
@@ -119,9 +119,14 @@ async def rollback(context: Context, arguments: Arguments) -> None:
     await wait_until_converged(context, arguments, [service.id], until_updated=True, is_rollback=True)
 
 
-def _describe_bad_rollback(service: Service, view: TargetView) -> str:
+def _check_rollback(service_id: str, view: TargetView) -> list[str]:
+    """Return the warnings about where a rollback leads. Raises CommandFailed if it could start no task."""
+    service = find_service(service_id, view.services)
+    if refusal := rollback_refusal(service):
+        raise CommandFailed(refusal)
     tasks = [task for task in view.tasks if task.service_id == service.id]
-    return rollback_warning(service, judge_rollback(service, tasks, view.nodes))
+    verdict = judge_rollback(service, tasks, view.nodes)
+    return [rollback_warning(service, verdict), migration_warning(service, tasks, verdict)]
 
 
 async def update(context: Context, arguments: Arguments) -> None:

@@ -46,10 +46,11 @@ def test_a_failed_migration_gets_its_logs_and_no_rollback(policy):
         assert ("--force --detach web" in advice) is (policy == NEVER)
 
 
-def test_status_makes_the_rollback_conditional_if_nothing_tells_a_migration_from_a_server():
+def test_status_advises_no_rollback_if_nothing_tells_a_migration_from_a_server():
     advice = status_advice(updated("paused", RestartPolicy=ON_FAILURE), [FAILED_RUN])
     assert advice.startswith("see: swarmtui logs web")
-    assert advice.endswith(f"only if it is not a migration, {ROLLBACK}")
+    assert "deploy a corrected release" in advice
+    assert "rollback" not in advice
 
 
 @pytest.mark.parametrize(

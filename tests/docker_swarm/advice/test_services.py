@@ -31,15 +31,31 @@ def deployed_command(operator):
     return operator.swarm.inspect("service", "app_web")["Spec"]["TaskTemplate"]["ContainerSpec"]["Args"][-1]
 
 
-@pytest.mark.parametrize("condition", ["any", "on-failure"])  # with the second, it could be a migration
-def test_a_paused_update_is_rolled_back(operator, condition):
-    settings = {"restart_policy": {"condition": condition, "delay": "1s"}, "rollback_config": {"monitor": "1s"}}
+def test_a_paused_update_is_rolled_back(operator):
+    settings = {"restart_policy": {"delay": "1s"}, "rollback_config": {"monitor": "1s"}}
     deploy(operator, box(deploy=settings))
     said = deploy(operator, box(CRASH, settings | WATCHED), expect=1)
-    assert ("only if it is not a migration" in said) is (condition == "on-failure")
     operator.follow(said, "roll back with:")
     assert deployed_command(operator) == "exec sleep 1000"
     assert operator.status()["headline"] == "HEALTHY"
+
+
+def test_a_release_whose_secret_was_removed_is_deployed_again(operator, tmp_path):
+    def write_release(value):
+        (tmp_path / "token").write_text(value)
+        operator.write({"web": box(secrets=["token"])}, secrets={"token": {"file": str(tmp_path / "token")}})
+
+    for value in ("made-up-one", "made-up-two"):
+        write_release(value)
+        operator.deploy("--resolve-image=never")
+    operator.swarm.nodes[0].docker("secret", "rm", "app_token")
+    tasks = operator.swarm.running_tasks("app_web")
+    said = operator.type("--write service rollback app_web", expect=1)
+    assert "uses secret app_token, which has been removed" in said
+    assert operator.swarm.running_tasks("app_web") == tasks
+    write_release("made-up-one")
+    operator.follow(said, "again, with:", STACK="app")
+    assert operator.type("--write exec app_web cat /run/secrets/token") == "made-up-one"
 
 
 @pytest.mark.parametrize(("settings", "lead"), [({}, "resume with:"), (NEVER, "try again with:")])

@@ -1,0 +1,110 @@
+"""`service rollback` and the advice know what the previous spec needs, and what it would run."""
+
+import copy
+
+import pytest
+
+from tests.commands.docker_swarm.shell import writes
+
+KINDS = ("secret", "config")
+MIGRATION_WARNING = "is a migration, this runs the previous one again"
+
+
+def rotate(swarm, kind):
+    """Give solo the value `token`, and then `token.v2`. Return the function that removes the first."""
+    for name in ("token", "token.v2"):
+        swarm.add_value(kind, name)
+        swarm.use_value("solo", kind, name)
+    old_id = swarm.find(f"{kind}s", "token")["ID"]
+    return lambda: getattr(swarm, f"{kind}s").pop(old_id, None)
+
+
+def update(swarm, name, **template):
+    service = swarm.find("services", name)
+    spec = copy.deepcopy(service["Spec"])
+    spec["TaskTemplate"] |= template
+    swarm.update_service(service, spec)
+
+
+@pytest.mark.parametrize("command", ["service rollback", "service update --rollback"])
+@pytest.mark.parametrize("kind", KINDS)
+def test_a_rollback_to_a_removed_value_is_refused(shell, fake_swarm, kind, command):
+    remove = rotate(fake_swarm, kind)
+    remove()
+    fake_swarm.add_value(kind, "token")  # it has another ID
+    said = shell(f"--write {command} --yes solo", expect=1).err
+    assert f"the previous spec uses {kind} token, which has been removed" in said
+    assert "swarmtui --docker prod --write stack deploy" in said
+    assert not writes(fake_swarm)
+
+
+@pytest.mark.parametrize("kind", KINDS)
+def test_a_rollback_to_a_value_that_exists_has_no_warning(shell, fake_swarm, kind):
+    rotate(fake_swarm, kind)
+    assert shell("--write service rollback --detach --quiet solo") == ("solo\n", "")
+
+
+def test_a_value_that_is_removed_during_the_question_is_noticed(shell, fake_swarm):
+    remove = rotate(fake_swarm, "secret")
+    shell.on_terminal(lambda: bool(remove()))
+    assert "has been removed" in shell("--write service rollback solo", expect=1).err
+    assert not writes(fake_swarm)
+
+
+def test_a_rollback_is_not_refused_if_docker_does_not_list_its_secrets(shell, fake_swarm):
+    rotate(fake_swarm, "secret")
+    fake_swarm.intercept = lambda request: (403, {"message": "denied"}) if request.path == "/secrets" else None
+    shell("--write service rollback --detach solo")
+
+
+@pytest.mark.parametrize("exists", [True, False])
+def test_a_rollback_needs_its_network(shell, fake_swarm, exists):
+    update(fake_swarm, "solo", Networks=[{"Target": "back"}])
+    update(fake_swarm, "solo", Networks=[])
+    if exists:
+        fake_swarm.intercept = lambda request: (200, {"Name": "back"}) if request.path == "/networks/back" else None
+    said = shell("--write service rollback --detach solo", expect=0 if exists else 1).err
+    assert ("uses network back, which has been removed" in said) is not exists
+
+
+def test_status_stops_advising_a_rollback_once_its_secret_is_removed(shell, fake_swarm):
+    remove = rotate(fake_swarm, "secret")
+    fake_swarm.find("services", "solo")["UpdateStatus"] |= {"State": "paused", "Message": "update paused"}
+    fake_swarm.set_task(fake_swarm.tasks_of("solo")[-1], "failed", "task: non-zero exit (1)")
+    assert "service rollback solo" in shell("status").out
+    remove()
+    said = " ".join(shell("status").out.split())
+    assert "service rollback" not in said
+    assert "do not roll back, because the previous spec uses secret token, which has been removed" in said
+
+
+def test_no_values_are_read_while_the_current_spec_uses_all_of_them(shell, fake_swarm):
+    fake_swarm.add_value("secret", "token")
+    for _ in range(2):
+        fake_swarm.use_value("solo", "secret", "token")
+    shell("status")
+    assert "/secrets" not in {request.path for request in fake_swarm.requests}
+
+
+@pytest.mark.parametrize(
+    ("mode", "condition", "warns"),
+    [
+        ("replicated", "none", True),
+        ("replicated", "on-failure", True),
+        ("replicated-job", "any", True),
+        ("replicated", "any", False),
+    ],
+)
+def test_the_rollback_of_what_may_be_a_migration_warns(shell, fake_swarm, mode, condition, warns):
+    fake_swarm.add_service("migrate", mode=mode)
+    for image in ("box:2", "box:3"):
+        update(fake_swarm, "migrate", RestartPolicy={"Condition": condition}, ContainerSpec={"Image": image})
+    said = shell("--write service rollback --detach --quiet migrate").err
+    assert (MIGRATION_WARNING in said) is warns
+    assert len(writes(fake_swarm)) == 1
+
+
+def test_the_rollback_of_a_scale_runs_no_migration(shell, fake_swarm):
+    update(fake_swarm, "solo", RestartPolicy={"Condition": "none"})
+    shell("--write service scale --detach solo=2")
+    assert MIGRATION_WARNING not in shell("--write service rollback --detach solo").err
