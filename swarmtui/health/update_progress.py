@@ -10,6 +10,7 @@ from msgspec import Struct
 from swarmtui.health.troubles import unfinished_update
 from swarmtui.health.verdict import ServiceVerdict
 from swarmtui.objects.matching import matches_spec
+from swarmtui.objects.programs import programs_of
 from swarmtui.objects.records import Service
 from swarmtui.objects.states import UpdateState
 from swarmtui.objects.updates import is_automatic_rollback, update_failure
@@ -84,7 +85,7 @@ def task_generations(verdict: ServiceVerdict) -> dict[str, Generation]:
 def _changes_only_hidden_values(service: Service) -> bool:
     """Whether both versions look alike, because a recording or a read-only console has no values of variables."""
     template = service.spec.task_template
-    variables = template.container_spec.env
+    variables = [entry for program in programs_of(template.container_spec) for entry in program.env]
     is_hidden = bool(variables) and not any("=" in variable for variable in variables)
     return is_hidden and service.previous_spec is not None and service.previous_spec.task_template == template
 

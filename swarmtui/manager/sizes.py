@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
-
 from swarmtui.objects.operations import OPERATIONS_MAX, TRANSACTION_BYTES_MAX, Advance, Create, Operation, Update
+from swarmtui.objects.programs import texts_of
 from swarmtui.objects.records import Node, Task
 from swarmtui.objects.specs import TaskSpec
 
@@ -41,5 +40,5 @@ def tasks_per_transaction(spec: TaskSpec, operations_each: int) -> int:
 def _estimate_spec_bytes(spec: TaskSpec) -> int:
     container = spec.container_spec
     labels = sum(len(key) + len(value) for key, value in container.labels.items())
-    texts: Iterable[str] = (*container.args, *container.env, *spec.placement.constraints, *spec.placement.preferences)
+    texts = (*texts_of(container), *spec.placement.constraints, *spec.placement.preferences)
     return OPERATION_BYTES + 2 * labels + sum(len(text.encode(errors="replace")) + 4 for text in texts)

@@ -7,6 +7,7 @@
     matching, updates, jobs, dependencies       when tasks are outdated, replaced, run or held back
     slots/, health, counting                    how a slot and a service are doing
     causes, older_wording                       why a task is in its state; the text of releases that lack a field
+    programs                                    the commands, variables and images of a task, its steps and its hooks
     spec_changes, spec_merging                  comparing and merging specs
     notations, quantities, templates            parsing names, durations, sizes and templates
 

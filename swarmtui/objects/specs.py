@@ -112,6 +112,8 @@ class ContainerSpec:
 
     For a process, `args` is the whole command line and `image` only a version label. For a container, `command` and
     `args` override the image's entrypoint and command, unless they are empty.
+
+    A new field that holds a command, variables or an image also goes into `objects.programs`.
     """
 
     image: str = ""
@@ -138,11 +140,6 @@ class ContainerSpec:
     networks: tuple[NetworkAttachment, ...] = attrs.field(default=(), metadata=ADDED)  # (): the default network
     links: tuple[str, ...] = attrs.field(default=(), metadata=ADDED)  # "NAME:ALIAS"
     pre_start: tuple[Hook, ...] = attrs.field(default=(), metadata=ADDED)
-
-    @property
-    def step_images(self) -> list[str]:
-        """The images of the `pre_start` steps, other than the container's own."""
-        return sorted({step.image for step in self.pre_start} - {"", self.image})
 
     @property
     def attachments(self) -> tuple[NetworkAttachment, ...]:

@@ -10,6 +10,7 @@ from collections.abc import Iterator, Sequence
 
 import attrs
 
+from swarmtui.objects.programs import texts_of
 from swarmtui.objects.records import AnyRecord, Config, KeyValue, Secret, Service, Task
 from swarmtui.objects.specs import TaskSpec
 from swarmtui.wire.node_calls import Records, RecordsChanged
@@ -79,4 +80,4 @@ def _estimate_bytes(record: AnyRecord) -> int:
 
 
 def _text_bytes(spec: TaskSpec) -> int:
-    return sum(map(len, spec.container_spec.env)) + sum(map(len, spec.container_spec.args))
+    return sum(map(len, texts_of(spec.container_spec)))

@@ -13,11 +13,13 @@ from __future__ import annotations
 from typing import TypeVar
 
 import attrs
+from msgspec.structs import replace
 
 from swarmtui.objects.codec import MalformedObject, decode
 from swarmtui.objects.operations import Create, Operation, Put, Remove, Require, Transaction, Update
+from swarmtui.objects.programs import TaskProgram, with_programs
 from swarmtui.objects.records import AnyRecord, Config, KeyValue, Lease, Secret, Service, Task, UpdateStatus
-from swarmtui.objects.specs import Hook, ServiceSpec, TaskSpec
+from swarmtui.objects.specs import ServiceSpec, TaskSpec
 from swarmtui.objects.transactions import Bundle
 from swarmtui.objects.updates import current_update, tasks_digest
 from swarmtui.wire.calls import Answer, Call, PeerRole
@@ -118,20 +120,8 @@ def _redact_service_spec(spec: ServiceSpec) -> ServiceSpec:
 
 
 def _redact_task_spec(spec: TaskSpec) -> TaskSpec:
-    container = spec.container_spec
-    redacted = attrs.evolve(
-        container,
-        env=_variable_names(container.env),
-        pre_start=_redact_hooks(container.pre_start),
-        post_start=_redact_hooks(container.post_start),
-        pre_stop=_redact_hooks(container.pre_stop),
-    )
-    return attrs.evolve(spec, container_spec=redacted)
+    return attrs.evolve(spec, container_spec=with_programs(spec.container_spec, _without_values))
 
 
-def _redact_hooks(hooks: tuple[Hook, ...]) -> tuple[Hook, ...]:
-    return tuple(attrs.evolve(hook, env=_variable_names(hook.env)) for hook in hooks)
-
-
-def _variable_names(env: tuple[str, ...]) -> tuple[str, ...]:
-    return tuple(entry.partition("=")[0] for entry in env)
+def _without_values(program: TaskProgram) -> TaskProgram:
+    return replace(program, env=tuple(entry.partition("=")[0] for entry in program.env))

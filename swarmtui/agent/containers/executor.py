@@ -32,6 +32,7 @@ from swarmtui.engine.labels import RENEWAL, VERSION, container_name
 from swarmtui.engine.registry_login import read_registry_login
 from swarmtui.objects.health import CheckKind, merge_health_checks
 from swarmtui.objects.image_pins import describe_lost_image
+from swarmtui.objects.programs import images_of
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import ContainerSpec, HealthConfig, PortConfig
 from swarmtui.objects.states import MountType, PublishMode
@@ -100,7 +101,7 @@ class ContainerExecutor:
         pinned one, the reference is the pinned ID. Raises TaskRejected and EngineAway.
         """
         spec = task.spec.container_spec
-        for name in spec.step_images:
+        for name in sorted(images_of(spec) - {spec.image}):
             step_spec = ContainerSpec(name, pull_policy=spec.pull_policy)
             await _ensure_image(engine, step_spec, self._env.shell_variables, on_progress)
         if task.image_id:

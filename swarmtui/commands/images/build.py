@@ -33,6 +33,7 @@ from swarmtui.datadir.layout import DIRECTORY_NAME
 from swarmtui.datadir.scratch import scratch_directory
 from swarmtui.objects.dependencies import dependency_graph, topological_groups
 from swarmtui.objects.image_pins import BUILT_LABEL
+from swarmtui.objects.programs import images_of
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.project.compose.build import Build
@@ -118,8 +119,8 @@ def tagged_image(spec: ServiceSpec) -> str:
 
 def all_images(spec: ServiceSpec) -> set[str]:
     """Return the images of the service and its `pre_start` steps, with tags. A process has none."""
-    step_images = map(with_default_tag, spec.task_template.container_spec.step_images)
-    return {tagged_image(spec), *step_images} - {""}
+    task = spec.task_template
+    return set(map(with_default_tag, images_of(task.container_spec))) if task.is_container else set()
 
 
 def with_default_tag(image: str) -> str:

@@ -14,6 +14,7 @@ from swarmtui.commands.framework.output import Document, Line, Note
 from swarmtui.commands.loading.project import load_project
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.selection.files import NO_PROJECT, PROJECT_FILES
+from swarmtui.objects.programs import images_of
 from swarmtui.objects.states import MountType
 from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.project.export.cluster_toml import as_toml, effective_tables
@@ -52,7 +53,7 @@ def _requested_names(file: ClusterFile, arguments: Arguments) -> list[str] | Non
     if arguments.get_flag("services"):
         return [name for name in file.services if name not in file.jobs]
     if arguments.get_flag("images"):
-        return sorted({container.image for container in containers})
+        return sorted({image for container in containers for image in images_of(container)})
     if arguments.get_flag("profiles"):
         return sorted(file.service_profiles)
     return sorted(volumes - {""}) if arguments.get_flag("volumes") else None

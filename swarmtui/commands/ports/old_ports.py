@@ -12,6 +12,7 @@ from swarmtui.commands.loading.inherited import inherited_variables
 from swarmtui.commands.loading.loaded_project import ChosenPorts, LoadedProject
 from swarmtui.commands.ports.unmoved import describe_typed_ports, describe_unmoved, find_unmoved
 from swarmtui.objects.image_label import with_container
+from swarmtui.objects.programs import with_only_main_program
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.parsing.tables import join_names
 
@@ -37,11 +38,11 @@ async def describe_old_ports(context: Context, project: LoadedProject, services:
 async def describe_old_ports_of_run(
     context: Context, project: LoadedProject, service: ServiceSpec, command: Sequence[str], overrides: Mapping[str, str]
 ) -> list[str]:
-    """Return the warnings for `run`. A `command` replaces the service's own, and no health check runs."""
+    """Return the warnings for `run`. A `command` replaces the service's own, and no other program runs."""
     assert project.ports is not None
-    container = service.task_template.container_spec
+    container = with_only_main_program(service.task_template.container_spec)
     variables = (*container.env, *(f"{name}={value}" for name, value in overrides.items()))
-    container = attrs.evolve(container, args=() if command else container.args, env=variables, healthcheck=None)
+    container = attrs.evolve(container, args=() if command else container.args, env=variables)
     as_run = with_container(service, container)
     typed = describe_typed_ports(project.ports.table, as_run.task_template, command)
     return [*typed, *await describe_old_ports(context, project, [as_run])]

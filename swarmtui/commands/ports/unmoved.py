@@ -22,11 +22,13 @@ from swarmtui.objects.moved_ports.address_text import (
 from swarmtui.objects.moved_ports.table import (
     PortChange,
     PortTable,
+    kept_by_address_test,
+    program_variables,
     reachable_host_names,
-    settings_kept_by_address,
-    task_variables,
     uses_host_network,
+    variable_name,
 )
+from swarmtui.objects.programs import ProgramKind, TaskProgram, main_program, programs_of
 from swarmtui.objects.specs import ServiceSpec, TaskSpec
 from swarmtui.parsing.tables import join_names
 
@@ -78,24 +80,22 @@ def find_unmoved(
 ) -> Iterator[Unmoved]:
     """Yield each setting with an old number that is not plainly another machine's, or a local URL without a port.
 
-    `spec` has the table's numbers, and the `inherited` variables do not have them yet.
+    `spec` has the table's numbers, and the `inherited` variables do not have them yet. A variable may be yielded
+    once for each program that gets it.
     """
     task = spec.task_template
-    variables = task_variables(task, table.with_new_variables(task, inherited))
-    settings = list(_settings(task, variables, build))
-    caller = _Caller(spec, settings, project_services)
-    changes = table.tcp_changes
-    for setting in settings:
-        for host, port in _ports_of_setting(setting, task):
-            if not port and changes and caller.reaches_this_machine(host, setting):
-                yield Unmoved(spec.name, setting.name, setting.source, Reason.UNKNOWN_SCHEME)
-            for change in changes:
-                if change.old == port and (reason := caller.why_unmoved(host, change, setting)):
-                    yield Unmoved(spec.name, setting.name, setting.source, reason, change)
-    for change in changes:
-        for name in settings_kept_by_address(task, variables, change):
-            source = Source.VARIABLE if name in variables else Source.COMMAND
-            yield Unmoved(spec.name, name, source, Reason.OTHER_ADDRESS, change)
+    inherited = table.with_new_variables(task, inherited)
+    container_ports = _ports_inside_containers(project_services)
+    for program in programs_of(task.container_spec):
+        variables = program_variables(task, program, inherited)
+        settings = list(_settings(program, variables, build))
+        caller = _Caller(spec, program, settings, container_ports)
+        for setting in settings:
+            for reason, change in _reasons(setting, program, caller, table.tcp_changes):
+                yield Unmoved(spec.name, setting.name, setting.source, reason, change)
+        for change in table.tcp_changes:
+            for name, source in _kept_by_address(task, program, variables, change):
+                yield Unmoved(spec.name, name, source, Reason.OTHER_ADDRESS, change)
 
 
 def describe_unmoved(found: Iterable[Unmoved]) -> dict[str, int]:
@@ -116,7 +116,7 @@ def describe_typed_ports(table: PortTable, task: TaskSpec, command: Sequence[str
     """Return a warning for each old port in a command that the user has typed, which is run as it is."""
     if not uses_host_network(task):
         return []
-    found = list(ports_in(" ".join(command), task_variables(task, {})))
+    found = list(ports_in(" ".join(command), main_program(task.container_spec).variables))
     return [
         f"the command has port {change.old}, but {change.service} is at {change.new} in this checkout"
         for change in table.tcp_changes
@@ -125,13 +125,17 @@ def describe_typed_ports(table: PortTable, task: TaskSpec, command: Sequence[str
 
 
 class _Caller:
-    """Judges an address from where a service runs. In a container, `localhost` is the container itself."""
+    """Judges an address from where a program runs. In a container, `localhost` is the container itself."""
 
-    def __init__(self, spec: ServiceSpec, settings: Sequence[Setting], project_services: Iterable[ServiceSpec]) -> None:
+    def __init__(
+        self, spec: ServiceSpec, program: TaskProgram, settings: Sequence[Setting], container_ports: Collection[int]
+    ) -> None:
         self._task = spec.task_template
         self._names = {name for setting in settings for name in _NAME_WITHOUT_PORT.findall(setting.text.lower())}
         self._own_ports = _ports_inside_containers([spec])
-        self._container_ports = _ports_inside_containers(project_services)
+        self._container_ports = container_ports
+        # Such a program calls its own container, while the main one or a step may hand an address to clients.
+        self._calls_own_container = program.kind in (ProgramKind.HEALTH_CHECK, ProgramKind.HOOK)
 
     def reaches_this_machine(self, host: str, setting: Setting) -> bool:
         is_on_this_machine = uses_host_network(self._task) or setting.source is Source.BUILD_ARGUMENT
@@ -143,6 +147,8 @@ class _Caller:
         if uses_host_network(self._task):
             reason = Reason.CANNOT_CHANGE if is_built else Reason.UNKNOWN_FORM
             return reason if _may_mean_service(host, change) else None
+        if self._calls_own_container and is_this_machine(host):
+            return None
         if host:
             is_local = host in ENGINE_HOSTS or (is_this_machine(host) and host not in ALL_INTERFACES)
             return Reason.CANNOT_CHANGE if is_local else None
@@ -152,7 +158,32 @@ class _Caller:
             return Reason.CANNOT_CHANGE
         if any(name.lower() in self._names for name in reachable_host_names(change, self._task)):
             return Reason.UNKNOWN_FORM
-        return None if change.old in self._container_ports else Reason.CANNOT_CHANGE
+        if self._calls_own_container or change.old in self._container_ports:
+            return None
+        return Reason.CANNOT_CHANGE
+
+
+def _reasons(
+    setting: Setting, program: TaskProgram, caller: _Caller, changes: Sequence[PortChange]
+) -> Iterator[tuple[Reason, PortChange | None]]:
+    for host, port in _ports_of_setting(setting, program):
+        if not port and changes and caller.reaches_this_machine(host, setting):
+            yield Reason.UNKNOWN_SCHEME, None
+        for change in changes:
+            if change.old == port and (reason := caller.why_unmoved(host, change, setting)):
+                yield reason, change
+
+
+def _kept_by_address(
+    task: TaskSpec, program: TaskProgram, variables: Mapping[str, str], change: PortChange
+) -> Iterator[tuple[str, Source]]:
+    """Name the settings whose DB_PORT would have got the new port, if DB_ADDRESS did not seem to be another machine."""
+    is_kept = kept_by_address_test(task, program, variables, change)
+    for name, value in variables.items():
+        if name.endswith("PORT") and is_kept(f"{name}={value}"):
+            yield variable_name(program, name), Source.VARIABLE
+    if any(map(is_kept, program.words)):
+        yield program.command_name, Source.COMMAND
 
 
 def _may_mean_service(host: str, change: PortChange) -> bool:
@@ -165,29 +196,25 @@ def _ports_inside_containers(services: Iterable[ServiceSpec]) -> Collection[int]
     return {port.target_port for spec in containers for port in spec.endpoint_spec.ports}
 
 
-def _settings(task: TaskSpec, variables: Mapping[str, str], build: Build | None) -> Iterator[Setting]:
-    for name, value in variables.items():
-        if name != "PORT":  # the port on which the service itself listens
-            yield Setting(name, f"{name}={value}", Source.VARIABLE, variables)
-    yield Setting("the command", _command_line(task), Source.COMMAND, variables)
-    check = task.container_spec.healthcheck
-    if check is not None and uses_host_network(task):  # a container checks its own ports
-        yield Setting("the health check", " ".join(check.test), Source.COMMAND, variables)
-    arguments = _build_arguments(build)
-    for name, value in arguments.items():
-        yield Setting(f"the build argument {name}", f"{name}={value}", Source.BUILD_ARGUMENT, arguments)
+def _settings(program: TaskProgram, variables: Mapping[str, str], build: Build | None) -> Iterator[Setting]:
+    if program.kind is not ProgramKind.HEALTH_CHECK:  # it has only the main program's variables
+        for name, value in variables.items():
+            if name != "PORT":  # the port on which the service itself listens
+                yield Setting(variable_name(program, name), f"{name}={value}", Source.VARIABLE, variables)
+    yield Setting(program.command_name, " ".join(program.words), Source.COMMAND, variables)
+    if program.kind is ProgramKind.MAIN:
+        arguments = _build_arguments(build)
+        for name, value in arguments.items():
+            yield Setting(f"the build argument {name}", f"{name}={value}", Source.BUILD_ARGUMENT, arguments)
 
 
-def _ports_of_setting(setting: Setting, task: TaskSpec) -> Iterator[tuple[str, int]]:
-    if setting.source is not Source.VARIABLE or not setting.name.endswith("PORT"):
+def _ports_of_setting(setting: Setting, program: TaskProgram) -> Iterator[tuple[str, int]]:
+    variable = setting.text.partition("=")[0] if setting.source is Source.VARIABLE else ""
+    if not variable.endswith("PORT"):
         yield from ports_in(setting.text, setting.variables)
         return
-    for command in simple_commands(_command_line(task)):  # each may set the DB_HOST that goes with DB_PORT
+    for command in simple_commands(" ".join(program.words)):  # each may set the DB_HOST that goes with DB_PORT
         yield from ports_in(setting.text, {**setting.variables, **assignments_in(command)})
-
-
-def _command_line(task: TaskSpec) -> str:
-    return " ".join((*task.container_spec.command, *task.container_spec.args))
 
 
 def _build_arguments(build: Build | None) -> dict[str, str]:

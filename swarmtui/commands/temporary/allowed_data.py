@@ -12,6 +12,8 @@ from pathlib import Path, PurePosixPath
 
 from swarmtui.commands.temporary.databases import find_writable_databases, is_allowed, real_path, shown_path
 from swarmtui.commands.temporary.redis import shared_redis_files
+from swarmtui.objects.moved_ports.table import program_variables, variable_name
+from swarmtui.objects.programs import TaskProgram, programs_of
 from swarmtui.objects.specs import TaskSpec
 from swarmtui.objects.states import MountType
 from swarmtui.project.cluster_file import ClusterFile
@@ -48,16 +50,25 @@ def _paths_in_settings(file: ClusterFile, project: Path, inherited: Mapping[str,
             yield f"the Redis of {service}", path
     for service, spec in file.services.items():
         task = spec.task_template
-        variables = {} if task.is_container else dict(inherited)
-        for entry in task.container_spec.env:
-            name, _, value = entry.partition("=")
-            variables[name] = value
-        for name, value in variables.items():
-            if not value or name in _SHELL_DIRECTORIES:
-                continue
-            for written_path in _written_paths(value):
-                if local_path := _local_path(written_path, task, project):
-                    yield f"{name} of {service}", local_path
+        found = (
+            named_path
+            for program in programs_of(task.container_spec)
+            for named_path in _paths_of_program(task, program, project, inherited)
+        )
+        for name, path in dict.fromkeys(found):
+            yield f"{name} of {service}", path
+
+
+def _paths_of_program(
+    task: TaskSpec, program: TaskProgram, project: Path, inherited: Mapping[str, str]
+) -> Iterator[tuple[str, Path]]:
+    directory = program.dir or task.container_spec.dir
+    for name, value in program_variables(task, program, inherited).items():
+        if not value or name in _SHELL_DIRECTORIES:
+            continue
+        for written_path in _written_paths(value):
+            if local_path := _local_path(written_path, directory, task, project):
+                yield variable_name(program, name), local_path
 
 
 def _written_paths(value: str) -> tuple[str, ...]:
@@ -66,12 +77,12 @@ def _written_paths(value: str) -> tuple[str, ...]:
     return (url[1], url[1].removeprefix("/")) if url else (value,)
 
 
-def _local_path(path: str, task: TaskSpec, project: Path) -> Path | None:
-    """Return where a task's path leads on this machine, or None if a container cannot write there."""
+def _local_path(path: str, directory: str, task: TaskSpec, project: Path) -> Path | None:
+    """Return where a task's path, from `directory`, leads here, or None if a container cannot write there."""
     container = task.container_spec
     if not task.is_container:
-        return real_path(real_path(project, container.dir), path)
-    inside = PurePosixPath(container.dir, path)
+        return real_path(real_path(project, directory), path)
+    inside = PurePosixPath(directory, path)
     mounts = (mount for mount in container.mounts if inside.is_relative_to(mount.target))
     mount = max(mounts, key=lambda mount: len(mount.target), default=None)
     if mount is None or mount.type is not MountType.BIND or mount.read_only:

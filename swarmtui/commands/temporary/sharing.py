@@ -70,7 +70,7 @@ def _reasons_to_use_ports(plan: TemporaryPlan) -> dict[int, str]:
         reasons.setdefault(port, f"the test does not start {service}, but a service can reach its port {port}")
     for name, spec in plan.file.services.items():
         inherited = plan.dot_env if reads_dot_env(spec) else {}
-        for port, setting in settings_with_local_ports(spec, inherited):
+        for port, setting in settings_with_local_ports(spec, inherited, with_health_check=False):
             reasons.setdefault(port, f"{setting} of {name} has the local port {port}")
     return reasons
 

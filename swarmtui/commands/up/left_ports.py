@@ -94,7 +94,7 @@ def _port_settings(project: LoadedProject, specs: Iterable[ServiceSpec], shell: 
         file = attrs.evolve(project.file, services={spec.name: spec})
         inherited = inherited_variables(file, project.env_file.parent, shell)
         variables = table.with_new_variables(spec.task_template, inherited)
-        settings[spec.name] = list(settings_with_local_ports(spec, variables))
+        settings[spec.name] = list(settings_with_local_ports(spec, variables, with_health_check=False))
     return settings
 
 

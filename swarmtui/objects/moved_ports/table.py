@@ -6,10 +6,11 @@ still had the old number would lead to another run of the project, and to its da
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
 
 import attrs
+from msgspec.structs import replace
 
 from swarmtui.objects.addresses import published_address, slot_ports
 from swarmtui.objects.health import CheckKind
@@ -24,6 +25,7 @@ from swarmtui.objects.moved_ports.address_text import (
     with_ports_replaced,
     with_ports_replaced_in_command,
 )
+from swarmtui.objects.programs import ProgramKind, TaskProgram, main_program, programs_of, with_programs
 from swarmtui.objects.specs import PORT_MAX, ServiceSpec, TaskSpec
 from swarmtui.objects.stacks import stack_of
 
@@ -74,7 +76,8 @@ class PortTable:
         """
         if not self.changes or stack_of(task.container_spec.labels):
             return dict(variables)
-        replace_ports = partial(with_ports_replaced, _new_ports(task, self.changes), _all_variables(task, variables))
+        known = _all_variables(task, main_program(task.container_spec), variables)
+        replace_ports = partial(with_ports_replaced, _new_ports(task, self.changes), known)
         return {name: replace_ports(f"{name}={value}").partition("=")[2] for name, value in variables.items()}
 
 
@@ -82,66 +85,87 @@ NO_MOVED_PORTS = PortTable()
 
 
 def with_new_addresses(spec: ServiceSpec, changes: Sequence[PortChange], inherited: Mapping[str, str]) -> ServiceSpec:
-    """Return the service with the new ports in its command, variables and health check.
+    """Return the service with the new ports in the commands and variables of all its programs.
 
     `inherited` are the variables that a process gets from the shell and `.env`. They only tell the host of a variable
     such as `DB_PORT`.
     """
     task = spec.task_template
-    container = task.container_spec
-    variables = _all_variables(task, {} if task.is_container else inherited)
+    from_outside = {} if task.is_container else inherited
     new_ports = _new_ports(task, changes)
-    replace_in_command = partial(with_ports_replaced_in_command, new_ports, variables)
-    check = container.healthcheck
-    if check is not None:
-        test = _health_check_with_new_ports(spec, check.test, changes) or tuple(map(replace_in_command, check.test))
-        check = attrs.evolve(check, test=test)
-    container = attrs.evolve(
-        container,
-        args=tuple(map(replace_in_command, container.args)),
-        command=tuple(map(replace_in_command, container.command)),
-        env=tuple(with_ports_replaced(new_ports, variables, entry) for entry in container.env),
-        healthcheck=check,
-    )
-    return with_container(spec, container)
+
+    def move(program: TaskProgram) -> TaskProgram:
+        if program.kind is ProgramKind.HEALTH_CHECK and (words := _built_in_check_with_new_ports(spec, changes)):
+            return replace(program, words=words)
+        variables = _all_variables(task, program, from_outside)
+        words = tuple(with_ports_replaced_in_command(new_ports, variables, word) for word in program.words)
+        env = tuple(with_ports_replaced(new_ports, variables, entry) for entry in program.env)
+        if program.kind in (ProgramKind.STEP, ProgramKind.HOOK):
+            env += tuple(_variables_with_other_host(task, program, new_ports))
+        return replace(program, words=words, env=env)
+
+    return with_container(spec, with_programs(task.container_spec, move))
 
 
-def settings_with_local_ports(spec: ServiceSpec, inherited: Mapping[str, str]) -> Iterator[tuple[int, str]]:
-    """Yield this machine's ports in the service's variables and command, each with the setting that has it."""
+def settings_with_local_ports(
+    spec: ServiceSpec, inherited: Mapping[str, str], *, with_health_check: bool = True
+) -> Iterator[tuple[int, str]]:
+    """Yield this machine's ports in the service's variables and commands, each with the setting that has it.
+
+    A caller that refuses because of such a port leaves out the health check, which changes no data.
+    """
     task = spec.task_template
-    container = task.container_spec
-    variables = task_variables(task, inherited)
-    texts = [(name, f"{name}={value}") for name, value in variables.items()]
-    texts += [("the command", word) for word in (*container.command, *container.args)]
     local_hosts = LOCAL_HOSTS if uses_host_network(task) else ENGINE_HOSTS
-    for setting, text in texts:
-        for host, port in addresses_in(text, variables):
-            if host in local_hosts and 0 < port <= PORT_MAX:
-                yield port, setting
+    found: dict[tuple[int, str], None] = {}
+    for program in programs_of(task.container_spec):
+        if program.kind is ProgramKind.HEALTH_CHECK and not with_health_check:
+            continue
+        variables = program_variables(task, program, inherited)
+        texts = [(variable_name(program, name), f"{name}={value}") for name, value in variables.items()]
+        texts += [(program.command_name, word) for word in program.words]
+        for setting, text in texts:
+            for host, port in addresses_in(text, variables):
+                if host in local_hosts and 0 < port <= PORT_MAX:
+                    found[port, setting] = None
+    yield from found
 
 
-def settings_kept_by_address(task: TaskSpec, variables: Mapping[str, str], change: PortChange) -> Iterator[str]:
-    """Name the settings whose DB_PORT would have got the new port, if DB_ADDRESS did not seem to be another machine."""
-    is_kept = partial(is_kept_by_address, _new_ports(task, [change]), _all_variables(task, variables))
-    yield from (name for name, value in variables.items() if name.endswith("PORT") and is_kept(f"{name}={value}"))
-    if any(map(is_kept, (*task.container_spec.command, *task.container_spec.args))):
-        yield "the command"
+def kept_by_address_test(
+    task: TaskSpec, program: TaskProgram, variables: Mapping[str, str], change: PortChange
+) -> Callable[[str], bool]:
+    """Return a test for a text whose DB_PORT keeps the old port only because DB_ADDRESS seems to be another machine."""
+    return partial(is_kept_by_address, _new_ports(task, [change]), _all_variables(task, program, variables))
 
 
-def task_variables(task: TaskSpec, inherited: Mapping[str, str]) -> dict[str, str]:
-    """Return the task's variables. A container inherits none."""
-    own = _by_name(task.container_spec.env)
+def program_variables(task: TaskSpec, program: TaskProgram, inherited: Mapping[str, str]) -> dict[str, str]:
+    """Return all the variables that a program of the task gets. A container inherits none."""
+    own = main_program(task.container_spec).variables | program.variables
     return own if task.is_container else {**inherited, **own}
 
 
-def _all_variables(task: TaskSpec, from_outside: Mapping[str, str]) -> dict[str, str]:
+def variable_name(program: TaskProgram, name: str) -> str:
+    """Return what a message calls a variable that the program gets, from itself or from the main program."""
+    return program.setting_name(name) if name in program.variables else name
+
+
+def _all_variables(task: TaskSpec, program: TaskProgram, from_outside: Mapping[str, str]) -> dict[str, str]:
     """Return where the host of `DB_PORT` may be. That includes arguments, as in `env DB_HOST=x DB_PORT=1 serve`."""
-    container = task.container_spec
-    return {**from_outside, **_by_name(container.env), **leading_assignments(container.args)}
+    main = main_program(task.container_spec)
+    words = main.words if program.kind is ProgramKind.HEALTH_CHECK else program.words
+    return {**from_outside, **main.variables, **program.variables, **leading_assignments(words)}
 
 
-def _by_name(entries: Iterable[str]) -> dict[str, str]:
-    return {name: value for name, _, value in (entry.partition("=") for entry in entries)}
+def _variables_with_other_host(task: TaskSpec, program: TaskProgram, new_ports: NewPorts) -> Iterator[str]:
+    """Yield the main program's variables that need another port in a step or hook, as when it sets its own DB_HOST."""
+    main = main_program(task.container_spec)
+    replace_for_main = partial(with_ports_replaced, new_ports, _all_variables(task, main, {}))
+    replace_for_program = partial(with_ports_replaced, new_ports, _all_variables(task, program, {}))
+    for name, value in main.variables.items():
+        if name in program.variables or "{{" in value:  # only the main program's templates are expanded
+            continue
+        entry = replace_for_program(f"{name}={value}")
+        if entry != replace_for_main(f"{name}={value}"):
+            yield entry
 
 
 def _new_ports(caller: TaskSpec, changes: Sequence[PortChange]) -> NewPorts:
@@ -152,20 +176,20 @@ def _new_ports(caller: TaskSpec, changes: Sequence[PortChange]) -> NewPorts:
     return new_ports
 
 
-def _health_check_with_new_ports(
-    spec: ServiceSpec, test: tuple[str, ...], changes: Sequence[PortChange]
-) -> tuple[str, ...]:
-    """Return a `tcp` or `http` health check with the service's ports replaced, or () for other checks."""
+def _built_in_check_with_new_ports(spec: ServiceSpec, changes: Sequence[PortChange]) -> tuple[str, ...]:
+    """Return the words of a `tcp` or `http` health check with the service's ports replaced, or () for other checks."""
+    check = spec.task_template.container_spec.healthcheck
+    assert check is not None
     targets = {port.target_port for port in spec.endpoint_spec.ports}
     new_by_old = {
         change.old: change.new for change in changes if change.service == spec.name and change.old not in targets
     }
-    match test:
+    match check.test:
         case (CheckKind.TCP, port) if port.isdecimal():
-            return CheckKind.TCP, str(new_by_old.get(int(port), port))
+            return (str(new_by_old.get(int(port), port)),)
         case (CheckKind.HTTP, url):
             new_ports = {(host, old): new_by_old[old] for host in LOCAL_HOSTS for old in new_by_old}
-            return CheckKind.HTTP, with_ports_replaced(new_ports, {}, url)
+            return (with_ports_replaced(new_ports, {}, url),)
     return ()
 
 

@@ -239,3 +239,36 @@ def test_a_typed_command(typed: str, is_named: bool) -> None:
     moved = Moved({"command": "x"})
     expected = ["the command has port 5432, but db is at 100 in this checkout"] if is_named else []
     assert describe_typed_ports(moved.table, moved.task, typed.split()) == expected
+
+
+def in_container(**keys: object) -> Moved:
+    return Moved({"image": "x", **keys})
+
+
+@pytest.mark.parametrize("key", ["pre_start", "post_start", "pre_stop"])
+@pytest.mark.parametrize(
+    ("host_of_service", "own_host", "port_of_service", "own_port"),
+    [("example.com", "localhost", "5432", "100"), ("localhost", "example.com", "100", "5432")],
+)
+def test_an_inherited_port_follows_the_host_of_a_step_or_hook(
+    key: str, host_of_service: str, own_host: str, port_of_service: str, own_port: str
+) -> None:
+    hooks = {key: [{"command": "x", "environment": {"DB_HOST": own_host}}]}
+    moved = in_container(network_mode="host", environment={"DB_HOST": host_of_service, "DB_PORT": "5432"}, **hooks)
+    assert moved.variables["DB_PORT"] == port_of_service
+    assert getattr(moved.task.container_spec, key)[0].env == (f"DB_HOST={own_host}", f"DB_PORT={own_port}")
+    assert moved.named == []
+
+
+@pytest.mark.parametrize(
+    ("key", "command", "is_named"),
+    [
+        ("post_start", "curl localhost:8000/warm", False),
+        ("post_start", "warm --port 8000", False),
+        ("post_start", "psql -h host.docker.internal -p 5432", True),
+        ("pre_start", "psql -h db -p 5432", False),
+        ("pre_start", "install --url http://localhost:8000", True),
+    ],
+)
+def test_a_hook_that_calls_its_own_container_is_not_named(key: str, command: str, is_named: bool) -> None:
+    assert in_container(**{key: [{"command": command}]}).named == [f"the command of {key}[0]"] * is_named
