@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 
 from swarmtui.manager.allocator import pending_status
 from swarmtui.objects.compose_containers import may_reuse_container
@@ -69,13 +69,15 @@ def preferred_node(store: Store, task: Task) -> str:
 
 
 def new_task(
-    service: Service, id: str, *, slot: int, node_id: str, history: Iterable[Task], desired: TaskState, wall: float
+    service: Service, id: str, *, slot: int, node_id: str, history: Sequence[Task], desired: TaskState, wall: float
 ) -> Task:
-    """Build a slot's next task. It inherits its preferred port and its failure and restart counts from `history`."""
+    """Build a slot's next task. It inherits its preferred port and its failure and restart counts from `history`.
+
+    `history` has the slot's tasks `in_succession`.
+    """
     last_port = failures = restarts = 0
     attempts = []
-    oldest_first = sorted(history, key=creation_order)
-    for task in oldest_first:
+    for task in history:
         last_port = task.status.port or task.port_hint or last_port
         # Both counts start again after a task of another version, and `failures` also after one that was stopped.
         failures = consecutive_failures(task) if ended_by_itself(task) and matches_spec(task, service) else 0
@@ -97,7 +99,7 @@ def new_task(
         failures=failures,
         restarts=restarts,
         streak=failure_streak(attempts, wall),
-        first_failure=_inherited_first_failure(oldest_first[-1], service, wall) if oldest_first else "",
+        first_failure=_inherited_first_failure(history[-1], service, wall) if history else "",
         image_id=service.image_id,
         container_token=service.container_token,
         volumes_token=service.volumes_token,

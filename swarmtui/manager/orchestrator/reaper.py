@@ -27,6 +27,7 @@ from swarmtui.objects.node_states import is_drained
 from swarmtui.objects.operations import OPERATIONS_MAX, Remove
 from swarmtui.objects.records import Cluster, Node, Service, Task
 from swarmtui.objects.slots.lifecycle import creation_order, has_ended, is_runnable
+from swarmtui.objects.slots.succession import in_succession
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.updates import is_under_way
 from swarmtui.store import Change
@@ -101,8 +102,10 @@ class Reaper(Reconciler):
         if limit < 0 or len(tasks) <= limit:
             return []
         by_age = sorted(tasks, key=creation_order)
+        if service is not None:
+            by_age = in_succession(tasks, service, lambda id: self.store.get(Node, id))
         is_occupied = any(map(is_runnable, tasks))
-        candidates = by_age if is_occupied else by_age[:-1]  # a finished slot keeps its newest task
+        candidates = by_age if is_occupied else by_age[:-1]  # a finished slot keeps its last task
         history = [task for task in candidates if _is_history_task(task)]
         if service is not None and is_under_way(service):
             deciding_task = self._task_that_decides_update(service, by_age)

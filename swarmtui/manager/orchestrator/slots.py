@@ -23,17 +23,18 @@ from swarmtui.objects.matching import matches_spec
 from swarmtui.objects.node_states import is_down
 from swarmtui.objects.operations import Create, Operation
 from swarmtui.objects.records import Cluster, Node, Service, Task
-from swarmtui.objects.slots.lifecycle import creation_order, is_runnable
+from swarmtui.objects.slots.lifecycle import is_runnable
 from swarmtui.objects.slots.restart_rule import ReplacementCause, may_restart, restart_cause
+from swarmtui.objects.slots.succession import in_succession
 from swarmtui.objects.states import DataOwner, TaskState, UpdateOrder
 from swarmtui.store import Store
 
 
 @attrs.frozen(eq=False)
 class Slot:
-    """The tasks of one slot, oldest first. `leaving` holds those marked for removal, and `tasks` holds the rest.
+    """The tasks of one slot, `in_succession`. `leaving` holds those marked for removal, and `tasks` holds the rest.
 
-    `finished` is set when no task is runnable and the restart policy allows no restart. It holds the newest task, which
+    `finished` is set when no task is runnable and the restart policy allows no restart. It holds the last task, which
     occupies the slot until an update replaces it.
     """
 
@@ -154,7 +155,7 @@ class Slots:
 
     def _build_slot(self, key: tuple[int, str], tasks: list[Task]) -> Slot:
         if len(tasks) > 1:
-            tasks.sort(key=creation_order)
+            tasks = in_succession(tasks, self.service, self.node)
         elif is_runnable(tasks[0]):  # fast path for the usual case
             only_task = (tasks[0],)
             return Slot(key[0], key[1], only_task, (), only_task, None)
@@ -162,10 +163,10 @@ class Slots:
         runnable = tuple(task for task in staying if is_runnable(task))
         finished = None
         if staying and not runnable:
-            newest = staying[-1]
-            cause = restart_cause(newest, self.node(newest.node_id)) or ReplacementCause.STOPPED
-            if not may_restart(newest, cause, staying, self.service):
-                finished = newest
+            last = staying[-1]
+            cause = restart_cause(last, self.node(last.node_id)) or ReplacementCause.STOPPED
+            if not may_restart(last, cause, staying, self.service):
+                finished = last
         leaving = tuple(task for task in tasks if task.desired_state >= TaskState.REMOVE)
         return Slot(key[0], key[1], staying, leaving, runnable, finished)
 
@@ -209,7 +210,7 @@ class Slots:
             self._new_id(),
             slot=slot.number,
             node_id=slot.node_id,
-            history=slot.all_tasks,
+            history=in_succession(slot.all_tasks, self.service, self.node),
             desired=desired,
             wall=self.moment.wall,
         )

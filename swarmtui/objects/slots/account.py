@@ -27,6 +27,7 @@ from swarmtui.objects.slots.restart_rule import (
     may_restart,
     restart_cause,
 )
+from swarmtui.objects.slots.succession import in_succession
 from swarmtui.objects.specs import ReplicatedMode
 from swarmtui.objects.states import NodeState, TaskState
 
@@ -41,7 +42,7 @@ class Outlook(enum.Enum):
 
 
 class SlotAccount(Struct, frozen=True, kw_only=True):
-    """The state of one slot. Tasks are oldest first, and those on nodes that are down count as gone."""
+    """The state of one slot. Tasks are `in_succession`, and those on nodes that are down count as gone."""
 
     name: str  # the slot's number, or for a global service its node's name
     node: Node | None  # the node of a global service's slot
@@ -91,7 +92,7 @@ def account_for_slot(
     service: Service, tasks: Iterable[Task], nodes: Mapping[str, Node], down: Collection[str]
 ) -> SlotAccount:
     """Return the account of the slot that has these tasks, of which there must be at least one."""
-    tasks = sorted(tasks, key=creation_order)
+    tasks = in_succession(tasks, service, nodes.get)
     staying = [task for task in tasks if task.desired_state < TaskState.REMOVE]
     reachable = [task for task in tasks if task.node_id not in down]
     runnable = [task for task in reachable if is_runnable(task)]
