@@ -4,10 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from msgspec.structs import replace
+
 from swarmtui.health.faults import faults_of_poll
 from swarmtui.health.manager_repair import SwarmFacts
 from swarmtui.health.problems import HealthFacts, Replicas
 from swarmtui.health.status import ClusterStatus, quorum_from_status
+from swarmtui.health.troubles import Trouble
 from swarmtui.health.verdict import ServiceVerdict, find_troubles
 from swarmtui.objects.records import Node
 from swarmtui.objects.run_state import RunState
@@ -43,3 +46,9 @@ def polled_facts(
         is_stale=status.stale,
         swarm=swarm,
     )
+
+
+def with_troubles(facts: HealthFacts, found: Sequence[Trouble]) -> HealthFacts:
+    """Add the troubles that a wait has found. Each replaces its service's trouble of the same kind."""
+    troubles = {(trouble.service, trouble.kind): trouble for trouble in (*facts.troubles, *found)}
+    return replace(facts, troubles=list(troubles.values()))

@@ -15,7 +15,7 @@ from msgspec.structs import replace
 from swarmtui.health.convergence import Convergence, compute_convergence
 from swarmtui.health.last_exit import last_exit_note
 from swarmtui.health.notes import HealthNote, find_task_notes
-from swarmtui.health.ports import port_troubles
+from swarmtui.health.ports import must_listen_somewhere, port_troubles
 from swarmtui.health.stalled_update import stalled_update_trouble, unreported_update_note
 from swarmtui.health.swarm_advice import with_swarm_advice
 from swarmtui.health.troubles import (
@@ -29,7 +29,8 @@ from swarmtui.health.troubles import (
 )
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.slots.account import SlotAccount
-from swarmtui.wire.host_calls import HostReport
+from swarmtui.objects.slots.lifecycle import is_running
+from swarmtui.wire.host_calls import HostReport, TaskPorts
 
 
 class ServiceVerdict(Struct, frozen=True):
@@ -108,6 +109,13 @@ def judge_services(services: Iterable[Service], tasks: Iterable[Task], nodes: Se
     for task in tasks:
         by_service[task.service_id].append(task)
     return [judge_service(service, by_service[service.id], nodes) for service in services]
+
+
+def starting_webs(verdicts: Iterable[ServiceVerdict], host: HostReport) -> list[TaskPorts]:
+    """Return the new tasks of a Procfile's `web` that listen nowhere yet."""
+    tasks = (task for verdict in verdicts for task in verdict.tasks)
+    web_ids = {task.id for task in tasks if is_running(task) and must_listen_somewhere(task)}
+    return [ports for ports in host.task_ports or () if ports.task_id in web_ids and ports.is_starting]
 
 
 def find_swarm_notes(verdicts: Iterable[ServiceVerdict], now: float) -> tuple[HealthNote, ...]:

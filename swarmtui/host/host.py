@@ -286,6 +286,7 @@ class Host:
             has_outdated_ports=self._listeners.is_outdated,
             port_notes=self._listeners.notes(frozen_task_ids),
             wrong_connections=self._wrong_servers.report(),
+            timed_task_ids=self.task_timers.task_ids,
         )
 
     def _journal_facts(self) -> tuple[object, ...]:

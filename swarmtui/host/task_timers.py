@@ -52,6 +52,10 @@ class TaskTimers:
         self._timers: dict[str, _Timer] = {}  # by task ID
         self._changed = trio.Event()
 
+    @property
+    def task_ids(self) -> tuple[str, ...]:
+        return tuple(self._timers)
+
     async def set(self, call: UndoLater) -> str:
         """Set the timers, replacing earlier ones. Raises InvalidFault."""
         if call.action not in ("kill", "pause"):

@@ -11,6 +11,7 @@ import pytest
 import trio
 from msgspec.structs import replace
 
+from swarmtui.agent.check_requests import NOT_CHECKED
 from swarmtui.agent.health import HealthState, TaskHealth
 from swarmtui.agent.processes.listeners import TaskListeners
 from swarmtui.agent.processes.probes import ProcessPorts, make_builtin_probe
@@ -218,6 +219,24 @@ async def test_an_unhealthy_task_keeps_running_without_a_leader(autojump_clock: 
         assert (harness.state, harness.reports[-1].error) == (TaskState.RUNNING, "unhealthy: nothing listens")
         leaders.append("n2")
     assert harness.state is TaskState.FAILED
+
+
+async def test_a_requested_check_reports_its_failure_without_counting_it(
+    autojump_clock: trio.testing.MockClock,
+) -> None:
+    harness = RunnerHarness(interval_ns=60_000_000_000, retries=1)
+    assert await harness.runner.check_health() == NOT_CHECKED
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(harness.runner.run)
+        await trio.sleep(1)
+        harness.executor.probe_failure = FAILURE
+        for _ in range(50):
+            assert await harness.runner.check_health() == FAILURE
+            await trio.sleep(1)
+        assert (harness.state, harness.reports[-1].health) == (TaskState.RUNNING, "healthy")
+    assert harness.state is TaskState.FAILED  # the check that was due has counted
+    assert trio.current_time() < 62
+    assert await harness.runner.check_health() == NOT_CHECKED
 
 
 async def test_a_paused_task_is_not_probed(autojump_clock: trio.testing.MockClock) -> None:

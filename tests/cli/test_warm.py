@@ -116,7 +116,7 @@ def test_output_and_exit_code_match_those_of_an_ordinary_process(run, tmp_path: 
     assert run("ask", *words.split()) == (ordinary.returncode, ordinary.stdout + ordinary.stderr)
 
 
-@pytest.mark.parametrize("words", ["up", "logs -f web", "kill n1", "ps --nope", "console", ""])
+@pytest.mark.parametrize("words", ["up", "logs -f web", "status --wait", "kill n1", "ps --nope", "console", ""])
 def test_long_running_interactive_and_invalid_commands_are_declined(run, words: str) -> None:
     assert run("ask", *words.split()) == (NOT_RUN, b"")
 

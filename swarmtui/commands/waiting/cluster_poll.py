@@ -12,7 +12,7 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.query.problems import LATE_HOST_S
 from swarmtui.commands.query.views import TableSnapshot, tables_from_records
 from swarmtui.commands.waiting.confirmed_tables import fetch_confirmed
-from swarmtui.health.polled_facts import polled_facts
+from swarmtui.health.polled_facts import polled_facts, with_troubles
 from swarmtui.health.problems import Problem, find_problems
 from swarmtui.health.status import ClusterStatus, with_counts
 from swarmtui.health.troubles import Trouble
@@ -31,15 +31,20 @@ class ClusterPoll(Struct, frozen=True):
     def list_problems(self, host: HostReport | None, failures: Sequence[Trouble] = ()) -> Sequence[Problem]:
         """List the problems. Only the wait knows some of its `failures`, such as a rollback."""
         facts = polled_facts(self.status, self.tables.nodes, self.verdicts, host, self.time)
-        troubles = {(trouble.service, trouble.kind): trouble for trouble in (*facts.troubles, *failures)}
-        return find_problems(replace(facts, troubles=list(troubles.values()), is_host_silent=host is None))
+        return find_problems(replace(with_troubles(facts, failures), is_host_silent=host is None))
 
 
-async def poll_cluster(context: Context) -> tuple[ClusterPoll, HostReport | None]:
+async def poll_status(context: Context) -> tuple[ClusterStatus, Records | None, HostReport | None]:
+    """Poll the cluster, and give a host that is late a little more time."""
     cluster = context.cluster
     status, records, host = await cluster.status_with_sources()
     with suppress(ExpectedError):
         host = host or await cluster.host.report(LATE_HOST_S)
+    return status, records, host
+
+
+async def poll_cluster(context: Context) -> tuple[ClusterPoll, HostReport | None]:
+    status, records, host = await poll_status(context)
     return await complete_poll(context, status, records), host
 
 

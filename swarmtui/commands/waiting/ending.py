@@ -17,12 +17,13 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Note, WaitProgress
 from swarmtui.commands.waiting.cluster_poll import ClusterPoll, poll_cluster
 from swarmtui.commands.waiting.polling import Poller
-from swarmtui.commands.waiting.ports import PortFindings, PortWait, starting_webs, wait_until_started
+from swarmtui.commands.waiting.ports import PortFindings, PortWait, wait_until_started
 from swarmtui.commands.waiting.step_limit import outside_step_limit
 from swarmtui.health.headline import headline
 from swarmtui.health.notes import HealthNote, find_notes
 from swarmtui.health.ports import silent_port_trouble
 from swarmtui.health.problems import Problem, ProblemKind
+from swarmtui.health.verdict import starting_webs
 from swarmtui.util.errors import ExpectedError
 from swarmtui.wire.host_calls import HostReport, SilentPort
 

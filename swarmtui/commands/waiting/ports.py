@@ -15,7 +15,7 @@ from msgspec import Struct
 from swarmtui.client.task_ports import find_closed_ports, is_sent_connections
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.waiting.polling import Poller
-from swarmtui.health.ports import LISTEN_TIMEOUT_S, must_listen, must_listen_somewhere, silent_port_trouble
+from swarmtui.health.ports import LISTEN_TIMEOUT_S, must_listen, silent_port_trouble
 from swarmtui.health.problems import Problem
 from swarmtui.health.verdict import ServiceVerdict
 from swarmtui.objects.records import Task
@@ -103,12 +103,6 @@ class PortWait:
         if ports is None:  # the host's first poll will tell
             return True
         return is_sent_connections(task) and not (self._only_servers and ports.is_optional)
-
-
-def starting_webs(verdicts: Sequence[ServiceVerdict], host: HostReport) -> list[TaskPorts]:
-    """Return the new tasks of a Procfile's `web` that listen nowhere yet."""
-    web_ids = {task.id for task in _running_tasks(verdicts) if must_listen_somewhere(task)}
-    return [ports for ports in host.task_ports or () if ports.task_id in web_ids and ports.is_starting]
 
 
 async def wait_until_started(context: Context, tasks: Sequence[TaskPorts]) -> None:

@@ -31,6 +31,7 @@ INTERNAL_METHODS = (
     "find_link",
     "link",
     "nobody",
+    "poll_until_healthy",
     "read_one",
     "status_with_sources",
 )  # methods of `Cluster` that use internal types

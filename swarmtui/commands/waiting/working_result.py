@@ -1,0 +1,103 @@
+"""Runs `status --wait`, and prints its result: the status, the verdict, and the last output of what has failed."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from typing import Any
+
+from msgspec.structs import replace
+
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.errors import CommandFailed, TryLater
+from swarmtui.commands.query.status_report import build_status
+from swarmtui.commands.selection.project import describe_other_checkout, select_files_of
+from swarmtui.commands.waiting.cluster_poll import poll_status
+from swarmtui.commands.waiting.last_lines import OUTSIDE_KINDS, declares_secrets, show_last_lines
+from swarmtui.commands.waiting.working import WorkingOutcome, wait_until_working
+from swarmtui.health.troubles import TroubleKind
+from swarmtui.health.working import Evidence, Finding
+from swarmtui.objects.records import Service, Task
+from swarmtui.objects.slots.lifecycle import has_ended
+from swarmtui.util.errors import ExpectedError
+
+_UNSEEN = {Evidence.NONE: "no health check", Evidence.OUTPUT: "only an output check"}
+_KINDS_OF_RUNNING_TASKS = (TroubleKind.UNHEALTHY, TroubleKind.NOT_ANSWERING)
+
+
+async def show_status_once_working(context: Context, names: Sequence[str], began_at: float, limit_s: float) -> None:
+    """Wait as `wait_until_working` does, and print the result. Raises CommandFailed unless the services work."""
+    if describe_other_checkout(context, context.cluster.directory):
+        raise TryLater("another checkout's cluster does not run this code")
+    outcome = await wait_until_working(context, names, began_at, limit_s)
+    troubles = [finding.trouble for finding in outcome.findings if finding.trouble is not None]
+    status = await build_status(context, *await poll_status(context), troubles)
+    text = status.text if outcome.failure else f"{status.text}\n\n{_describe_success(outcome.findings)}"
+    context.out.show(replace(status, value={**status.value, "wait": _verdict_json(outcome)}, text=text))
+    if outcome.failure:
+        await _show_output(context, outcome.failed)
+        raise CommandFailed(outcome.failure)
+
+
+def _describe_success(findings: Sequence[Finding]) -> str:
+    lines = []
+    if seen := [finding.service.name for finding in findings if finding.evidence not in _UNSEEN]:
+        lines.append(f"working: {', '.join(seen)}")
+    unseen = (finding for finding in findings if finding.evidence in _UNSEEN)
+    if words := [f"{finding.service.name} ({_UNSEEN[finding.evidence]})" for finding in unseen]:
+        lines.append(f"running, but no answer was seen: {', '.join(words)}")
+    return "\n".join(lines)
+
+
+def _verdict_json(outcome: WorkingOutcome) -> dict[str, Any]:
+    services = [
+        {
+            "name": finding.service.name,
+            "works": not finding.reason,
+            "reason": finding.reason,
+            "evidence": finding.evidence.value,
+        }
+        for finding in outcome.findings
+    ]
+    return {"works": not outcome.failure, "reason": outcome.failure, "services": services}
+
+
+async def _show_output(context: Context, failed: Sequence[Finding]) -> None:
+    quoted = [finding for finding in failed if _is_caused_by_program(finding)]
+    names = {finding.service.name for finding in quoted}
+    running_names = {finding.service.name for finding in quoted if _is_caused_by_running_task(finding)}
+
+    def is_cause(task: Task) -> bool:
+        return not (task.service_name in running_names and has_ended(task))
+
+    names -= _with_mounted_secrets(context, [finding.service for finding in quoted])
+    await show_last_lines(context, names, is_cause)
+
+
+def _is_caused_by_program(finding: Finding) -> bool:
+    if finding.service.wants_none or finding.service.held:
+        return False
+    return finding.trouble is None or finding.trouble.kind not in OUTSIDE_KINDS
+
+
+def _is_caused_by_running_task(finding: Finding) -> bool:
+    """Whether a task runs but does not answer, so that one that failed earlier is not the cause."""
+    return finding.trouble is not None and finding.trouble.kind in _KINDS_OF_RUNNING_TASKS
+
+
+def _with_mounted_secrets(context: Context, services: Collection[Service]) -> set[str]:
+    """Name the services that may have a directory as a secret. The project's files are read only if need be."""
+    names = set()
+    for service in services:
+        if any(mount.read_only for mount in service.spec.task_template.container_spec.mounts):
+            names.add(service.name)
+    if not names:
+        return names
+    from swarmtui.commands.loading.project import read_cluster_project  # slow to import
+
+    cluster = context.cluster
+    try:
+        selection = select_files_of(context, cluster.directory)
+        file = read_cluster_project(context, selection, cluster.manifest) if selection.files else None
+    except ExpectedError:
+        return names
+    return {name for name in names if declares_secrets(file, name)}
