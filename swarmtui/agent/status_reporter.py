@@ -56,14 +56,15 @@ class StatusReporter:
         cause: TaskCause = TaskCause.NONE,
         detail: str = "",
     ) -> None:
-        """Enter a state, and report it."""
+        """Enter a state, and report it. Once the task has started, only another state resets its age."""
+        keeps_age = state is self.current.state and state >= TaskState.STARTING
         port = self.current.port if port is None else port
         ports = self.current.ports if ports is None else ports
         message = self.mask_secrets(message)
         error = self.mask_secrets(error)
         self.note(
             state=state,
-            timestamp=time.time(),
+            timestamp=self._next_timestamp() if keeps_age else time.time(),
             message=message or MESSAGES[state],
             error=error,
             cause=cause.value,
@@ -76,10 +77,12 @@ class StatusReporter:
 
     def amend(self, **changes: Any) -> None:
         """Change some fields of the status and report it, without a change of state."""
-        # The store requires a later timestamp. Add the minimum, because it is displayed as the task's start time.
-        timestamp = math.nextafter(self.current.timestamp, math.inf)
-        self.note(timestamp=timestamp, **changes)
+        self.note(timestamp=self._next_timestamp(), **changes)
         self._report(self._task, self.current)
+
+    def _next_timestamp(self) -> float:
+        """The store requires a later timestamp. Add the minimum, because it is displayed as the task's start time."""
+        return math.nextafter(self.current.timestamp, math.inf)
 
     def mask_secrets(self, text: str) -> str:
         return self._secrets.mask(self._task, text) if self._secrets is not None else text

@@ -69,7 +69,7 @@ class PortEvaluator:
         self._remember_listeners()
         self.verdict = evaluate_ports(history) if is_active else NO_ALARM
         self.notes = tuple(self.outages.notes()) if is_active else ()
-        self.summary = summarize_ports(history, has_listened=self._program.has_listened)
+        self.summary = summarize_ports(history, self.verdict, has_listened=self._program.has_listened)
         if self.verdict.silent and not self.verdict.silent.holder:
             self._version.alarm = history.alarm_for_successor
         elif is_active and is_running(history.task):

@@ -66,7 +66,7 @@ def evaluate_ports(history: TaskHistory) -> PortVerdict:
     )
 
 
-def summarize_ports(history: TaskHistory, *, has_listened: bool) -> TaskPorts:
+def summarize_ports(history: TaskHistory, verdict: PortVerdict, *, has_listened: bool) -> TaskPorts:
     """Return what the host tells its clients about the task. `has_listened` is about its program, in any task."""
     if history.is_unknown:
         return TaskPorts(history.task.id, is_known=False)
@@ -86,6 +86,7 @@ def summarize_ports(history: TaskHistory, *, has_listened: bool) -> TaskPorts:
         taken=taken,
         is_starting=history.is_new and not has_started,
         has_listened=has_listened,
+        is_failing=bool(verdict.silent or verdict.turning_away),
     )
 
 

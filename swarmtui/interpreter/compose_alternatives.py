@@ -11,7 +11,8 @@ COMMANDS: Mapping[str, str] = {
     "export": "use docker export",
     "publish": "use docker compose publish",
     "volumes": "list the project's volumes with: swarmtui config --volumes",
-    "wait": "use: swarmtui up --exit-code-from SERVICE",
+    "wait": "wait until the services work with: swarmtui status --wait; "
+    "wait for one to exit with: swarmtui up --exit-code-from SERVICE",
 }
 
 _VOLUMES = "each node has its own volumes, so run docker volume on that node"
@@ -67,7 +68,8 @@ OPTIONS: Mapping[str, Mapping[str, str]] = {
         "--always-recreate-deps": "use --force-recreate and name the dependencies too",
         "--attach-dependencies --no-attach": "use --foreground, or name the services to show with --attach",
         "--menu": "omit it; up opens the console",
-        "--no-recreate": "start services without updating them with: swarmtui start",
+        "--no-recreate": "start services without updating them with: swarmtui start; "
+        "check that they work with: swarmtui status --wait",
         "--no-start": COMMANDS["create"],
         "-t --timeout": "set stop_grace_period in the project file",
         "-y --y --yes": "omit it; up asks nothing when its input is not a terminal",

@@ -13,6 +13,7 @@ from swarmtui.commands.query.container_state import ContainerState, container_st
 from swarmtui.commands.query.filters import apply_filters, parse_filter, task_filters
 from swarmtui.commands.query.listings import task_display_name, task_listing
 from swarmtui.commands.query.views import TableSnapshot, fetch_host_report
+from swarmtui.health.ports import unanswering_task_ids
 from swarmtui.health.real_ports import listeners_by_task
 from swarmtui.objects.addresses import slot_port
 from swarmtui.objects.counting import down_nodes
@@ -61,10 +62,17 @@ async def show_tasks(context: Context, arguments: Arguments, tables: TableSnapsh
     reasons = {task.id: _describe_wait(task, lookup) or crash_loops.get(task.id, "") for task in shown_tasks}
     row_format = tables.row_format(context, arguments)
     has_ports = any(task.ports or slot_port(task.spec, task.slot) for task in shown_tasks)
-    listeners = listeners_by_task(await fetch_host_report(context)) if has_ports else {}
-    context.out.show(
-        task_listing(shown_tasks, tables.nodes, row_format, resolve=resolve, reasons=reasons, listeners=listeners)
+    host = await fetch_host_report(context) if has_ports else None
+    listing = task_listing(
+        shown_tasks,
+        tables.nodes,
+        row_format,
+        resolve=resolve,
+        reasons=reasons,
+        listeners=listeners_by_task(host),
+        unanswering_ids=unanswering_task_ids(host, shown_tasks) if host else (),
     )
+    context.out.show(listing)
 
 
 def _describe_crash_loops(slots: Iterable[SlotAccount], now: float) -> dict[str, str]:

@@ -23,6 +23,7 @@ from swarmtui.health.real_ports import (
     listening_ports,
 )
 from swarmtui.health.status import LIVE_MANAGER_STATES
+from swarmtui.health.troubles import TroubleKind
 from swarmtui.objects.addresses import LOOPBACK, process_ports, slot_port, slot_ports
 from swarmtui.objects.counting import completed_slot_count, docker_replica_counts, down_nodes
 from swarmtui.objects.fixed_ports import is_bound_directly
@@ -182,6 +183,7 @@ def task_listing(
     resolve: bool = True,
     reasons: Mapping[str, str] = {},
     listeners: ListenersByTask = UNKNOWN_LISTENERS,
+    unanswering_ids: Collection[str] = (),
 ) -> Listing:
     """Build the table of `ps`, `service ps` and `node ps`.
 
@@ -237,13 +239,21 @@ def task_listing(
         if reason and not task.status.error and task.desired_state <= TaskState.RUNNING:
             cells["Error"] = reason
         table_cells = {}
-        if container_state(task, down) is ContainerState.RUNNING and task.status.health in HEALTH_WORDS:
-            table_cells["CurrentState"] = f"{state} ({HEALTH_WORDS[task.status.health]})"
+        note = _health_note(task, unanswering_ids)
+        if note and container_state(task, down) is ContainerState.RUNNING:
+            table_cells["CurrentState"] = f"{state} ({note})"
         if has_process and is_running and not task.spec.is_container:
             table_cells["Ports"] = _process_ports_cell(task, listeners)
         rows.append(Row(values, cells, table_cells))
         previous_name = name
     return Listing(TASK_COLUMNS, rows)
+
+
+def _health_note(task: Task, unanswering_ids: Collection[str]) -> str:
+    words = [HEALTH_WORDS[task.status.health]] if task.status.health in HEALTH_WORDS else []
+    if task.id in unanswering_ids:
+        words.append(TroubleKind.NOT_ANSWERING.value.upper())
+    return ", ".join(words)
 
 
 def task_display_name(task: Task, node_names: Mapping[str, str]) -> str:
