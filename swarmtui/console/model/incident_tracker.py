@@ -80,6 +80,7 @@ class IncidentTracker:
         self.opened_at = math.inf  # faults from before the console opened get no row, as they were not measured
         self.current: Measured | None = None  # what was measured last; it stays here after it is closed
         self._current_key = 0  # the key of its row in `banners`
+        self._measured_row: Banner | None = None  # that row, without the moves that follow a recovery
 
         # What it is measured against.
         self.catch_ups = CatchUps()
@@ -206,13 +207,14 @@ class IncidentTracker:
     def _open_recovery(self, opened: Recovery, state: ClusterState) -> None:
         """Start measuring a recovery. Nodes that return, or faults that heal, in quick succession share a row."""
         last = self.current
-        if isinstance(last, Recovery) and opened.began - last.last_change_at < SAME_STEP_S:
+        if isinstance(last, Recovery) and last.should_merge_with(opened):
             opened = last.merge_later(opened)
             self._remove_last_row()
         else:
-            outage_cause = self.outages.cause_at(opened.began)
-            outage_began = None if outage_cause is None else outage_cause.began
-            opened = attrs.evolve(opened, had_leader=state.assessment.leader is not None, outage_began=outage_began)
+            if (outage_cause := self.outages.cause_repaired_at(opened.began)) is not None:
+                opened = attrs.evolve(opened, outage_began=outage_cause.began)
+            else:
+                opened = attrs.evolve(opened, had_leader=state.assessment.leader is not None)
             self._keep_last_row()
         for node, moment in self._returned_at.items():  # a node can respond before the host reports its start
             opened.record_response(node, moment)
@@ -247,6 +249,7 @@ class IncidentTracker:
 
     def _start_measuring(self, opened: Measured, state: ClusterState) -> None:
         self.current = opened
+        self._measured_row = None
         if state.moves:
             self.record_moves(state.moves)
         self.record_tasks(state)  # tasks may have moved before the fault was reported
@@ -273,6 +276,10 @@ class IncidentTracker:
         if isinstance(open_row, Incident | Drain):
             open_row.record_moves(moves)
             reported_ids = {move.new_id for move in open_row.moves}
+        elif isinstance(self.current, Recovery):
+            self.current.record_moves(moves)
+            reported_ids = {move.new_id for move in self.current.moves}
+            self._write_current_row()
         self._other_moves.write_rows(moves, reported_ids, self.banners)
 
     def update(self, assessment: ClusterAssessment) -> None:
@@ -294,7 +301,8 @@ class IncidentTracker:
         row = self._measure_row(measured, assessment)
         if row.settled or self._is_overdue(measured, assessment.now):
             measured.close()
-        self.banners.write(self._current_key, attrs.evolve(row, settled=measured.closed))
+        self._measured_row = attrs.evolve(row, settled=measured.closed)
+        self._write_current_row()
         if row.term:
             self._election_rows.record_reported(row.term)
         if isinstance(measured, Incident):
@@ -302,16 +310,26 @@ class IncidentTracker:
         elif isinstance(measured, Recovery):
             self.outages.correct_from_recovery(measured)
 
+    def _write_current_row(self) -> None:
+        row = self._measured_row
+        if row is None:
+            return
+        if isinstance(self.current, Recovery) and self.current.moves:
+            row = self.current.with_moves(row)
+            self.banners.remove(self._current_key)  # it may be settled
+        self.banners.write(self._current_key, row)
+
     def _is_overdue(self, measured: Measured, now: float) -> bool:
         if isinstance(measured, Drain):  # a drain stays open longer, as new tasks may be slow to become healthy
             return now - measured.began > SHOWN_FOR_S
         return now - max(measured.began, self.outages.no_quorum_at) > SETTLES_AFTER_S
 
     def _measure_row(self, measured: Measured, assessment: ClusterAssessment) -> Banner:
-        if not isinstance(measured, Drain):
-            measured.measure(assessment, self._host_fault_ids, self._leaderships.started_since(measured.began))
         if isinstance(measured, Recovery):
+            measured.measure(assessment, self._host_fault_ids, self._leaderships)
             return measured.banner(assessment, self.catch_ups)
+        if isinstance(measured, Incident):
+            measured.measure(assessment, self._host_fault_ids, self._leaderships.started_since(measured.began))
         return measured.banner(assessment)
 
     # --------------------------------------------------------------------------------------------------------- rows
@@ -329,6 +347,8 @@ class IncidentTracker:
         if (open_row := self.open_row) is not None:
             # Only `update` settles a row, so that a row shown as settled is the one that stays in the history.
             row = attrs.evolve(self._measure_row(copy.copy(open_row), assessment), settled=False)
+            if isinstance(open_row, Recovery):
+                row = open_row.with_moves(row)
             measured: Measured | None = open_row
         elif rows := self.banners.rows:
             row, measured = self._prefer_current_row(rows[-1])

@@ -7,7 +7,7 @@ measured, the nodes' own times replace the estimate.
 from __future__ import annotations
 
 from swarmtui.console.model.cluster_assessment import ClusterAssessment
-from swarmtui.console.model.incident import Incident
+from swarmtui.console.model.incident import SAME_STEP_S, Incident
 from swarmtui.console.model.leaderships import Leaderships
 from swarmtui.console.model.recovery import Recovery
 from swarmtui.health.quorum import QuorumHealth
@@ -22,6 +22,7 @@ class OutageHistory:
         self.end_by_start: dict[float, float | None] = {}  # None while the outage lasts
         self.no_quorum_at = 0.0  # when the cluster last lacked a quorum
         self._cause: Incident | None = None  # the incident that stopped writes, until they resume
+        self._last_lost_majority: tuple[Incident, float] | None = None  # its cause, and when it was last seen
         self._leaderships = leaderships
 
     def blame(self, incident: Incident | None) -> None:
@@ -36,6 +37,13 @@ class OutageHistory:
         have_writes_resumed = any(span.wrote_at is not None and span.wrote_at <= moment for span in spans)
         return None if have_writes_resumed else self._cause
 
+    def cause_repaired_at(self, moment: float) -> Incident | None:
+        """Return the incident whose outage a repair may end. The host can report that just after its effect."""
+        if (cause := self.cause_at(moment)) is not None or self._last_lost_majority is None:
+            return cause
+        cause, seen_at = self._last_lost_majority
+        return cause if cause.began <= moment < seen_at + SAME_STEP_S else None
+
     def update(self, assessment: ClusterAssessment, open_incident: Incident | None) -> None:
         """End the open outage if there is a quorum again, or begin one if writes have stopped."""
         now = assessment.now
@@ -46,6 +54,8 @@ class OutageHistory:
         self.no_quorum_at = now
         if open_incident is not None and not open_incident.kept_leader:
             self._cause = open_incident
+        if self._cause is not None and assessment.quorum.health is QuorumHealth.NO_QUORUM:
+            self._last_lost_majority = self._cause, now
         is_outage_open = None in self.end_by_start.values()
         if assessment.quorum.health.stops_writes and not is_outage_open:
             self._begin_outage(assessment)

@@ -10,10 +10,16 @@ import attrs
 from swarmtui.console.model.catch_ups import CatchUps
 from swarmtui.console.model.cluster_assessment import ClusterAssessment
 from swarmtui.console.model.cluster_snapshot import Banner
-from swarmtui.console.model.leaderships import LeadershipSpan
+from swarmtui.console.model.incident import SAME_STEP_S
+from swarmtui.console.model.leaderships import Leaderships, LeadershipSpan
+from swarmtui.console.model.task_moves import MoveReason, TaskMove
+from swarmtui.console.model.task_places import describe_moves, nodes_of_moves
 from swarmtui.health.quorum import QuorumHealth
 from swarmtui.util.durations import format_duration
 from swarmtui.util.natural_order import natural_sort_key
+
+SAME_RETURN_S = 3.0  # after an outage, managers that return this soon after each other share a row
+MOVES_AFTER_S = 30.0  # and the tasks that are replaced this soon are part of it
 
 
 @attrs.define
@@ -22,7 +28,7 @@ class Recovery:
 
     `returned` says of each node whether it was `started` or `resumed`, and `back_after_s` has the seconds until it
     responded again. `healed` describes the network `faults` that ended. `outage_began` is when writes stopped, if they
-    did.
+    did. `moves` are those of the tasks that could not be replaced until then.
     """
 
     NETWORK: ClassVar[str] = "network healed"  # the description when no fault between nodes is left
@@ -38,15 +44,21 @@ class Recovery:
     outage_began: float | None = None
     outage_s: float | None = None
     back_after_s: dict[str, float] = attrs.field(factory=dict)
+    kept_leader: tuple[str, int] | None = None  # the leader and term, if they have outlasted the outage
     leader_after: str = ""
     term_after: int = 0
     leader_after_s: float | None = None
     reconnected_after_s: float | None = None  # the seconds until all living voters were in contact again
+    moves: tuple[TaskMove, ...] = ()
     closed: bool = False  # whether measuring has ended
 
     @property
     def nodes(self) -> tuple[str, ...]:
         return tuple(sorted(self.returned, key=natural_sort_key))
+
+    def should_merge_with(self, later: Recovery) -> bool:
+        """Whether the later recovery shares this row. A row of its own would hide that the outage has ended."""
+        return later.began - self.last_change_at < (SAME_STEP_S if self.outage_began is None else SAME_RETURN_S)
 
     def merge_later(self, later: Recovery) -> Recovery:
         return attrs.evolve(
@@ -66,26 +78,51 @@ class Recovery:
         if node in self.returned and moment >= self.began and not self.closed:
             self.back_after_s.setdefault(node, max(0.001, moment - self.began))
 
-    def measure(
-        self, assessment: ClusterAssessment, host_fault_ids: frozenset[int], leaderships: Sequence[LeadershipSpan]
-    ) -> None:
-        """Record when the managers were in contact again, and the first leader if the cluster had none before."""
+    def record_moves(self, moves: Sequence[TaskMove]) -> None:
+        """Keep the finished moves of the tasks that were lost during the outage, if there was one."""
+        if self.outage_began is None:
+            return
+        known = {move.new_id: move for move in self.moves}
+        for move in moves:
+            is_in_time = self.began - SAME_STEP_S < move.at < self.last_change_at + MOVES_AFTER_S
+            if move.reason is MoveReason.NODE_DOWN and move.settled_at is not None and is_in_time:
+                known[move.new_id] = move
+        self.moves = tuple(known.values())
+
+    def with_moves(self, row: Banner) -> Banner:
+        """Return the row with the moves as its last step. They can follow long after its numbers are final."""
+        nodes = (*row.nodes, *nodes_of_moves(self.moves))
+        return attrs.evolve(row, parts=(*row.parts, *describe_moves(self.moves)), nodes=nodes)
+
+    def measure(self, assessment: ClusterAssessment, host_fault_ids: frozenset[int], leaderships: Leaderships) -> None:
+        """Record when the managers were in contact again, and who leads if the cluster had no leader before."""
         self.has_taken_effect |= host_fault_ids.isdisjoint(self.faults)
         living = set(assessment.voters) - assessment.dead_or_paused_nodes
         if self.has_taken_effect and self.reconnected_after_s is None and assessment.quorum.up >= len(living):
             self.reconnected_after_s = max(0.001, assessment.now - self.began)
-        if not self.had_leader and leaderships:
-            span = leaderships[0]
-            self.leader_after = span.name
-            self.term_after = span.term
-            self.leader_after_s = span.led_at - self.began
-            # A node that voted is back, even though the console may reconnect to it much later.
-            voted = {node: self.leader_after_s for node in (span.name, *span.votes) if node in self.nodes}
-            self.back_after_s = self.back_after_s | {
-                node: min(after_s, self.back_after_s.get(node, after_s)) for node, after_s in voted.items()
-            }
-            if self.outage_began is not None and span.wrote_at is not None:
-                self.outage_s = span.wrote_at - self.outage_began
+        if self.had_leader:
+            return
+        # The host can report a repair after the election that it allowed.
+        if spans := leaderships.started_since(max(self.began - SAME_STEP_S, self.outage_began or self.began)):
+            self._record_election(next((span for span in spans if span.wrote_at is not None), spans[-1]))
+        elif self.outage_began is not None and self.kept_leader is None:
+            leader = assessment.leader
+            if leader is not None and leader.mark is not None and leader.mark.time >= self.began:
+                self.kept_leader = leader.name, leader.term
+                self.outage_s = leader.mark.time - self.outage_began
+
+    def _record_election(self, span: LeadershipSpan) -> None:
+        self.kept_leader = None
+        self.leader_after = span.name
+        self.term_after = span.term
+        self.leader_after_s = max(0.001, span.led_at - self.began)
+        # A node that voted is back, even though the console may reconnect to it much later.
+        voted = {node: self.leader_after_s for node in (span.name, *span.votes) if node in self.nodes}
+        self.back_after_s = self.back_after_s | {
+            node: min(after_s, self.back_after_s.get(node, after_s)) for node, after_s in voted.items()
+        }
+        if self.outage_began is not None and span.wrote_at is not None:
+            self.outage_s = span.wrote_at - self.outage_began
 
     def close(self) -> None:
         self.closed = True
@@ -100,6 +137,10 @@ class Recovery:
             parts.append(
                 f"{self.leader_after} leads term {self.term_after} after {format_duration(self.leader_after_s or 0.0)}"
             )
+        if self.kept_leader is not None and quorum.voters > 1:
+            leader, term = self.kept_leader
+            nodes.append(leader)
+            parts.append(f"{leader} still leads term {term}")
         if self.outage_s is not None:
             parts.append(f"writes stopped for {format_duration(self.outage_s)}")
         caught_up = catch_ups.ended_since(self.began)
@@ -114,7 +155,7 @@ class Recovery:
             is_back = len(self.back_after_s) == len(self.returned)
         else:
             is_back = self.reconnected_after_s is not None or bool(cut_off)
-        awaits_writes = self.leader_after and self.outage_began is not None and self.outage_s is None
+        awaits_writes = self.outage_began is not None and self.outage_s is None
         is_settled = bool(self.has_taken_effect and is_back and quorum.held and not awaits_writes)
         is_settled &= not catch_ups.under_way(assessment)
         return Banner(
