@@ -40,13 +40,6 @@ def build_card(
     is_selected: bool = False,
     arrow_ink: str = "",
 ) -> Card:
-    condition = node.condition
-    if condition.is_responding:
-        standing = CARD_STYLES.get(condition, CardStyle.FOLLOWER)
-    elif condition is NodeCondition.EXCLUDED:
-        standing = CardStyle.EXCLUDED
-    else:
-        standing = CardStyle.DEAD if condition.is_dead else CardStyle.UNKNOWN
     source = _followed_node(node, snapshot)
     link_label = ""
     if source is not None and node.name in source.votes:
@@ -55,8 +48,8 @@ def build_card(
             link_label = f"voted for {one_line(source.name)}"
     return Card(
         name=one_line(node.name),
-        standing=standing,
-        role=_role_text(node, standing),
+        standing=card_style(node.condition),
+        role=role_text(node.condition),
         term=node.term if node.is_manager else 0,
         timer=node.timer[0] / node.timer[1] if node.timer and node.is_manager else None,
         timer_text="" if node.stopped_timer_s is None else f"{node.stopped_timer_s:.2f}s",
@@ -157,9 +150,17 @@ def side_caption(side: Sequence[NodeRow], snapshot: ClusterSnapshot, width: int)
     return next((text for text in texts if len(text) <= width and voters), texts[-1])
 
 
-def _role_text(node: NodeRow, standing: CardStyle) -> str:
-    look = LOOKS[node.condition]
-    return look.word if standing is CardStyle.FOLLOWER else f"{look.glyph} {look.word}"
+def card_style(condition: NodeCondition) -> CardStyle:
+    if condition.is_responding:
+        return CARD_STYLES.get(condition, CardStyle.FOLLOWER)
+    if condition is NodeCondition.EXCLUDED:
+        return CardStyle.EXCLUDED
+    return CardStyle.DEAD if condition.is_dead else CardStyle.UNKNOWN
+
+
+def role_text(condition: NodeCondition) -> str:
+    look = LOOKS[condition]
+    return look.word if card_style(condition) is CardStyle.FOLLOWER else f"{look.glyph} {look.word}"
 
 
 def availability_spans(node: NodeRow) -> list[Span]:

@@ -6,13 +6,13 @@ from collections import Counter
 
 from swarmtui.console.drawing.bars import Clause, header_row
 from swarmtui.console.drawing.ink import Line, Pen, Span, line_width, one_line, shorten, term_ink
-from swarmtui.console.model.cluster_snapshot import ClusterSnapshot, ConnectionState
+from swarmtui.console.model.cluster_snapshot import ClusterSnapshot, ConnectionState, CurrentLeader
 from swarmtui.console.model.services import ServiceState
-from swarmtui.console.panes.badge import health_badge, updating_service
+from swarmtui.console.panes.badge import health_badge, quorum_badge, updating_service
 from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.console.panes.port_notes import NOTE_INK, header_text
+from swarmtui.console.panes.story_header import told_state
 from swarmtui.console.panes.time_bar import history_label
-from swarmtui.console.stories.story import Phase, StoryFrame
 from swarmtui.console.view import View
 from swarmtui.health.problems import ProblemKind
 from swarmtui.health.quorum import QuorumHealth
@@ -21,6 +21,7 @@ from swarmtui.objects.fault_kinds import traits_of
 from swarmtui.util.durations import clock_text, format_age
 
 WRITES_WORK: Clause = [[("writes work", "")]]
+WRITES_STOPPED: Clause = [[("writes stopped", "bad")]]
 UPDATES_MAX = 2
 NAME_SHARE = 6  # the cluster's name takes at most a sixth of the line
 CONTEXT_SHARE = 4  # a Docker context's name may take a quarter, as it tells production from staging
@@ -40,12 +41,14 @@ class StatusLine(LineWidget):
         snapshot = view.snapshot
         pen = _draw_cluster_name(view, width)
         corner = _corner_spans(view, shows_live=self.facts.shows_raft)
-        # The snapshot may be of another time than the story, or may not show its fault yet.
-        if view.story is not None and (view.story.scene.conditions or not view.story.has_history):
-            return [header_row(pen.line(), [], corner, width)]
-        is_ahead_of_counts = view.story is not None and _is_ahead_of_counts(view.story)
-        if (is_ahead_of_counts or not self.shows_health) and snapshot.connection is ConnectionState.LIVE:
-            clauses = [_leader_clause(snapshot)] if snapshot.leadership.name else []
+        if view.story is not None and (told := told_state(view.story, snapshot)) is not None:
+            clauses = [_leader_clause(told.leader)] if told.leader else []
+            if told.health is not None and self.shows_health:
+                pen.write(*quorum_badge(told.health))
+                clauses = [WRITES_STOPPED]
+            return [header_row(pen.line(), clauses, corner, width)]
+        if not self.shows_health and snapshot.connection is ConnectionState.LIVE:
+            clauses = [_current_leader_clause(snapshot)] if snapshot.leadership.name else []
             return [header_row(pen.line(), clauses, corner, width)]
         trouble = None if self.facts.shows_raft else trouble_badge(view, width)
         pen.write(*trouble or health_badge(snapshot, any_node_responds=view.any_node_responds))
@@ -57,11 +60,6 @@ class StatusLine(LineWidget):
         clauses = _with_faults(clauses, snapshot, pen.room - line_width(corner))
         clauses = _with_note(clauses, routine_clauses, snapshot, pen.room - line_width(corner))
         return [header_row(pen.line(), clauses, corner, width)]
-
-
-def _is_ahead_of_counts(frame: StoryFrame) -> bool:
-    """Whether the step shows a new task or a restored contact, which the nodes report only a moment later."""
-    return bool(frame.scene.tasks or frame.scene.returned) or frame.step.phase in (Phase.HEAL, Phase.REPAIR)
 
 
 def _with_note(clauses: list[Clause], routine: list[Clause], snapshot: ClusterSnapshot, room: int) -> list[Clause]:
@@ -204,9 +202,9 @@ def _cluster_clauses(snapshot: ClusterSnapshot) -> list[Clause]:
     counts = [f"{quorum.working} of {quorum.voters} {noun}{state}" for noun in ("managers ", "")]
     if quorum.health.stops_writes:
         needed = [f"{count}, {quorum.needed} needed" for count in counts if quorum.health is QuorumHealth.NO_QUORUM]
-        return [_clause("writes stopped", ink="bad"), _clause(*needed, *counts)]
+        return [WRITES_STOPPED, _clause(*needed, *counts)]
     writes = _clause("its disk has no room", ink="bad") if quorum.refuses_writes else WRITES_WORK
-    clauses = [_leader_clause(snapshot), writes, _clause(*counts)]
+    clauses = [_current_leader_clause(snapshot), writes, _clause(*counts)]
     if quorum.risk and (quorum.health is QuorumHealth.AT_RISK or snapshot.connectivity.has_cuts):
         clauses.append(_clause(quorum.risk, ink="warn"))
     elif quorum.may_fail:
@@ -215,9 +213,12 @@ def _cluster_clauses(snapshot: ClusterSnapshot) -> list[Clause]:
     return clauses
 
 
-def _leader_clause(snapshot: ClusterSnapshot) -> Clause:
-    leader = snapshot.leadership
-    term = [(f" term {leader.term}", term_ink(leader.term))] if snapshot.capabilities.shows_raft else []
+def _current_leader_clause(snapshot: ClusterSnapshot) -> Clause:
+    return _leader_clause(snapshot.leadership, shows_term=snapshot.capabilities.shows_raft)
+
+
+def _leader_clause(leader: CurrentLeader, *, shows_term: bool = True) -> Clause:
+    term = [(f" term {leader.term}", term_ink(leader.term))] if shows_term else []
     return [[(f"{one_line(leader.name)} leads", "leader"), *term]]
 
 

@@ -14,9 +14,18 @@ from swarmtui.console.drawing.sequence_diagram import Lifelines
 from swarmtui.console.drawing.task_boxes import Rank, TaskBox, boxes_on_card, line_of
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot, NodeRow
 from swarmtui.console.model.node_condition import NodeCondition
-from swarmtui.console.panes.node_cards import availability_spans, build_card
+from swarmtui.console.panes.node_cards import availability_spans, build_card, card_style, role_text
 from swarmtui.console.panes.node_tasks import ENDED, FAILED, LOST, OLD_GLYPH, RUNNING, STARTING, STOPPING, NodeTasks
-from swarmtui.console.stories.story import Copy, EntryCopies, FollowedTask, Scene, ShownTask, StoryFrame, TaskStage
+from swarmtui.console.stories.story import (
+    Copy,
+    EntryCopies,
+    FollowedTask,
+    Role,
+    Scene,
+    ShownTask,
+    StoryFrame,
+    TaskStage,
+)
 from swarmtui.health.update_progress import Generation
 from swarmtui.objects.older_wording import with_brief_condition, without_put
 from swarmtui.objects.states import TaskState
@@ -43,10 +52,39 @@ TASK_LOOKS = {
     TaskStage.ENDED: ENDED,
     TaskStage.FAILED: FAILED,
 }
+ELECTION_ROLES = (
+    NodeCondition.LEADER,
+    NodeCondition.DOUBTED,
+    NodeCondition.FOLLOWER,
+    NodeCondition.PRE_CANDIDATE,
+    NodeCondition.CANDIDATE,
+)
 
 
-def node_in_scene(node: NodeRow, scene: Scene) -> NodeRow:
-    """Return the node with the condition that the step tells of, which the history shows only a moment later."""
+def node_in_frame(node: NodeRow, frame: StoryFrame) -> NodeRow:
+    """Return the node as the steps so far have told of it. The history shows that a moment earlier or later."""
+    shown = _node_in_scene(node, frame.scene)
+    role = frame.roles.get(node.name)
+    if role is None or node.name in frame.scene.conditions:
+        return shown
+    if not role.condition.is_responding:
+        return shown if shown.condition.is_dead else attrs.evolve(shown, condition=role.condition, timer=None)
+    return _with_role(shown, role)
+
+
+def _with_role(node: NodeRow, role: Role) -> NodeRow:
+    is_unheard = node.condition in (NodeCondition.ASKING, NodeCondition.SILENT) and (node.since or 0.0) < role.since
+    if role.condition not in ELECTION_ROLES or not (node.condition in ELECTION_ROLES or is_unheard):
+        return node
+    is_same_term = node.term == role.term
+    is_doubted = node.condition is NodeCondition.DOUBTED and role.condition is NodeCondition.LEADER
+    if is_same_term and (node.condition is role.condition or (is_doubted and not role.has_majority)):
+        return node
+    timer = None if role.condition in (NodeCondition.LEADER, NodeCondition.DOUBTED) else node.timer
+    return attrs.evolve(node, condition=role.condition, term=role.term, timer=timer, votes=frozenset())
+
+
+def _node_in_scene(node: NodeRow, scene: Scene) -> NodeRow:
     if node.name in scene.conditions:
         return attrs.evolve(node, condition=scene.conditions[node.name])
     takes_part = node.name in scene.notes and node.is_manager and node.condition is NodeCondition.ASKING
@@ -66,11 +104,7 @@ def story_card(node: NodeRow, snapshot: ClusterSnapshot, frame: StoryFrame, widt
     body = tuple(map(line_of, tasks.rows))
     note = frame.scene.notes.get(node.name)
     if not frame.has_history:
-        if node.name == frame.story.leader:
-            return Card(one_line(node.name), CardStyle.LEADER, "◆ LEADER", note=note, body=body, more_tasks=tasks.more)
-        is_manager = node.name in frame.story.members if frame.story.members else node.is_manager
-        role = "manager" if is_manager else "worker"
-        return Card(one_line(node.name), CardStyle.FOLLOWER, role, note=note, body=body, more_tasks=tasks.more)
+        return attrs.evolve(_card_without_history(node, frame), note=note, body=body, more_tasks=tasks.more)
     card = build_card(node, snapshot, body, more_tasks=tasks.more)
     if note is None and card.standing is CardStyle.LEADER:
         note = "", ""  # the votes belong to the step of the win
@@ -78,6 +112,18 @@ def story_card(node: NodeRow, snapshot: ClusterSnapshot, frame: StoryFrame, widt
         note = next(iter(availability_spans(node)), None)
     shows_timer = not frame.story.leader and note is None
     return attrs.evolve(card, note=note or card.note, timer=card.timer if shows_timer else None, follows="")
+
+
+def _card_without_history(node: NodeRow, frame: StoryFrame) -> Card:
+    """Return a card with only the role that the story knows of."""
+    name = one_line(node.name)
+    role = frame.roles.get(node.name)
+    if role is None and node.name == frame.story.leader and not frame.roles:
+        role = Role(NodeCondition.LEADER)
+    if role is not None:
+        return Card(name, card_style(role.condition), role_text(role.condition), role.term)
+    is_manager = node.name in frame.story.members if frame.story.members else node.is_manager
+    return Card(name, CardStyle.FOLLOWER, "manager" if is_manager else "worker")
 
 
 def task_boxes(

@@ -24,7 +24,7 @@ from swarmtui.console.panes.story_cards import (
     UPDATE_CARD_WIDTH_MIN,
     UPDATE_TASK_ROWS,
     entry_rows,
-    node_in_scene,
+    node_in_frame,
     story_card,
 )
 from swarmtui.console.stories.story import Step, Story, StoryFrame
@@ -79,7 +79,7 @@ def _nodes(frame: StoryFrame, snapshot: ClusterSnapshot, width: int) -> list[Nod
     card_width, _ = place_cards([len(shown | story.bystanders)], width)
     if card_width >= (UPDATE_CARD_WIDTH_MIN if story.task and story.task.is_update else CARD_WIDTH_MIN + 1):
         shown |= story.bystanders
-    nodes = (node_in_scene(node, frame.scene) for node in snapshot.nodes if node.name in shown)
+    nodes = (node_in_frame(node, frame) for node in snapshot.nodes if node.name in shown)
     return sorted(nodes, key=lambda node: (node.name not in managers, natural_sort_key(node.name)))
 
 

@@ -7,6 +7,7 @@ story              the steps, and what the cards show after each
 reports            what a story is made from
 catalogue          the story of an entry, a fault or an election
 turning_points     which steps each kind of story tells
+roles              each manager's role and term at each step
 entry_marks        when a log entry was appended
 entry_facts        who wrote, stored and committed a log entry
 write_steps        those facts as steps, up to the entry's commit or its replacement

@@ -41,6 +41,7 @@ from swarmtui.console.stories.quorum_steps import (
     with_returned_nodes,
 )
 from swarmtui.console.stories.reports import Reports
+from swarmtui.console.stories.roles import leading, with_roles
 from swarmtui.console.stories.story import EntryCopies, FollowedTask, Kind, Phase, Scene, Step, Story, TaskStage
 from swarmtui.console.stories.task_facts import SHUTDOWN, end_reports, is_stop, new_tasks
 from swarmtui.console.stories.task_steps import follow_one, stop_step, with_earlier_tasks
@@ -89,7 +90,7 @@ def _story(
     for step in with_resumed_leader(steps):
         is_early = bool(ordered) and step.moment < ordered[-1].moment
         ordered.append(attrs.evolve(step, moment=ordered[-1].moment, is_timed=False) if is_early else step)
-    ordered = in_order_with_faults(ordered, reports)
+    ordered = with_roles(in_order_with_faults(ordered, reports), reports.events)
     chosen = choose_steps(kind, with_earlier_tasks(with_deaths(ordered, reports), reports))
     bystanders = {shown.node for step in chosen for shown in step.scene.tasks if shown.stage is not TaskStage.GONE}
     if task is not None and leader:  # a change of a service concerns all of its tasks
@@ -383,21 +384,22 @@ def _takeover(election: ElectionSummary, reports: Reports) -> Story:
 def _first_commit(win: Event, reports: Reports) -> list[Step]:
     """Return one step for the entry with which a leader begins its term, if it has committed that."""
     milestones = (event for event in reports.events if event_name(event) == EventName.LEADING)
-    leading = next((event for event in milestones if event.term == win.term), None)
-    if leading is None:
+    commit = next((event for event in milestones if event.term == win.term), None)
+    if commit is None:
         return []
     text = f"{win.node} committed the first entry of term {win.term}: writes work"
     committed = event_at(win.node, "committed", "leader", glyph="◆")
+    roles = leading(win.node, win.term, has_majority=True)
     # The event has the index that the leader had applied by then, which can be a later one.
     entry = entry_facts(reports.log.term_starts.get(win.term, 0), reports, win.term)
     if entry is None or entry.counted_term != win.term or len(entry.counted) < 2:
-        return [Step(Phase.LEAD, text, leading.time, (committed,))]
+        return [Step(Phase.LEAD, text, commit.time, (committed,), roles=roles)]
     sent = messages(APPEND_ENTRIES, (Arrow(win.node, name) for name in entry.counted if name != win.node), "key")
     stored = messages(STORED, (Arrow(arrow.target, win.node) for arrow in sent.arrows), "good")
     states = dict.fromkeys(entry.counted, EntryState.UNCOMMITTED) | {win.node: EntryState.COMMITTED}
     scene = Scene({win.node: ("", "")}, EntryCopies(entry.index, entry.term, entry.text, states, begins_term=True))
     why = f"It is committed like any write. Only the majority that counted is drawn: {join_names(entry.counted)}."
-    return [Step(Phase.LEAD, text, leading.time, (sent, stored, committed), why, scene)]
+    return [Step(Phase.LEAD, text, commit.time, (sent, stored, committed), why, scene, roles=roles)]
 
 
 def _repair_story(fault: Event, reports: Reports, own_write: EntryKey | None) -> Story | None:

@@ -23,6 +23,7 @@ from swarmtui.console.stories.election_messages import (
 )
 from swarmtui.console.stories.fault_steps import by_command, ends_fault, exited_node, fault_step, same_command
 from swarmtui.console.stories.quorum_steps import STEP_DOWN_RULE, Outage, find_outages, outage_steps, steps_down
+from swarmtui.console.stories.roles import roles_after
 from swarmtui.console.stories.story import Phase, Scene, Step
 from swarmtui.console.stories.vote_counts import with_late_votes, with_vote_count
 from swarmtui.console.stories.write_steps import share
@@ -366,7 +367,8 @@ def _merge_into_steps(events: Sequence[Event], exchanges: TimedExchanges, win: E
             text = f"{join_names(names)} each {action}" if are_rivals else f"{join_names(names)} {action}"
             time = max([event.time for event in same_events] + [step.moment for step in steps[-1:]])
             drawn = _step_exchanges(same_events, exchanges)
-            step = Step(_phase(first), text, time, drawn, _rule(same_events, win), _scene(same_events))
+            why = _rule(same_events, win)
+            step = Step(_phase(first), text, time, drawn, why, _scene(same_events), roles=roles_after(same_events))
             told += same_events
             steps.append(with_vote_count(step, same_events, told, win))
     return steps

@@ -11,6 +11,7 @@ from swarmtui.console.model.exchange import Arrow, event_at, messages
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.stories.election_messages import REQUEST_VOTE
 from swarmtui.console.stories.reports import Reports
+from swarmtui.console.stories.roles import roles_after
 from swarmtui.console.stories.story import Phase, Scene, Step
 from swarmtui.explain.event_fields import reason_operands, winning_votes
 from swarmtui.explain.explanation import join_names
@@ -38,7 +39,7 @@ def election_in_one_step(win: Event, old_leader: str) -> Step:
         answers = messages(EventName.VOTE_GRANTED, (Arrow(name, win.node) for name in voters), "good")
         exchanges = [requests, answers, *exchanges]
     notes = dict.fromkeys(voters, (f"voted {win.node}", "good")) | {win.node: ("elected", "strong")}
-    return Step(Phase.WIN, text, win.time, tuple(exchanges), why, Scene(notes))
+    return Step(Phase.WIN, text, win.time, tuple(exchanges), why, Scene(notes), roles=roles_after([win]))
 
 
 def new_term_steps(reports: Reports) -> dict[int, Step]:
@@ -97,4 +98,5 @@ def _new_term(change: Event, led_term: int) -> Step:
     )
     row = event_at(change.node, f"term {led_term} → {change.term}: steps down", "warn", glyph="▼")
     scene = Scene({change.node: ("was leader", "warn")}, returned=frozenset({change.node}))
-    return Step(Phase.NEW_TERM, f"{text}, and stepped down", change.time, (row,), why, scene)
+    text += ", and stepped down"
+    return Step(Phase.NEW_TERM, text, change.time, (row,), why, scene, roles=roles_after([change]))

@@ -15,6 +15,7 @@ from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
 from swarmtui.console.model.exchange import Arrow, Delivery, Exchange, event_at, messages
 from swarmtui.console.stories.election_messages import PRE_VOTE
 from swarmtui.console.stories.fault_steps import by_command, describe_faults, exited_node, fault_step, started_node
+from swarmtui.console.stories.roles import roles_after
 from swarmtui.console.stories.story import Phase, Scene, Step
 from swarmtui.explain.event_fields import recipient, starts_pre_vote
 from swarmtui.explain.explanation import join_names, natural_order
@@ -161,7 +162,8 @@ def outage_steps(outage: Outage, events: Sequence[Event], now: float) -> list[St
 def _step_down(event: Event) -> Step:
     row = event_at(event.node, "steps down", "warn", glyph="▼")
     text = f"the leader {event.node} stepped down: no majority answers"
-    return Step(Phase.STEP_DOWN, text, event.time, (row,), STEP_DOWN_RULE, Scene({event.node: ("was leader", "warn")}))
+    scene = Scene({event.node: ("was leader", "warn")})
+    return Step(Phase.STEP_DOWN, text, event.time, (row,), STEP_DOWN_RULE, scene, roles=roles_after([event]))
 
 
 def _no_quorum(outage: Outage, events: Sequence[Event], since: float, until: float) -> Step:

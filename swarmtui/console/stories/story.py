@@ -113,6 +113,19 @@ class ShownTask:
 
 
 @attrs.frozen
+class Role:
+    """A manager's condition and term. `since` is when it reported them, or 0 if they hold at the time of the step.
+
+    A leader `has_majority` if it has won or committed, and no fault has begun since.
+    """
+
+    condition: NodeCondition
+    term: int = 0
+    since: float = 0.0
+    has_majority: bool = False
+
+
+@attrs.frozen
 class Scene:
     """What a step adds to the cards. The history is too coarse for this, because a commit takes milliseconds.
 
@@ -137,7 +150,8 @@ class Scene:
 class Step:
     """One sentence (`text`), the rule behind it (`why`), its exchanges, and the scene once its messages have arrived.
 
-    The cards show the history at `moment`. It is also the time of the step if `is_timed`.
+    The cards show the history at `moment`. It is also the time of the step if `is_timed`. The managers' `roles`
+    replace those of the history.
     """
 
     phase: Phase
@@ -147,6 +161,7 @@ class Step:
     why: str = ""
     scene: Scene = Scene()
     is_timed: bool = True
+    roles: Mapping[str, Role] = attrs.field(factory=dict)
 
     @property
     def is_animated(self) -> bool:
@@ -229,5 +244,14 @@ class StoryFrame:
         step = self.step
         if step.phase is Phase.TIMEOUT:
             return step.moment - (1 - self.progress) * (step.moment - self._previous.moment)
-        is_awaited = self.progress < 1 and bool(step.exchanges[0].arrows)
-        return self._previous.moment if is_awaited else step.moment
+        return self._reached.moment
+
+    @property
+    def roles(self) -> Mapping[str, Role]:
+        return self._reached.roles
+
+    @property
+    def _reached(self) -> Step:
+        """The last step that has had an effect. One that begins with a message has none until that arrives."""
+        is_awaited = self.progress < 1 and bool(self.step.exchanges[0].arrows)
+        return self._previous if is_awaited else self.step

@@ -10,7 +10,7 @@ Each manager's box is its own log at the entry's index, so it shows a rival if i
 from __future__ import annotations
 
 import math
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 
 import attrs
 
@@ -23,7 +23,8 @@ from swarmtui.console.stories.fault_steps import ends_fault, fault_step, same_co
 from swarmtui.console.stories.leader_steps import election_in_one_step, new_term_steps
 from swarmtui.console.stories.outcomes import outcome_of
 from swarmtui.console.stories.reports import Reports
-from swarmtui.console.stories.story import Copy, EntryCopies, Phase, Scene, Step
+from swarmtui.console.stories.roles import leading
+from swarmtui.console.stories.story import Copy, EntryCopies, Phase, Role, Scene, Step
 from swarmtui.explain.elections import find_win
 from swarmtui.explain.explanation import join_names, natural_order
 from swarmtui.explain.faults import REPORT_DELAY_S, blocking_fault, fault_between, is_fault_or_repair
@@ -94,9 +95,13 @@ class _Narrator:
                 self._overwrite([event for event in entry.discards if event.term == term])
         return self._steps
 
-    def _add(self, phase: Phase, text: str, why: str, *exchanges: Exchange) -> None:
+    def _add(
+        self, phase: Phase, text: str, why: str, *exchanges: Exchange, roles: Mapping[str, Role] | None = None
+    ) -> None:
         drawn = tuple(exchange for exchange in exchanges if exchange.participants or phase is Phase.HEAL)
-        self._steps.append(Step(phase, text, self._moment, drawn, why, self._scene(), is_timed=False))
+        self._steps.append(
+            Step(phase, text, self._moment, drawn, why, self._scene(), is_timed=False, roles=roles or {})
+        )
 
     def _scene(self) -> Scene:
         entry = self._entry
@@ -167,7 +172,8 @@ class _Narrator:
                 self._mark([name], EntryState.UNKNOWN)  # it may have had a rival that has not been fetched
         text = f"the leader {self._leader} appended entry {entry.index} to its log: {entry.text}"
         why = "The leader and its followers, the managers, each keep a log of changes. This one is not safe yet."
-        self._add(Phase.APPEND, text, why, event_at(self._leader, entry.text, "strong"))
+        appended = event_at(self._leader, entry.text, "strong")
+        self._add(Phase.APPEND, text, why, appended, roles=leading(self._leader, entry.term))
 
     def _send_uncounted(self) -> None:
         """Send the entry to all that got it. A follower that was away got it only after its return."""
@@ -241,7 +247,8 @@ class _Narrator:
             if entry.voter_count
             else f"They included a majority. {rule}"
         )
-        self._add(Phase.COMMIT, text, why, event_at(self._leader, "committed:", "leader", copies, "◆"))
+        committed = event_at(self._leader, "committed:", "leader", copies, "◆")
+        self._add(Phase.COMMIT, text, why, committed, roles=leading(self._leader, entry.term, has_majority=True))
 
     def _store_uncounted(self) -> None:
         """Show the other copies. Their answers came after the commit, but they may have been stored before it."""
@@ -328,7 +335,9 @@ class _Narrator:
         self._mark([entry.committer], EntryState.COMMITTED, "committed", "good")
         text = f"{entry.committer} committed it as the leader of term {entry.counted_term}"
         why = f"It did so with an entry of its own term, once {join_names(entry.counted)} had both."
-        self._add(Phase.COMMIT, text, why, event_at(entry.committer, "committed", "leader", glyph="◆"))
+        committed = event_at(entry.committer, "committed", "leader", glyph="◆")
+        roles = leading(entry.committer, entry.counted_term, has_majority=True)
+        self._add(Phase.COMMIT, text, why, committed, roles=roles)
 
     def _wait_for_majority(self) -> None:
         entry = self._entry
@@ -355,7 +364,7 @@ class _Narrator:
             return
         step = election_in_one_step(win, self._leader)
         if win.time < self._moment:  # the old leader had not heard of it when it appended the entry
-            step = attrs.evolve(step, exchanges=step.exchanges[-1:])
+            step = attrs.evolve(step, exchanges=step.exchanges[-1:], roles={})
         self._add_timed(step)
 
     def _conflict(self) -> None:
@@ -402,7 +411,7 @@ class _Narrator:
             text = f"{leader} sent {join_names(names)} its own entry {index}, with which it began its term"
         why = "Where two logs differ, the leader's wins. It was elected by a majority, so it has every committed entry."
         sent = messages(APPEND_ENTRIES, (Arrow(successor, name) for name in names if successor), "key")
-        self._add(Phase.REPAIR, text, why, sent)
+        self._add(Phase.REPAIR, text, why, sent, roles=leading(successor, term) if successor else None)
 
         replacements = (rival for rival in self._rivals if set(names) <= set(rival.copies) and rival.term <= term)
         replacement = next(

@@ -24,9 +24,11 @@ from swarmtui.console.modals.confirm import Confirm
 from swarmtui.console.model.cluster_snapshot import ConnectionState
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.start import open_console
+from swarmtui.explain.causal_order import in_causal_order
 from swarmtui.health.quorum import QuorumHealth
 from swarmtui.interpreter.typed_line import split_commands
 from tests.console.support.live_console import PATIENCE_S, Console, run_console
+from tests.console.support.story_roles import check_roles
 from tests.support.waiting import wait_for
 from tests.system.cluster.real_cluster import RealCluster, ended
 
@@ -71,6 +73,15 @@ def test_the_question_of_a_second_command_counts_the_fault_of_the_first(live: Re
 
 
 @pytest.mark.any_user
+async def check_replay_of_election(console: Console) -> None:
+    """Check the cards of each step, whose events are in the order in which real processes stamp them."""
+    await console.pilot.press("i")
+    story = console.app.view().story.story
+    await console.pilot.press("space")
+    state = console.app.state
+    check_roles(story, state.travel.timeline, in_causal_order(state.model.events.events))
+
+
 def test_a_leader_is_killed_and_brought_back_by_two_keys(live: RealCluster) -> None:
     async def scene(console: Console) -> None:
         leader, term = console.snapshot.leadership.name, console.snapshot.leadership.term
@@ -87,6 +98,7 @@ def test_a_leader_is_killed_and_brought_back_by_two_keys(live: RealCluster) -> N
         assert snapshot.node(leader).condition is NodeCondition.KILLED
         assert snapshot.leadership.term > term
         assert snapshot.faults[0].text == f"{leader} killed"
+        await check_replay_of_election(console)
         await console.pilot.press("R")
         await console.whole()
         await console.until(

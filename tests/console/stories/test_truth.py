@@ -24,9 +24,17 @@ from swarmtui.explain.event_fields import is_spec_change
 from swarmtui.explain.faults import is_fault_or_repair
 from swarmtui.objects.events.data import EventName, event_name
 from tests.console.support import story_situations
-from tests.console.support.late_stamps import check_election_order, has_unordered_crash, slot_order, with_late_stamps
+from tests.console.support.late_stamps import (
+    DELAY_MAX_S,
+    check_election_order,
+    has_unordered_crash,
+    late_history,
+    slot_order,
+    with_late_stamps,
+)
 from tests.console.support.story_actors import actors, impossible_actions
 from tests.console.support.story_console import CRASHES, StoryConsole, story_console
+from tests.console.support.story_roles import check_roles
 from tests.console.support.story_truth import Wiretap, check_story
 from tests.console.support.story_turns import TurningPoints, check_cards
 from tests.explain.facts import narrated
@@ -111,6 +119,12 @@ def check_late_stamps(stories: list[Story], late: Reports, first_index: int) -> 
         check_election_order(late_story, late)
         assert set(slot_order(late_story)) == set(slot_order(story)), late_story
         assert slot_order(late_story) == slot_order(story) or has_unordered_crash(story, late), late_story
+
+
+def check_roles_of_late_reports(console: StoryConsole, first_index: int, dice: random.Random) -> None:
+    reports, timeline = late_history(console.console, lambda node: dice.choice((0, dice.uniform(0, DELAY_MAX_S))))
+    for story in all_stories(reports, first_index):
+        check_roles(story, timeline, reports.events)
 
 
 def random_commands(world: World, managers: int, dice: random.Random) -> list[str]:
@@ -212,10 +226,12 @@ def check_seed(seed: int, commands=random_commands, waits_s=(0.05, 1, 3, 8), sit
                     if story not in drawn:
                         check_cards(story, console.timeline)
                         assert not list(impossible_actions(story, console.timeline))
+                        check_roles(story, console.timeline, reports.events)
                         drawn.append(story)
                     checked.update(step.phase for step in story.steps)
                 check_late_stamps(stories, with_late_stamps(reports, stamp_dice), first_index)
                 has_occurred = has_occurred or situation(stories, reports)
+            check_roles_of_late_reports(console, first_index, stamp_dice)
             assert has_occurred, "this seed no longer produces its situation; choose another"
 
     with pytest.MonkeyPatch.context() as monkeypatch:

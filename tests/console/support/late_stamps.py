@@ -5,13 +5,17 @@ from __future__ import annotations
 import random
 import re
 from collections import defaultdict
+from collections.abc import Callable
 
 import attrs
 
+from swarmtui.console.history.timeline import Timeline
+from swarmtui.console.model.observations import EventSeen, MarkSeen
 from swarmtui.console.stories.reports import Reports
 from swarmtui.console.stories.story import Phase, Story
 from swarmtui.console.stories.task_facts import end_reports, is_stop, start_reports
 from swarmtui.objects.events import Event
+from tests.console.support.virtual_console import VirtualConsole
 
 DELAY_MAX_S = 0.05  # of each node, and again of each event
 
@@ -28,6 +32,34 @@ def with_late_stamps(reports: Reports, dice: random.Random) -> Reports:
             event = attrs.evolve(event, time=latest[event.node])
         events.append(event)
     return attrs.evolve(reports, events=events)
+
+
+def late_history(console: VirtualConsole, delay_s: Callable[[str], float]) -> tuple[Reports, Timeline]:
+    """Return what the console would have if each event and status update were stamped late, as by real processes.
+
+    `delay_s` gives the delay of a node's next report. Each node's reports keep their order.
+    """
+    latest = defaultdict(float)
+
+    def stamp(node: str, time: float) -> float:
+        latest[node] = max(time + delay_s(node), latest[node] + 1e-5)
+        return latest[node]
+
+    observed = []
+    for arrived_at, seen in console.observed:
+        if isinstance(seen, EventSeen) and seen.event.node in console.model.nodes and arrived_at - seen.event.time < 1:
+            seen = EventSeen(attrs.evolve(seen.event, time=stamp(seen.event.node, seen.event.time)))
+            arrived_at = max(arrived_at, seen.event.time)
+        elif isinstance(seen, MarkSeen):
+            seen = MarkSeen(seen.node, attrs.evolve(seen.mark, time=stamp(seen.node, seen.mark.time)))
+            arrived_at = max(arrived_at, seen.mark.time)
+        observed.append((arrived_at, seen))
+    timeline = Timeline(console.model.manifest)
+    for arrived_at, seen in sorted(observed, key=lambda pair: pair[0]):
+        timeline.add(seen, arrived_at)
+    timeline.flush()
+    events = [seen.event for _, seen in observed if isinstance(seen, EventSeen)]
+    return Reports(console.snapshot, console.model.log, events, timeline.marks_since), timeline
 
 
 def names_in(text: str) -> set[str]:

@@ -8,8 +8,8 @@ from collections.abc import Iterator
 from swarmtui.console.history.timeline import Timeline
 from swarmtui.console.model.exchange import Delivery
 from swarmtui.console.model.node_condition import NodeCondition
-from swarmtui.console.panes.story_cards import node_in_scene
-from swarmtui.console.stories.story import Phase, Step, Story
+from swarmtui.console.panes.story_cards import node_in_frame
+from swarmtui.console.stories.story import Phase, Step, Story, StoryFrame
 from swarmtui.explain.faults import is_dropped
 
 ACTION_NOTE = re.compile(r"voted |late vote|agrees|refused|timed out|\d votes?|won |elected|reaches")
@@ -31,13 +31,13 @@ def actors(step: Step) -> set[str]:
 
 def impossible_actions(story: Story, timeline: Timeline) -> Iterator[str]:
     """Describe each paused or dead node that acts, and each message that arrives across a cut."""
-    for step in story.steps:
+    for position, step in enumerate(story.steps):
         if step.moment < timeline.begins:
             continue
         model, _ = timeline.state_at(step.moment)
         where = f"{story.title} / {step.phase}: {step.text}"
         for node in model.snapshot(step.moment).nodes:
-            condition = node_in_scene(node, step.scene).condition
+            condition = node_in_frame(node, StoryFrame(story, position)).condition
             if node.name in actors(step) and (condition.is_dead or condition is NodeCondition.PAUSED):
                 yield f"{where}: {node.name} is {condition.name}"
         for exchange in step.exchanges:

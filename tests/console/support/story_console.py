@@ -19,7 +19,7 @@ from swarmtui.console.history.timeline import Timeline
 from swarmtui.console.keys.commands import Invocation
 from swarmtui.console.live.log_requests import LogRequests
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
-from swarmtui.console.panes.story_cards import node_in_scene, task_boxes
+from swarmtui.console.panes.story_cards import node_in_frame, task_boxes
 from swarmtui.console.panes.story_pane import story_rows
 from swarmtui.console.stories.own_changes import OwnChanges
 from swarmtui.console.stories.reports import Reports
@@ -106,7 +106,7 @@ class StoryConsole:
         """Return the tasks on one card of a step."""
         frame = StoryFrame(story, position)
         snapshot = self._snapshot_of(frame)
-        return task_boxes(node_in_scene(snapshot.node(node), frame.scene), snapshot, frame, shows_other_services=True)
+        return task_boxes(node_in_frame(snapshot.node(node), frame), snapshot, frame, shows_other_services=True)
 
     def _snapshot_of(self, frame: StoryFrame) -> ClusterSnapshot:
         return self.timeline.state_at(frame.moment)[0].snapshot(frame.moment)

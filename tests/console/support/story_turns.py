@@ -9,7 +9,7 @@ from collections.abc import Iterator, Sequence
 from swarmtui.console.drawing.task_boxes import TaskBox
 from swarmtui.console.history.timeline import Timeline
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
-from swarmtui.console.panes.story_cards import node_in_scene, task_boxes
+from swarmtui.console.panes.story_cards import node_in_frame, task_boxes
 from swarmtui.console.stories.story import Kind, Phase, Step, Story, StoryFrame, TaskStage
 from swarmtui.console.stories.turning_points import COMMIT_STAGES
 from swarmtui.health.quorum import QuorumHealth
@@ -117,7 +117,7 @@ def check_cards(story: Story, timeline: Timeline) -> None:
             continue
         snapshot = timeline.state_at(step.moment)[0].snapshot(step.moment)
         frame = StoryFrame(story, position)
-        nodes = [node_in_scene(node, step.scene) for node in snapshot.nodes]
+        nodes = [node_in_frame(node, frame) for node in snapshot.nodes]
         boxes = {node.name: task_boxes(node, snapshot, frame, shows_other_services=False) for node in nodes}
         if count := re.search(r"(\d) of (\d) (cannot win|managers are a majority)", step.text):
             voters = [node for node in nodes if node.name in snapshot.voters]
