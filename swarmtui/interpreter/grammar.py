@@ -186,9 +186,9 @@ def _parse_command(options: Mapping[str, Any], words: list[str], advise: DockerA
 
 
 def _with_detach_off(command: IndexedCommand) -> IndexedCommand:
-    """Turn `--detach` off by default, so that with `--docker` even `stack deploy` waits for its result."""
+    """Turn `--detach` off where it is on by default, so that with `--docker` even `stack deploy` waits."""
     parameters = (
-        parameter._replace(default=False) if parameter.name == "detach" else parameter
+        parameter._replace(default=False) if parameter.name == "detach" and parameter.default else parameter
         for parameter in command.parameters
     )
     return command._replace(parameters=tuple(parameters))
@@ -318,6 +318,8 @@ def _parse_arguments(
     for parameter in command.parameters:
         if parameter.rest:
             values[parameter.name] = program_words if parameter is rest_parameter else ()
+        elif parameter.is_flag and parameter.default is None and parameter.name not in flag_values:
+            values[parameter.name] = values[parameter.name] or None  # omitted, which differs from `=false`
     cluster_after_command = values.pop("cluster", None)
     if cluster_after_command is not None:
         cluster = cluster_after_command

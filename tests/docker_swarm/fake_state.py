@@ -233,6 +233,8 @@ class FakeState:
 
     def _move_tasks(self, node: Json) -> None:
         tasks = [task for task in self.tasks.values() if task.get("NodeID") == node["ID"] and _is_wanted(task)]
+        if node["Status"]["State"] != "down":  # Docker's drain leaves a job's task running
+            tasks = [task for task in tasks if "JobIteration" not in task]
         for task in tasks:
             self.set_task(task, "running" if node["Status"]["State"] == "down" else "shutdown")
             task["DesiredState"] = "shutdown"

@@ -10,9 +10,10 @@ import attrs
 from swarmtui.commands.framework.docker_text import counted
 from swarmtui.commands.framework.effects import TargetView
 from swarmtui.objects.constraints import meets_placement, node_attribute
-from swarmtui.objects.records import Node, Service
+from swarmtui.objects.records import Node, Service, Task
+from swarmtui.objects.slots.lifecycle import has_ended, is_runnable
 from swarmtui.objects.specs import ReplicatedMode, TaskSpec
-from swarmtui.objects.states import Availability, MountType, TaskState
+from swarmtui.objects.states import Availability, MountType, NodeState, TaskState
 from swarmtui.placement.filters import explain, first_failed_filter, is_available
 from swarmtui.placement.node_usage import cluster_usage, is_active
 
@@ -95,6 +96,31 @@ def node_change_warnings(changed: Collection[Node], view: TargetView) -> Iterato
         vacated = {*unfit, *drained}
         if volumes and vacated:
             yield f"{service.name} must leave {_join(vacated)}; {_describe_volumes(volumes)}"
+
+
+def running_job_warnings(drained: Collection[str], view: TargetView) -> list[str]:
+    """Name the jobs that run on the drained nodes. Docker's drain neither stops nor moves their tasks."""
+    node_names = {node.id: node.name for node in view.nodes if node.status.state is not NodeState.DOWN}
+    places = defaultdict(set)
+    for task in _job_tasks_on(drained, view):
+        if task.node_id in node_names:
+            places[task.service_name].add(node_names[task.node_id])
+    return [
+        f"the job {name} keeps running on {_join(names)} until it ends, because Docker does not stop a job"
+        for name, names in sorted(places.items())
+    ]
+
+
+def without_jobs_on(drained: Collection[str], view: TargetView) -> TargetView:
+    """Return the view without the tasks that a drain of these nodes leaves alone."""
+    job_task_ids = {task.id for task in _job_tasks_on(drained, view)}
+    return attrs.evolve(view, tasks=tuple(task for task in view.tasks if task.id not in job_task_ids))
+
+
+def _job_tasks_on(node_names: Collection[str], view: TargetView) -> list[Task]:
+    node_ids = {node.id for node in view.nodes if node.name in node_names}
+    on_nodes = (task for task in view.tasks if task.node_id in node_ids)
+    return [task for task in on_nodes if task.job_iteration and is_runnable(task) and not has_ended(task)]
 
 
 def no_room_warnings(drained: Collection[str], view: TargetView, already_named: Collection[str]) -> Iterator[str]:

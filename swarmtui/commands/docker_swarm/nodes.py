@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from functools import partial
 from http import HTTPStatus
 
@@ -11,10 +11,15 @@ import msgspec
 import trio
 
 from swarmtui.commands.docker_swarm.confirmation import confirm
-from swarmtui.commands.docker_swarm.moves import no_room_warnings, node_change_warnings
+from swarmtui.commands.docker_swarm.moves import (
+    no_room_warnings,
+    node_change_warnings,
+    running_job_warnings,
+    without_jobs_on,
+)
 from swarmtui.commands.docker_swarm.patching import with_labels, write_change
 from swarmtui.commands.docker_swarm.reader import read_view
-from swarmtui.commands.docker_swarm.waiting import wait_until
+from swarmtui.commands.docker_swarm.waiting import retry_through_outages, wait_until
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.docker_text import demoted_text, promoted_text
 from swarmtui.commands.framework.effects import (
@@ -30,11 +35,17 @@ from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.options import node as node_options
 from swarmtui.commands.query.drain_losses import drain_warnings
 from swarmtui.commands.query.targets import find_node, resolve_node
+from swarmtui.commands.query.views import TableSnapshot, fetch
+from swarmtui.commands.waiting import empty_nodes
 from swarmtui.docker_swarm.changes import SwarmChange, begin_change
+from swarmtui.docker_swarm.client import filters
 from swarmtui.docker_swarm.errors import ChangeUnconfirmed, SwarmRefused
+from swarmtui.docker_swarm.fields import JsonFields
+from swarmtui.docker_swarm.records import read_task
 from swarmtui.docker_swarm.spec_fields import Field
 from swarmtui.docker_swarm.specs import read_node_spec
-from swarmtui.objects.records import Node
+from swarmtui.objects.records import Node, Service
+from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.states import Availability, NodeRole, NodeState, UpdateOrder
 
 ROLE = ("Role",)
@@ -47,8 +58,37 @@ Values = Mapping[Field, str]
 
 async def drain(context: Context, arguments: Arguments) -> None:
     if arguments.get(node_options.DRAIN_ORDER) is UpdateOrder.START_FIRST:
-        raise CommandFailed("--order start-first is not available on a Docker swarm, where a drain stops tasks first")
-    await _change_nodes(context, arguments, "drain", {AVAILABILITY: Availability.DRAIN})
+        raise CommandFailed(
+            "--order start-first is not available on a Docker swarm, where a drain stops tasks first; "
+            "to keep a service up, first give it a task on another node, with: swarmtui service scale SERVICE=2"
+        )
+    values: Values = {AVAILABILITY: Availability.DRAIN}
+    if not empty_nodes.asks_to_wait(arguments):
+        await _change_nodes(context, arguments, "drain", values)
+        empty_nodes.warn_of_unused_timeout(context, arguments)
+        return
+    before = await fetch(context, "node", "service", "task")
+    node_ids = await _change_nodes(context, arguments, "drain", values)
+    nodes = empty_nodes.EmptyingNodes(node_ids, before, stops_jobs=False)
+    empty_nodes.warn_of_down_nodes(context, nodes)
+    read = partial(_read_with_leftover_tasks, context, node_ids)
+    timeout_s = empty_nodes.drain_timeout_s(arguments)
+    await retry_through_outages(context, partial(empty_nodes.wait_until_empty, context, nodes, read, timeout_s))
+
+
+async def _read_with_leftover_tasks(context: Context, node_ids: Collection[str]) -> TableSnapshot:
+    """Read the swarm, with the tasks that removed services still have on these nodes. A snapshot leaves those out."""
+    tables = await fetch(context, "node", "service", "task")
+    known_ids = {service.id for service in tables.services}
+    listed_ids = sorted(tables.node_names.keys() & node_ids)  # Docker rejects a filter for a removed node
+    listing = await context.swarm.get("/tasks", filters(node=listed_ids)) if listed_ids else ()
+    leftovers = []
+    for fields in map(JsonFields, listing or ()):
+        service_id = fields.text("ServiceID")
+        if service_id and service_id not in known_ids:
+            # Docker names such a task after its service's ID too.
+            leftovers.append(read_task(fields, Service(id=service_id, spec=ServiceSpec(service_id))))
+    return msgspec.structs.replace(tables, tasks=(*tables.tasks, *leftovers))
 
 
 async def activate(context: Context, arguments: Arguments) -> None:
@@ -65,7 +105,10 @@ async def demote(context: Context, arguments: Arguments) -> None:
 
 async def update(context: Context, arguments: Arguments) -> None:
     if arguments.get(node_options.ADDRESS) is not None:
-        raise CommandFailed("--address is not available on a Docker swarm, where a node must leave and join again")
+        raise CommandFailed(
+            "--address is not available on a Docker swarm; on that node, run docker swarm leave, "
+            "and then docker swarm join with --advertise-addr"
+        )
     option_values = {ROLE: arguments.get(node_options.ROLE), AVAILABILITY: arguments.get(node_options.AVAILABILITY)}
     values: Values = {field: value for field, value in option_values.items() if value}
     await _change_nodes(context, arguments, "update", values)
@@ -77,8 +120,8 @@ async def _change_nodes(
     verb: str,
     values: Values,
     format_result: Callable[[str, bool], str] = lambda name, changed: name,
-) -> None:
-    """Set `values` on the nodes that the arguments name, after one confirmation for all of them.
+) -> list[str]:
+    """Set `values` on the nodes that the arguments name, after one confirmation for all of them. Return their IDs.
 
     `verb` names the action in the prompt. `format_result` gets each node's name and whether the node had to be changed.
     """
@@ -129,6 +172,7 @@ async def _change_nodes(
     await for_each(context, list(changes), change_node)
     for loss in losses:
         context.out.show(Note(str(loss)))
+    return [node.id for node in nodes]
 
 
 def _check_role_change(values: Values, names: Sequence[str], view: TargetView) -> None:
@@ -156,7 +200,9 @@ def _describe_effects(values: Values, changed_nodes: Sequence[Node], view: Targe
     _check_role_change(values, names, view)  # a manager may have failed during the prompt
     lines = []
     if values.get(AVAILABILITY) is Availability.DRAIN:
-        lines = _drain_effects(view, names)
+        job_warnings = running_job_warnings(names, view)
+        view = without_jobs_on(names, view)
+        lines = [*_drain_effects(view, names), *job_warnings]
     return [*lines, *node_change_warnings(changed_nodes, view)]
 
 

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from swarmtui.commands.framework.command import option
+from msgspec.structs import replace
+
+from swarmtui.commands.framework.command import flag, option
 from swarmtui.commands.options.service import enum_parser, parse_label
 from swarmtui.objects.notations import check_address
 from swarmtui.objects.quantities import parse_duration_s
@@ -14,6 +16,17 @@ DRAIN_ORDER = option(
     "Whether the old task stops first (the default) or the new one starts first",
     metavar="stop-first|start-first",
     reader=enum_parser(UpdateOrder),
+)
+DRAIN_DETACH = replace(
+    flag("-d --detach", "Return immediately; with --detach=false, wait until the nodes are empty"),
+    default=None,  # it depends on the order
+)
+DRAIN_TIMEOUT_S = 30.0
+DRAIN_TIMEOUT = option(
+    "--timeout",
+    f"Stop waiting after this long without progress (default {DRAIN_TIMEOUT_S:g}s)",
+    metavar="DURATION",
+    reader=parse_duration_s,
 )
 LABEL_ADD = option("--label-add", "Add or change a label", metavar="KEY=VALUE", repeated=True, reader=parse_label)
 ROLE = option("--role", "Promote or demote the node", metavar="manager|worker", reader=enum_parser(NodeRole))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import partial
 
 import attrs
 from msgspec.structs import replace
@@ -20,7 +21,16 @@ from swarmtui.commands.framework.effects import (
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.output import Inspection, Line, Note
-from swarmtui.commands.options.node import ADDRESS, AVAILABILITY, DRAIN_ORDER, LABEL_ADD, LABEL_RM, ROLE
+from swarmtui.commands.options.node import (
+    ADDRESS,
+    AVAILABILITY,
+    DRAIN_DETACH,
+    DRAIN_ORDER,
+    DRAIN_TIMEOUT,
+    LABEL_ADD,
+    LABEL_RM,
+    ROLE,
+)
 from swarmtui.commands.query.drain_losses import drain_warnings
 from swarmtui.commands.query.filters import NODE_FILTERS, apply_filters
 from swarmtui.commands.query.inspect_json import manager_fields, to_api_json
@@ -40,8 +50,9 @@ from swarmtui.commands.query.pretty import pretty_node
 from swarmtui.commands.query.target_effects import drain_effect
 from swarmtui.commands.query.targets import find_node, resolve_node
 from swarmtui.commands.query.views import TableSnapshot, fetch, fetch_for_listing, fetch_view
-from swarmtui.commands.verbs.members import DETACH, progress_printer
-from swarmtui.commands.verbs.rebalance import TABLES, TIMEOUT, wait_for_drain
+from swarmtui.commands.verbs.members import progress_printer
+from swarmtui.commands.verbs.rebalance import TABLES, wait_for_drain
+from swarmtui.commands.waiting import empty_nodes
 from swarmtui.objects.records import Node
 from swarmtui.objects.specs import NodeSpec, with_availability
 from swarmtui.objects.states import Availability, NodeRole, UpdateOrder
@@ -156,12 +167,20 @@ def node_update_effect(view: TargetView, arguments: Arguments) -> PredictedEffec
 
 
 async def run_drain(context: Context, arguments: Arguments) -> None:
-    before = None
-    if arguments.get(DRAIN_ORDER) is UpdateOrder.START_FIRST:
-        before = await fetch(context, *TABLES)
+    starts_first = arguments.get(DRAIN_ORDER) is UpdateOrder.START_FIRST
+    if not starts_first and not empty_nodes.asks_to_wait(arguments):
+        await _set_availability(context, arguments, Availability.DRAIN)
+        empty_nodes.warn_of_unused_timeout(context, arguments)
+        return
+    read = partial(fetch, context, *TABLES)
+    before = await read()
     node_ids = await _set_availability(context, arguments, Availability.DRAIN)
-    if before is not None:
+    if starts_first:
         await wait_for_drain(context, arguments, before, node_ids)
+        return
+    nodes = empty_nodes.EmptyingNodes(node_ids, before, stops_jobs=True)
+    empty_nodes.warn_of_down_nodes(context, nodes)
+    await empty_nodes.wait_until_empty(context, nodes, read, empty_nodes.drain_timeout_s(arguments))
 
 
 async def run_activate(context: Context, arguments: Arguments) -> None:
@@ -257,10 +276,10 @@ COMMANDS: tuple[Command, ...] = (
         name=("drain",),
         summary="Drain nodes, replacing their tasks on other nodes",
         detail="A drained node gets no new tasks. As in Docker, tasks stop before their replacements start, and the "
-        "command returns immediately. With --order start-first, each task runs until its replacement is "
-        "healthy, and the command waits until the nodes are empty.",
-        parameters=(DRAIN_ORDER, DETACH, TIMEOUT, YES, NODES),
-        examples=("drain n3", "drain --order start-first n3"),
+        "command returns immediately. With --detach=false, it waits until the nodes are empty. With --order "
+        "start-first, each task runs until its replacement is healthy, and the command waits by default.",
+        parameters=(DRAIN_ORDER, DRAIN_DETACH, DRAIN_TIMEOUT, YES, NODES),
+        examples=("drain n3", "drain --detach=false n3", "drain --order start-first n3"),
         run=run_drain,
         on_docker=run_docker_drain,
         risk=Risk.CHANGE,

@@ -14,6 +14,7 @@ from swarmtui.commands.framework.output import Column, Listing, Note, Row, WaitP
 from swarmtui.commands.query.targets import find_service
 from swarmtui.commands.query.views import TableSnapshot, fetch
 from swarmtui.commands.verbs.members import DETACH
+from swarmtui.commands.waiting.empty_nodes import EXIT_UNKNOWN, drain_timeout_s, warn_of_unused_timeout
 from swarmtui.commands.waiting.polling import Poller
 from swarmtui.health.slot_progress import SlotMark, SlotProgress
 from swarmtui.objects.counting import down_nodes
@@ -26,7 +27,6 @@ from swarmtui.objects.specs import ReplicatedMode
 from swarmtui.objects.states import Availability, TaskState
 from swarmtui.placement.rebalance import MOVES_MAX, plan_moves, why_no_rebalance
 
-EXIT_UNKNOWN = 3  # the exit code for an operation whose outcome is not known yet
 TABLES = ("node", "service", "task")
 MOVE_COLUMNS = (Column("TASK", "Name"), Column("FROM", "From"), Column("TO", "To"), Column("WHY", "Why", shrinks=True))
 TIMEOUT = option(
@@ -119,6 +119,7 @@ async def wait_for_drain(
             context.out.show(Note(f"{service.name} stops first: two of its tasks cannot {why}"))
         moving += service_tasks
     if arguments.get(DETACH):
+        warn_of_unused_timeout(context, arguments)
         return
 
     def is_over(latest: TableSnapshot, slots: Sequence[SlotProgress]) -> bool:
@@ -132,7 +133,7 @@ async def wait_for_drain(
         return not any(TaskState.ASSIGNED <= task.status.state <= TaskState.RUNNING for task in tasks_on_nodes)
 
     names = " ".join(before.node_names[node_id] for node_id in node_ids)
-    await _follow_moves(context, names, before, moving, is_over, arguments.value(TIMEOUT))
+    await _follow_moves(context, names, before, moving, is_over, drain_timeout_s(arguments))
     context.out.show(Note(f"no tasks are left on {names}"))
 
 
