@@ -24,10 +24,10 @@ def spec_lines(spec: ServiceSpec, *, hides_values: bool) -> list[str]:
 
 
 def change_lines(before: ServiceSpec, after: ServiceSpec, *, hides_values: bool) -> list[str]:
-    old = _fields(before, hides_values=False)
-    new = _fields(after, hides_values=False)
-    shown_old = _fields(before, hides_values)
-    shown_new = _fields(after, hides_values)
+    old = _fields(before, hides_values=False) | _other_fields(before)
+    new = _fields(after, hides_values=False) | _other_fields(after)
+    shown_old = _fields(before, hides_values) | _other_fields(before)
+    shown_new = _fields(after, hides_values) | _other_fields(after)
     lines = []
     for field in new | old:
         if old.get(field) != new.get(field):
@@ -50,6 +50,13 @@ def _fields(spec: ServiceSpec, hides_values: bool) -> dict[Field, Any]:
     container = with_programs(spec.task_template.container_spec, shown_program)
     shown = attrs.evolve(spec, task_template=attrs.evolve(spec.task_template, container_spec=container))
     return {field: value for field, value in leaf_fields(service_spec_json(shown)) if not _is_duplicate_option(field)}
+
+
+def _other_fields(spec: ServiceSpec) -> dict[Field, Any]:
+    """Return the fields of a Docker swarm's service that are only compared. Their credentials are already hidden."""
+    template = spec.task_template
+    fields = {**template.other_fields, **template.placement.other_fields}
+    return {(path.removeprefix("ContainerSpec."),): value for path, value in fields.items()}
 
 
 def _is_duplicate_option(field: Field) -> bool:

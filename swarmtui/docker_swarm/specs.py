@@ -32,6 +32,9 @@ from swarmtui.objects.states import Availability, MountType, NodeRole, PublishMo
 
 LOG_DRIVER = "HostConfig.LogConfig.Type"
 LOG_OPTIONS = "HostConfig.LogConfig.Config"
+EXTRA_HOSTS = "HostConfig.ExtraHosts"
+ENGINE_OPTIONS = frozenset({*SWARM_NAMES, EXTRA_HOSTS, LOG_DRIVER, LOG_OPTIONS})
+"""The engine options that a spec from Docker can have."""
 
 
 def read_service_spec(json: Any, strict: bool = False) -> ServiceSpec:
@@ -136,7 +139,7 @@ def _read_engine_options(spec: JsonFields) -> dict[str, Any]:
             options[option] = value
     lines = map(str.split, spec.text_list("Hosts"))
     if hosts := [f"{name}:{words[0]}" for words in lines for name in words[1:]]:
-        options["HostConfig.ExtraHosts"] = hosts
+        options[EXTRA_HOSTS] = hosts
     return options
 
 

@@ -21,6 +21,7 @@ _SETTING_NAMES = {
     "command": "entrypoint",
     "dir": "working directory",
     "engine_options": "container options",
+    "other_fields": "other settings",
 }
 
 KEYED_FIELDS: Mapping[str, Callable[[Any], str]] = {

@@ -191,6 +191,7 @@ class Placement:
     constraints: tuple[str, ...] = ()
     preferences: tuple[str, ...] = ()
     max_replicas: int = 0
+    other_fields: Mapping[str, Any] = attrs.field(default={}, metadata=ADDED)  # see `docker_swarm.other_fields`
 
 
 @attrs.frozen
@@ -203,6 +204,7 @@ class TaskSpec:
     placement: Placement = Placement()
     force_update: int = 0  # incremented to replace the tasks although nothing else has changed
     runtime: Runtime = attrs.field(default=Runtime.PROCESS, metadata=ADDED)
+    other_fields: Mapping[str, Any] = attrs.field(default={}, metadata=ADDED)  # see `docker_swarm.other_fields`
 
     @property
     def is_container(self) -> bool:

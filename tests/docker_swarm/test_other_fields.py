@@ -4,12 +4,13 @@ import copy
 
 import pytest
 
+from swarmtui.console.spec_text import change_lines, spec_lines
 from swarmtui.docker_swarm.fields import JsonFields
-from swarmtui.docker_swarm.records import read_service, read_task
+from swarmtui.docker_swarm.records import read_node, read_service, read_task
 from swarmtui.health.swarm_rollback import RollbackOutlook, judge_rollback
 from swarmtui.objects.matching import matches_spec
 from swarmtui.objects.spec_changes import changed_settings
-from tests.docker_swarm.listed_objects import service_json, task
+from tests.docker_swarm.listed_objects import NODES, service_json, task
 
 VOLUME_OPTIONS = {"NoCopy": True, "Subpath": "a", "DriverConfig": {"Name": "nfs", "Options": {"o": "ro"}}}
 TEMPLATE = {
@@ -63,4 +64,26 @@ def test_a_task_that_differs_in_such_a_field_is_outdated():
     service = updated_to(TEMPLATE | {"FromTheFuture": {"Limit": 2}})
     old_task = read_task(JsonFields(task("old") | {"Spec": TEMPLATE}), service)
     assert not matches_spec(old_task, service)
-    assert changed_settings(old_task.spec, service.spec.task_template) == ["container options"]
+    assert changed_settings(old_task.spec, service.spec.task_template) == ["other settings"]
+
+
+def test_a_release_that_still_serves_is_known_to_work_after_its_platforms_were_dropped():
+    """A deploy with `--resolve-image never` drops them, and Docker keeps the tasks."""
+    previous = TEMPLATE | {"Placement": {}}
+    failed = previous | {"FromTheFuture": {"Limit": 2}}
+    service = read_service(JsonFields(service_json(**failed) | {"PreviousSpec": service_json(**previous)["Spec"]}))
+    serving = read_task(JsonFields(task("old") | {"Spec": TEMPLATE}), service)
+    assert judge_rollback(service, [serving], [read_node(JsonFields(NODES[0]))]).is_advised
+
+
+def test_the_console_shows_a_change_of_labels_whose_names_look_nested():
+    def with_schedule(schedule):
+        mount = {"Target": "/data", "VolumeOptions": {"Labels": {"backup": "true", "backup.schedule": schedule}}}
+        return read_service(JsonFields(service_json(ContainerSpec={"Mounts": [mount]}))).spec
+
+    before = with_schedule("daily")
+    after = with_schedule("weekly")
+    assert not after.task_template.container_spec.engine_options
+    assert any("/data" in line for line in spec_lines(after, hides_values=True))
+    lines = change_lines(before, after, hides_values=True)
+    assert lines == ["Mounts.0.VolumeOptions.Labels.backup.schedule: daily → weekly"]

@@ -26,6 +26,7 @@ def fields(cls: str, names: str, reason: str) -> dict[str, str]:
 
 OWN_OBJECT = "in the API, a network is an object of its own, which a service only names"
 NOT_IN_SWARM = "a Docker swarm has no such setting"
+ONLY_COMPARED = "it holds what a Docker swarm has and we do not, only to compare it"
 
 NOT_WRITTEN = {
     **fields("AddressPool", "subnet ip_range gateway aux_addresses", OWN_OBJECT),
@@ -33,6 +34,8 @@ NOT_WRITTEN = {
     **fields("NetworkSpec", "enable_ipv4 enable_ipv6 ipam_driver ipam_options", OWN_OBJECT),
     **fields("NetworkAttachment", "link_local_ips mac_address gw_priority", NOT_IN_SWARM),
     **fields("Mount", "external must_exist", NOT_IN_SWARM),
+    **fields("Placement", "other_fields", ONLY_COMPARED),
+    **fields("TaskSpec", "other_fields", ONLY_COMPARED),
     "NetworkAttachment.driver_opts": "only a Compose file sets it, and only the agent reads it",
     "NodeSpec.drain_order": NOT_IN_SWARM,
     "FileReference.key": "it is only the name in the project's file",

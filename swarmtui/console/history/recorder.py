@@ -12,6 +12,7 @@ from typing import get_args
 import attrs
 
 from swarmtui.client.recording_file import RecordingReader, RecordingWriter
+from swarmtui.console.history.older_records import with_current_specs
 from swarmtui.console.history.opening import opening_observations
 from swarmtui.console.history.reorder_buffer import TimedObservation
 from swarmtui.console.model.fold import Model
@@ -24,6 +25,7 @@ from swarmtui.console.model.observations import (
     OutputSeen,
     RecordsSeen,
 )
+from swarmtui.console.model.swarm_assessment import SWARM_PROFILE
 from swarmtui.objects.events import Event
 from swarmtui.wire.calls import PeerRole
 from swarmtui.wire.node_calls import RecordsChanged
@@ -110,5 +112,9 @@ def log_tail_requests(model: Model, now: float) -> list[tuple[str, int, int]]:
 
 
 def read_observations(reader: RecordingReader) -> Iterator[TimedObservation]:
+    is_swarm = reader.manifest.profile == SWARM_PROFILE
     for moment, item in reader.items(RECORDED):
-        yield moment, EventSeen(item) if isinstance(item, Event) else item
+        if is_swarm and isinstance(item, RecordsSeen):
+            yield moment, with_current_specs(item)
+        else:
+            yield moment, EventSeen(item) if isinstance(item, Event) else item

@@ -10,9 +10,13 @@ import pytest
 
 from swarmtui.cli.main import main
 from swarmtui.client.recording_file import RecordingReader
+from swarmtui.console.history.recorder import read_observations
 from swarmtui.console.history.replay import Replay
 from swarmtui.console.model.node_condition import NodeCondition
+from swarmtui.console.model.observations import RecordsSeen
+from swarmtui.console.spec_text import change_lines, spec_lines
 from swarmtui.health.quorum import QuorumHealth
+from swarmtui.objects.records import Service, Task
 
 pytestmark = pytest.mark.slow
 
@@ -49,3 +53,17 @@ def test_the_recordings_frames_and_events_can_be_exported(tmp_path: Path, capfd,
     picture = (tmp_path / "a.svg").read_text()
     assert picture.startswith("<svg")
     assert "KILLED" in picture
+
+
+def test_a_swarm_recorded_by_0_18_shows_the_spec_of_a_service_with_volume_labels() -> None:
+    """Its volume has the labels `backup` and `backup.schedule`, and the last update has added a tmpfs."""
+    reader = RecordingReader(KEPT.with_name("recording-0.18.0-swarm.rec"))
+    changes = [seen.change for _, seen in read_observations(reader) if isinstance(seen, RecordsSeen)]
+    records = [record for change in changes for record in change.records]
+    (service,) = (record for record in records if isinstance(record, Service))
+    assert not reader.damage
+    assert "Hostname: db1" in spec_lines(service.spec, hides_values=True)
+    changed_lines = change_lines(service.previous_spec, service.spec, hides_values=True)
+    assert any(line.endswith("TmpfsOptions.SizeBytes: (none) → 1024") for line in changed_lines)
+    task_specs = [record.spec for record in records if isinstance(record, Task)]
+    assert service.spec.task_template in task_specs
