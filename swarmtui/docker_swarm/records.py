@@ -1,4 +1,4 @@
-"""Converts the Engine API's nodes, services and tasks to our records.
+"""Converts the Engine API's nodes, services, tasks, secrets and configs to our records.
 
 The API has no spec versions, so they are derived. A service's `spec_version` and a task's `service_spec_version` are a
 checksum of the task template, and only say whether two templates are equal. The checksum leaves out the placement:
@@ -25,10 +25,12 @@ from swarmtui.objects.matching import matches_spec
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import (
     Cluster,
+    Config,
     JobStatus,
     Node,
     NodeDescription,
     NodeStatus,
+    Secret,
     Service,
     Task,
     TaskStatus,
@@ -112,6 +114,19 @@ def read_service(service: JsonFields) -> Service:
         previous_spec=_spec_with_assigned_ports(service, "PreviousSpec") if "PreviousSpec" in service else None,
         update_status=_update_status(service["UpdateStatus"]),
         job_status=job_status if "JobStatus" in service else None,
+    )
+
+
+def read_value(kind: str, value: JsonFields) -> Secret | Config:
+    """Convert a secret or a config, without its data."""
+    cls = Secret if kind == Secret.TABLE else Config
+    return cls(
+        id=value.text("ID"),
+        version=value["Version"].get("Index", 0),
+        created_at=value.time("CreatedAt"),
+        updated_at=value.time("UpdatedAt"),
+        name=value["Spec"].text("Name"),
+        labels=value["Spec"].mapping("Labels"),
     )
 
 

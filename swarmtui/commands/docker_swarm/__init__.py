@@ -1,9 +1,10 @@
 """Runs commands on a real Docker swarm (`--docker CONTEXT`).
 
 dispatch                          refuses what cannot run, connects, and calls `Command.on_docker`
-docker_advice                     the docker command to run in place of a refused one
+refusals, docker_advice           what to do, or which docker command to run, in place of a refused one
 reader                            presents the swarm to the listing and waiting code of local clusters
 status, inspection, logs, events  the read-only commands that need a handler of their own
+values                            `secret ls` and `config ls`
 services, nodes, removal          the commands that change the swarm
 containers                        finds the container and the context for `exec`
 deploy/                           `stack deploy`

@@ -8,8 +8,8 @@ from contextlib import AsyncExitStack
 
 import attrs
 
-from swarmtui.commands.docker_swarm.docker_advice import advised_command, find_answering_context
 from swarmtui.commands.docker_swarm.reader import SwarmReader
+from swarmtui.commands.docker_swarm.refusals import describe_refusal
 from swarmtui.commands.framework.command import Arguments, Command, Context, Needs, Risk
 from swarmtui.commands.framework.errors import CommandFailed, Reworded
 from swarmtui.commands.framework.output import Failure, Item, Note, Output
@@ -19,26 +19,6 @@ from swarmtui.util.errors import ExpectedError
 from swarmtui.util.exception_groups import primary_error
 
 HANDLES_NO_LEADER = (("status",), ("events",), ("exec",))
-DOCKER_CLI_COMMANDS = {
-    "service create",
-    "node rm",
-    "swarm init",
-    *(f"{kind} {verb}" for kind in ("secret", "config") for verb in ("create", "ls", "inspect", "rm")),
-}
-"""Commands that are refused with --docker, but exist in the docker CLI under the same name."""
-NODE_LOCAL_COMMANDS = {"attach", "cp", "top", "stats"}
-"""Commands that Docker offers only on the node that runs the task."""
-ALTERNATIVES = {
-    "up": "stack deploy STACK",
-    "down": "stack rm STACK",
-    "start": "service scale SERVICE=1",
-    "stop": "service scale SERVICE=0",
-    "service rebalance": "restart SERVICE",
-    "explain": "service ps --no-trunc SERVICE",
-    "port": "service ls",
-    "ls": "stack ls",
-}
-"""For a command that is not available with --docker, the one to advise instead."""
 # Matches the start of an advised command that does not have --docker yet.
 _HINT = re.compile(r"\b(see:?|with:|use:|example:) swarmtui (?!--docker)")
 # Matches the commands that need --write.
@@ -55,7 +35,7 @@ async def run_on_docker(command: Command, context: Context, arguments: Arguments
     docker_context = attrs.evolve(context, out=_HintingOutput(context.out, target.context))
     try:
         if command.on_docker is None:
-            raise CommandFailed(await _unavailable_message(command, context, arguments, target.context))
+            raise CommandFailed(await describe_refusal(command, context, arguments, target.context))
         is_dry_run = bool(arguments.if_declared("dry_run"))
         is_change = command.risk is not Risk.READ and not is_dry_run
         if is_change and not target.may_write:
@@ -111,21 +91,6 @@ def add_docker_flags(text: str, name: str) -> str:
         return hint[0] + flags
 
     return _HINT.sub(add_flags, text)
-
-
-async def _unavailable_message(command: Command, context: Context, arguments: Arguments, name: str) -> str:
-    words = command.words
-    text = f"{words} is not available on a Docker swarm"
-    if arguments.if_declared("force_new_cluster"):  # it needs the right manager, and that manager's address
-        return f"{words} is not available with --docker; for the command that recovers a quorum, see: swarmtui status"
-    if words in DOCKER_CLI_COMMANDS:
-        swarm = context.connected_swarm
-        context_name = swarm.context if swarm else await find_answering_context(name)
-        advice = advised_command(context_name, (*command.name, *arguments.words))
-        return f"{words} is not available with --docker; use: {advice}"
-    if words in NODE_LOCAL_COMMANDS:
-        return f"{text}; run docker {words} on the task's node, which you can find with: swarmtui ps"
-    return f"{text}; use: swarmtui {ALTERNATIVES[words]}" if words in ALTERNATIVES else text
 
 
 @attrs.frozen

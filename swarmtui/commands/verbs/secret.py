@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator
 from contextlib import contextmanager
 from functools import partial
 
@@ -12,12 +12,10 @@ from msgspec.structs import replace
 from swarmtui.client.errors import Refused
 from swarmtui.client.secrets import find_value
 from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, Risk, flag, positional
-from swarmtui.commands.framework.docker_text import time_ago
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.for_each import for_each
-from swarmtui.commands.framework.output import Column, Inspection, Line, Listing, Note, Row
+from swarmtui.commands.framework.output import Inspection, Line, Note
 from swarmtui.commands.options.service import LABEL
-from swarmtui.commands.query.filters import Match, apply_filters, label_matches
 from swarmtui.commands.query.inspect_json import to_api_json
 from swarmtui.commands.query.listing_options import (
     CONSISTENT,
@@ -29,6 +27,7 @@ from swarmtui.commands.query.listing_options import (
 )
 from swarmtui.commands.query.listings import STALE
 from swarmtui.commands.query.pretty import pretty_secret_or_config
+from swarmtui.commands.query.value_listing import select_values, value_listing
 from swarmtui.commands.query.views import fetch_for_listing
 from swarmtui.commands.resources.secrets import read_value, value_store
 from swarmtui.commands.verbs.service import CONTINUES_IN_BACKGROUND, DETACH
@@ -41,16 +40,10 @@ from swarmtui.objects.secret_references import (
     SECRET,
     check_secret_or_config_name,
     newest_by_name,
-    service_references,
 )
 from swarmtui.project.compose.secrets import ValueSource
 
 FILE = positional("file", "File containing the value; - reads standard input", completes=Completes.FILE)
-FILTERS: Mapping[str, Match[Secret | Config]] = {
-    "id": lambda record, value: record.id.startswith(value),
-    "name": lambda record, value: record.name.startswith(value),
-    "label": lambda record, value: label_matches(record.labels, value),
-}
 FOREIGN = dict.fromkeys(("-d", "--driver", "--template-driver"), "values are stored exactly as given")
 
 
@@ -92,19 +85,8 @@ async def run_update(kind: str, context: Context, arguments: Arguments) -> None:
 
 async def run_ls(kind: str, context: Context, arguments: Arguments) -> None:
     tables = await fetch_for_listing(context, arguments, kind, Service.TABLE)
-    records = apply_filters(newest_by_name(tables.values).values(), arguments.repeated(FILTER), FILTERS)
-    records.sort(key=lambda record: record.name)
-    columns = (
-        Column("ID", "ID"),
-        Column("NAME", "Name"),
-        *([Column("DRIVER", "Driver")] if kind == SECRET else []),
-        Column("CREATED", "CreatedAt"),
-        Column("UPDATED", "UpdatedAt"),
-        Column("SERVICES", "Services", shrinks=True),
-    )
-    stale_fields = STALE if tables.stale else {}
-    rows = [Row({**_listing_row(record, tables.services, context.wall()), **stale_fields}) for record in records]
-    context.out.show(Listing(columns, rows))
+    records = select_values(tables.values, arguments.repeated(FILTER))
+    context.out.show(value_listing(kind, records, tables.services, tables.row_format(context, arguments)))
     for record in records:
         if isinstance(record, Secret) and not record.fingerprint and not arguments.get(QUIET):
             note = (
@@ -114,21 +96,10 @@ async def run_ls(kind: str, context: Context, arguments: Arguments) -> None:
             context.out.show(Note(note))
 
 
-def _listing_row(record: Secret | Config, services: Sequence[Service], now: float) -> dict[str, str]:
-    users = set()
-    for service in services:
-        for kind, reference in service_references(service.spec):
-            if kind == record.TABLE and reference.name.lower() == record.name.lower():
-                users.add(service.name if reference.id == record.id else f"{service.name} (earlier value)")
-    return {
-        "ID": record.id,
-        "Name": record.name,
-        **({"Driver": ""} if isinstance(record, Secret) else {}),
-        "CreatedAt": time_ago(record.created_at, now),
-        "UpdatedAt": time_ago(record.updated_at, now),
-        "Labels": ",".join(f"{key}={value}" for key, value in record.labels.items()),
-        "Services": ", ".join(sorted(users)),
-    }
+async def run_docker_ls(kind: str, context: Context, arguments: Arguments) -> None:
+    from swarmtui.commands.docker_swarm import values  # only --docker needs it
+
+    await values.list_values(kind, context, arguments)
 
 
 async def run_inspect(kind: str, context: Context, arguments: Arguments) -> None:
@@ -181,8 +152,10 @@ def _make_commands(kind: str) -> tuple[Command, ...]:
         Command(
             name=(kind, "ls"),
             summary=f"List {kind}s, and the services that use them",
+            detail="AFTER ROLLBACK, the field RollbackServices, has those that would use it after a rollback.",
             parameters=(FILTER, QUIET, CONSISTENT),
             run=partial(run_ls, kind),
+            on_docker=partial(run_docker_ls, kind),
             brief=True,
         ),
         Command(

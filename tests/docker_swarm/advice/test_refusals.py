@@ -52,7 +52,7 @@ def test_the_docker_command_takes_the_arguments_that_were_refused(operator):
 
     for kind in ("secret", "config"):
         instead_of(f"{kind} create token -", stdin="x")
-        assert "token" in instead_of(f"{kind} ls")
+        assert "token" in operator.type(f"{kind} ls")
         assert '"Name": "token"' in instead_of(f"{kind} inspect token")
         instead_of(f"{kind} rm token")
         assert operator.names(kind) == []
@@ -67,6 +67,21 @@ def test_the_docker_command_takes_the_arguments_that_were_refused(operator):
     assert "ingress" in instead_of("network ls", expect=2)
     assert "SWMTKN" in instead_of("swarm join-token -q worker", expect=2)
     assert "Swarm: active" in instead_of("info", expect=2)
+
+
+def test_a_secret_gets_a_new_value_although_its_name_is_too_long(operator):
+    def write_release(value, name):
+        (operator.directory / "token").write_text(value)
+        operator.write({"web": box(secrets=["token"])}, secrets={"token": {"file": "token", "name": name}})
+
+    write_release("made-up-one", "n" * 63)
+    operator.deploy()
+    write_release("made-up-two", "n" * 63)
+    said = operator.type(f"--write secret update {'n' * 63} token", expect=1)
+    assert "set a shorter `name`" in operator.follow(said, "name with:", STACK="app", expect=1)
+    write_release("made-up-two", "short")
+    operator.follow(said, "name with:", STACK="app")
+    assert operator.type("--write exec app_web cat /run/secrets/token") == "made-up-two"
 
 
 def test_a_mistake_in_the_options_leads_to_the_right_ones(operator):

@@ -194,3 +194,16 @@ def test_a_removal_that_has_timed_out_is_finished(operator, monkeypatch, network
         assert "Docker keeps stopping them" in said
     assert "app_back" not in operator.names("network")
     eventually(lambda: not operator.swarm.docker("ps", "--quiet"), "the task to stop")
+
+
+def test_a_drain_that_has_timed_out_is_awaited_again(operator, tmp_path):
+    options = ("--mode=replicated-job", f"--mount=type=bind,source={tmp_path},target=/flags")
+    operator.swarm.create_service("backup", *options, command="until test -e /flags/done; do sleep 0.1; done")
+    eventually(lambda: "Running" in operator.type("service ps backup"), "the job to run")
+    try:
+        said = operator.type("--write drain --detach=false --timeout 1s n1", expect=3)
+        assert "the job backup keeps running on n1" in said
+        (tmp_path / "done").touch()
+        assert "no tasks are left on n1" in operator.follow(said, "wait again with:")
+    finally:
+        operator.type("--write activate n1")

@@ -14,7 +14,7 @@ from textual.keys import key_to_character
 
 from swarmtui.commands.query import event_lines
 from swarmtui.commands.query.filters import NODE_FILTERS, SERVICE_FILTERS, VALID_VALUES, task_filters
-from swarmtui.commands.verbs import secret
+from swarmtui.commands.query.value_listing import VALUE_FILTERS
 from swarmtui.console.keys.table import ALIASES, KEY_BY_ID, KEYS, Key
 from swarmtui.console.model.capabilities import DOCKER_SWARM
 from swarmtui.interpreter.global_options import GLOBAL_OPTIONS
@@ -55,7 +55,7 @@ FILTER_KEYS = {
     "`ps`, `service ps`, `node ps`, `stack ps`": [*task_filters({}, {}), "status"],
     "`service ls`, `stack services`": SERVICE_FILTERS,
     "`node ls`": NODE_FILTERS,
-    "`secret ls`, `config ls`": secret.FILTERS,
+    "`secret ls`, `config ls`": VALUE_FILTERS,
     "`events`": event_lines.FILTERS,
 }
 VARIABLES = {

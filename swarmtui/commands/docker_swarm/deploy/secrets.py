@@ -322,7 +322,11 @@ def _next_version_name(base: str, existing: Mapping[str, Any]) -> str:
     highest = max((int(suffix) for suffix in suffixes if suffix.isdecimal()), default=unsuffixed_version)
     name = f"{base}.v{highest + 1}" if highest else base
     if len(name) > NAME_LENGTH_MAX:
-        raise CommandFailed(f"the name {name} is longer than Docker's limit of {NAME_LENGTH_MAX} characters")
+        raise CommandFailed(
+            f"the name {name} is longer than Docker's limit of {NAME_LENGTH_MAX} characters; "
+            "set a shorter `name` for it under the file's top-level `secrets` or `configs`, "
+            "which does not change the file that its tasks see"
+        )
     return name
 
 
