@@ -26,6 +26,7 @@ from swarmtui.commands.teaching.player import Player
 from swarmtui.console.app import ConsoleApp
 from swarmtui.console.lesson_app import LessonApp
 from swarmtui.console.live.cluster_link import ClusterLink
+from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
 from swarmtui.console.stories.story import Phase
 from swarmtui.console.terminal.screen_files import screen_text
 from tests.console.support.live_console import Console
@@ -87,15 +88,28 @@ async def console_of(real: RealCluster, size: tuple[int, int]) -> AsyncIterator[
         yield console
 
 
+async def write_colour(console: Console, colour: str) -> None:
+    """Type a write, and wait until the chips of a majority show it."""
+
+    def is_shown(picture: ClusterSnapshot) -> bool:
+        periods = picture.key_values.latest.values() if picture.key_values else ()
+        return sum(period.value.text == colour for period in periods) >= picture.quorum.needed
+
+    await console.pilot.press(*f":kv put colour {colour}", "enter")
+    await console.until(f"{colour} on the cards", is_shown)
+
+
 async def draw_partition(real: RealCluster) -> None:
-    """Draw the console after the leader and a follower were cut off and the majority elected a new leader."""
+    """Draw the console after the leader and a follower were cut off and the majority wrote another value."""
     async with console_of(real, (120, 42)) as console:
+        await write_colour(console, "blue")
         await asyncio.sleep(HISTORY_S)
         leader = console.snapshot.leadership.name
         follower = next(name for name in console.snapshot.voters if name != leader)
         await asyncio.to_thread(real.run, "partition", leader, follower)
         await console.until("the recovery", lambda picture: picture.banner and picture.banner.settled)
-        await console.pilot.pause(0.3)
+        await write_colour(console, "red")
+        await console.pilot.pause(1)
         screenshot(console.app).save(IMAGES / "console.png", optimize=True)
 
 
@@ -103,8 +117,8 @@ async def draw_replay(real: RealCluster) -> None:
     """Draw the replay of a write, at the step in which the leader commits it."""
     async with console_of(real, (120, 26)) as console:
         view = console.app.view
-        await console.pilot.press(*":kv put colour red", "enter")
-        await console.until("the write", lambda _: view().own_change)
+        await write_colour(console, "blue")
+        await write_colour(console, "red")
         await console.pilot.pause(1)
         await console.pilot.press("I")
         while view().story.step.phase is not Phase.COMMIT:
@@ -153,7 +167,21 @@ async def draw_exercise(app: LessonApp) -> None:
         screenshot(app).save(IMAGES / "exercise.png", optimize=True)
 
 
+async def draw_lesson(app: LessonApp) -> None:
+    """Draw the lesson about reads, once a leader that is cut off has answered with its old value."""
+    async with app.run_test(size=(100, 26)) as pilot:
+        console = Console(app, pilot)
+        await console.until("the chips", lambda picture: picture.key_values)
+        while "blue, stale" not in screen_text(app):
+            await pilot.press("pagedown")
+            await console.until("the end of the step", lambda _: not app.panel.is_busy)
+            await pilot.pause(0.5)
+        screenshot(app).save(IMAGES / "lesson.png", optimize=True)
+
+
 def main() -> None:
+    with lesson_app("reads") as app:
+        asyncio.run(draw_lesson(app))
     with lesson_app("three-zones") as app:
         asyncio.run(draw_exercise(app))
     with running("demo", demo_files()) as real:
