@@ -168,6 +168,7 @@ class TaskCause(enum.StrEnum):
     NOT_STARTED = "not-started"  # it failed before its program ran
     RUNS_STEP = "runs-step"  # the position of its `pre_start` step, from 0
     AWAITS_STEPS = "awaits-steps"  # another task of its service runs the `pre_start` steps
+    RUNS_HOOK = "runs-hook"  # its program has started, and its `post_start` hooks run
     STEP_FAILED = "step-failed"  # a `pre_start` step has failed, so its program did not run
     EXITED = "exited"  # with a code other than 0: the signal, the exceeded limit or the last line of stderr
     NODE_STOPPING = "node-stopping"  # it still runs, but its node is about to stop it

@@ -23,6 +23,7 @@ from swarmtui.commands.waiting.dependencies import observe_with_dependencies, wa
 from swarmtui.commands.waiting.ending import AwaitedService
 from swarmtui.commands.waiting.jobs import wait_for_job
 from swarmtui.commands.waiting.polling import STALL_TIMEOUT_S, STUCK_S, NewExits, Poller, ReadyTimer
+from swarmtui.commands.waiting.steps import AwaitedSteps
 from swarmtui.health.convergence import Convergence
 from swarmtui.health.readiness import CHANGE, describe_replaced_script, is_fatal, why_not_ready
 from swarmtui.health.troubles import Trouble, TroubleKind, explain_delay, paused_update_trouble, stuck_advice
@@ -46,10 +47,7 @@ async def wait_for_services(
     cluster. Raises CommandFailed if tasks fail for good or in a loop, if an update is paused or rolled back, or if
     progress stalls.
     """
-    awaited = []
-    for service in services:
-        outcome = UpdateOutcome(service.version)
-        awaited.append(await wait_for_service(context, service.id, outcome, quiet=quiet, until_updated=until_updated))
+    awaited = await _wait_for_each(context, services, quiet=quiet, until_updated=until_updated)
     if len(services) > 1:
         await wait_for_one_shots(context, [service.id for service in services], quiet=quiet)
     return awaited
@@ -59,10 +57,20 @@ async def wait_for_changed_services(
     context: Context, written: Sequence[Service], *, quiet: bool = False
 ) -> list[AwaitedService]:
     """Wait for services that this command has just written, until their updates are over. See `wait_for_services`."""
-    return [
-        await wait_for_service(context, service.id, UpdateOutcome(service.version), quiet=quiet, until_updated=True)
-        for service in written
-    ]
+    return await _wait_for_each(context, written, quiet=quiet, until_updated=True)
+
+
+async def _wait_for_each(
+    context: Context, services: Sequence[Service], *, quiet: bool, until_updated: bool
+) -> list[AwaitedService]:
+    steps = AwaitedSteps(services)
+    awaited = []
+    for service in services:
+        outcome = UpdateOutcome(service.version)
+        awaited.append(
+            await wait_for_service(context, service.id, outcome, quiet=quiet, until_updated=until_updated, steps=steps)
+        )
+    return awaited
 
 
 async def wait_for_service(
@@ -74,18 +82,21 @@ async def wait_for_service(
     until_updated: bool,
     stall_timeout_s: float = STALL_TIMEOUT_S,
     slot: str = "",
+    steps: AwaitedSteps | None = None,
 ) -> AwaitedService:
     """Wait for one service. With a `slot`, such as `web.1`, other replicas that have failed for good are no error."""
     wait = _ServiceWait(outcome, until_updated, stall_timeout_s)
     blocked_starts = BlockedStarts(context.wall())
-    only_service_id = service_id
+    steps = steps or AwaitedSteps(())
+    only_service_id = "" if steps.needs_more_than(service_id) else service_id
     while True:
         tables = await fetch_confirmed(context, only_service_id)
+        steps.fail_if_ended(tables)
         service = next((service for service in tables.services if service.id == service_id), None)
         if service is None:
             raise CommandFailed(f"service {service_id[:12]} was removed before it converged")
         if service.is_job:
-            await wait_for_job(context, service, quiet=quiet)
+            await wait_for_job(context, service, steps, quiet=quiet)
             return AwaitedService(service.name)
         if only_service_id and service.spec.depends_on:  # the tasks of its dependencies are needed too
             only_service_id = ""

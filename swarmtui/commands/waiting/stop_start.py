@@ -21,6 +21,7 @@ from swarmtui.commands.query.views import fetch
 from swarmtui.commands.waiting.ending import AwaitedService
 from swarmtui.commands.waiting.polling import Poller
 from swarmtui.commands.waiting.services import UpdateOutcome, wait_for_service
+from swarmtui.commands.waiting.steps import AwaitedSteps
 from swarmtui.health.verdict import ServiceVerdict
 from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.dependencies import starting_order
@@ -102,7 +103,13 @@ async def wait_until_replaced(context: Context, task: Task) -> list[AwaitedServi
             revived = await power.revive_exited_replicas(context.cluster, service, only_slot=task.name)
             outcome = UpdateOutcome((revived or service).version)
             awaited = await wait_for_service(
-                context, service.id, outcome, quiet=False, until_updated=True, slot=task.name
+                context,
+                service.id,
+                outcome,
+                quiet=False,
+                until_updated=True,
+                slot=task.name,
+                steps=AwaitedSteps([service]),
             )
             return [awaited]
     return []
