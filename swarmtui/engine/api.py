@@ -388,13 +388,18 @@ class Engine:
         """Start an exec instance without waiting for it."""
         await self._http.request("POST", f"/exec/{id}/start", None, {"Detach": True, "Tty": False})
 
-    async def run_exec(self, id: str) -> str:
-        """Run an exec instance and return its last line of output. The API cannot stop it, even on cancellation."""
+    async def run_exec(self, id: str, on_output: Callable[[int, bytes], Awaitable[None]] | None = None) -> str:
+        """Run an exec instance and return its last line of output. The API cannot stop it, even on cancellation.
+
+        `on_output` gets each piece of the output, after the number of its stream.
+        """
         output = b""
         body = {"Detach": False, "Tty": False}
         async with self._http.open_response("POST", f"/exec/{id}/start", None, body, may_block=True) as response:
-            async for _, data in demultiplex(read_chunks(response)):
+            async for stream, data in demultiplex(read_chunks(response)):
                 output = (output + data)[-LINE_BYTES_MAX:]
+                if on_output is not None:
+                    await on_output(stream, data)
         lines = output.decode("utf-8", "replace").strip().splitlines()
         return lines[-1].strip() if lines else ""
 

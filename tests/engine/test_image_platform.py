@@ -9,7 +9,7 @@ from urllib.parse import parse_qs, urlsplit
 
 import pytest
 
-from swarmtui.agent.containers.executor import ensure_images
+from swarmtui.agent.containers.images import ensure_images
 from swarmtui.agent.task.executor import ignore_progress
 from swarmtui.engine.api import Engine
 from swarmtui.engine.image_platform import parse_platform

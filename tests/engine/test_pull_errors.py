@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from swarmtui.agent.containers.executor import ensure_images
+from swarmtui.agent.containers.images import ensure_images
 from swarmtui.agent.task.executor import TaskRejected
 from swarmtui.engine.address import NoEngine, find_engine
 from swarmtui.engine.api import Engine

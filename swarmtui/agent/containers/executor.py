@@ -11,11 +11,11 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 import attrs
-import trio
 
+from swarmtui.agent.containers.images import ensure_images
 from swarmtui.agent.containers.lifecycle import ContainerWorkload
 from swarmtui.agent.containers.outages import retry_while_engine_down
-from swarmtui.agent.containers.pre_start import version_digest
+from swarmtui.agent.containers.pre_start import pull_step_images_early, version_digest
 from swarmtui.agent.containers.request import ContainerPlan, add_secrets, make_config, set_image
 from swarmtui.agent.containers.reuse import StoppedContainers
 from swarmtui.agent.containers.volumes import add_slot_volumes, with_expanded_mounts, writable_volumes
@@ -26,16 +26,12 @@ from swarmtui.agent.task.executor import OnProgress, TaskRejected
 from swarmtui.agent.task.ports import Ports
 from swarmtui.engine.address import NoEngine, find_engine
 from swarmtui.engine.api import Engine, EngineRefused
-from swarmtui.engine.image_platform import is_for_platform
-from swarmtui.engine.image_pull import PullProgress
 from swarmtui.engine.labels import RENEWAL, VERSION, container_name
-from swarmtui.engine.registry_login import read_registry_login
 from swarmtui.objects.health import CheckKind, merge_health_checks
 from swarmtui.objects.image_pins import describe_lost_image
-from swarmtui.objects.programs import images_of
 from swarmtui.objects.records import Task
-from swarmtui.objects.specs import ContainerSpec, HealthConfig, PortConfig
-from swarmtui.objects.states import MountType, PublishMode
+from swarmtui.objects.specs import HealthConfig, PortConfig
+from swarmtui.objects.states import PublishMode
 from swarmtui.util.threads import run_in_thread
 
 
@@ -72,6 +68,7 @@ class ContainerExecutor:
             if task.spec.container_spec.pre_start:
                 config["Labels"][VERSION] = version_digest(declared_task, image_id)
                 config["Labels"][RENEWAL] = task.container_token or "none"
+                await pull_step_images_early(engine, self._env, task, config["Labels"], on_progress)
             add_secrets(config, task, directory.path, image)
             add_slot_volumes(config, task, self._env, image)
         except BaseException:
@@ -101,9 +98,6 @@ class ContainerExecutor:
         pinned one, the reference is the pinned ID. Raises TaskRejected and EngineAway.
         """
         spec = task.spec.container_spec
-        for name in sorted(images_of(spec) - {spec.image}):
-            step_spec = ContainerSpec(name, pull_policy=spec.pull_policy)
-            await _ensure_image(engine, step_spec, self._env.shell_variables, on_progress)
         if task.image_id:
             has_name_moved = await _find_image_id(engine, spec.image) != task.image_id
             if has_name_moved and await _find_image_id(engine, task.image_id):
@@ -158,58 +152,12 @@ class ContainerExecutor:
             await self._stopped_containers.discard(self._engine, task_id)
 
 
-async def ensure_images(
-    engine: Engine, spec: ContainerSpec, environment: Mapping[str, str], on_progress: OnProgress
-) -> dict[str, Any]:
-    """Pull the task's missing images, including mounted ones, and return the main image's details.
-
-    Raises TaskRejected and EngineAway.
-    """
-    for mount in spec.mounts:
-        if mount.type is MountType.IMAGE:
-            mounted = ContainerSpec(mount.source, pull_policy=spec.pull_policy)
-            await _ensure_image(engine, mounted, environment, on_progress)
-    return await _ensure_image(engine, spec, environment, on_progress)
-
-
 async def _find_image_id(engine: Engine, name: str) -> str:
     """Return the image's ID, or "" if the engine has no such image."""
     try:
         return str((await engine.image(name) or {}).get("Id", ""))
     except EngineRefused:
         return ""
-
-
-async def _ensure_image(
-    engine: Engine, spec: ContainerSpec, environment: Mapping[str, str], on_progress: OnProgress
-) -> dict[str, Any]:
-    name = spec.image
-    try:
-        image = await engine.image(name, spec.platform)
-        if image is not None and is_for_platform(image, spec.platform):
-            return image
-    except EngineRefused as error:
-        raise TaskRejected(f"the engine rejected image {name!r}: {error}") from None
-    if spec.pull_policy == "never":
-        description = f"{name} for {spec.platform}" if spec.platform else name
-        raise TaskRejected(f"image {description} not found, and pull_policy is never")
-    login = await run_in_thread(read_registry_login, name, environment)
-    try:
-        progress = PullProgress(name)
-        on_progress(progress.text, pull=progress.detail)
-        reported_at = trio.current_time()
-        async for message in engine.pull(name, login.header, spec.platform):
-            progress.add(message)
-            if trio.current_time() - reported_at >= PullProgress.REPORT_INTERVAL_S:
-                reported_at = trio.current_time()
-                on_progress(progress.text, pull=progress.detail)
-        image = await engine.image(name, spec.platform)
-    except EngineRefused as error:
-        cause = f"{login.problem}; {error}" if login.problem else error
-        raise TaskRejected(f"cannot pull image {name}: {cause}") from None
-    if image is None:
-        raise TaskRejected(f"image {name} not found after pulling it")
-    return image
 
 
 def _image_health_check(image: dict[str, Any]) -> HealthConfig:

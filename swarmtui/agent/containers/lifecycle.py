@@ -18,7 +18,7 @@ from msgspec import Struct
 
 from swarmtui.agent.containers.cleanup import REMOVE_LIMIT_S, record_engine, register_removal
 from swarmtui.agent.containers.discovery import Discovery
-from swarmtui.agent.containers.hooks import PostStart, run_hooks
+from swarmtui.agent.containers.hooks import HookRunner, PostStart
 from swarmtui.agent.containers.naming import rename_container
 from swarmtui.agent.containers.networks import Networking, prepare_networking
 from swarmtui.agent.containers.options import create_container
@@ -33,7 +33,7 @@ from swarmtui.agent.containers.synced_files import copy_synced_files
 from swarmtui.agent.containers.volumes import ensure_volumes, kill_abandoned_writers
 from swarmtui.agent.launcher.client import LauncherLink, LauncherLost, LauncherRefused
 from swarmtui.agent.task.environment import TaskEnvironment
-from swarmtui.agent.task.executor import Exit, OnProgress, StepFailed, TaskAction, TaskFailed
+from swarmtui.agent.task.executor import Exit, OnProgress, StepFailed, TaskAction, TaskFailed, TaskRejected
 from swarmtui.agent.task.volume_claims import WritableVolume
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 from swarmtui.engine.labels import RUN, TASK
@@ -88,7 +88,8 @@ class ContainerWorkload:
         self._probe = make_container_probe(plan, engine, lambda: self._id, launcher)
         self._probe_lock = trio.Lock()
         self._pre_start = PreStart(engine, launcher, env, on_progress)
-        self._post_start = PostStart(engine, plan.task.spec.container_spec.post_start)
+        self._hooks = HookRunner(engine, self._streams)
+        self._post_start = PostStart(engine, self._hooks, plan.task.spec.container_spec.post_start)
 
         # Why swarmtui ends the container. These are never cleared, and `_explain_exit` reads them in this order.
         self._is_launcher_lost = False
@@ -142,7 +143,7 @@ class ContainerWorkload:
                 await self._start_after_steps()
             else:
                 await self._record_and_start()
-        except StepFailed:
+        except (StepFailed, TaskRejected):
             with trio.CancelScope(shield=True):
                 await self._remove(may_keep=False)
             raise
@@ -292,6 +293,7 @@ class ContainerWorkload:
             outcome = await self._wait_for_outcome(exited)
             if not isinstance(outcome, EngineAway):
                 await copied.wait()
+                await self._hooks.wait_for_output()
             nursery.cancel_scope.cancel()
         if isinstance(outcome, EngineAway):
             raise outcome
@@ -436,7 +438,7 @@ class ContainerWorkload:
         with trio.move_on_after(grace_s):
             try:
                 if not self._is_reported_stopped:
-                    await run_hooks(self._engine, self._id, "pre_stop", spec.pre_stop)
+                    await self._hooks.run(self._id, "pre_stop", spec.pre_stop)
             except (EngineAway, EngineRefused) as error:
                 self._on_progress(f"stopping anyway: {error}")
         for action, limit_s in ((TaskAction.STOP, grace_s), (TaskAction.KILL, KILL_LIMIT_S)):

@@ -9,6 +9,7 @@ from typing import Any
 
 import trio
 from msgspec import Struct
+from msgspec.structs import replace
 
 from swarmtui.agent.containers.cluster_lock import cluster_lock
 from swarmtui.agent.containers.discovery import NamedEndpoint, starts_with_names
@@ -192,17 +193,40 @@ def _service_endpoint(attachment: NetworkAttachment, plan: ContainerPlan, env: T
         container_names += [
             compose_container_name(task.service_name, task.slot, env.manifest, name) for name in ("", project)
         ]
+    identity = {
+        "Aliases": [name for name in dict.fromkeys(container_names) if name not in service_names],
+        "IPAMConfig": _fixed_addresses(attachment),
+        "MacAddress": attachment.mac_address,
+    }
+    return NamedEndpoint(_endpoint_settings(attachment, plan) | without_empty_values(identity), tuple(service_names))
+
+
+def _fixed_addresses(attachment: NetworkAttachment) -> dict[str, Any]:
     addresses = {
         "IPv4Address": attachment.ipv4_address,
         "IPv6Address": attachment.ipv6_address,
         "LinkLocalIPs": attachment.link_local_ips,
     }
-    identity = {
-        "Aliases": [name for name in dict.fromkeys(container_names) if name not in service_names],
-        "IPAMConfig": without_empty_values(addresses),
-        "MacAddress": attachment.mac_address,
-    }
-    return NamedEndpoint(_endpoint_settings(attachment, plan) | without_empty_values(identity), tuple(service_names))
+    return without_empty_values(addresses)
+
+
+async def prepare_step_networking(engine: Engine, env: TaskEnvironment, plan: ContainerPlan) -> Networking:
+    """Return the settings for a step: the service's fixed addresses, as in Compose, but not its names.
+
+    An address that the engine chooses may be one that another service has fixed. The MAC address goes with a fixed
+    address, so that the neighbours' ARP caches stay right for the service. Raises like `prepare_networking`.
+    """
+    networking = await prepare_networking(engine, env, plan, as_service=False)
+    endpoints = dict(networking.endpoints)
+    for name, attachment in zip(networking.endpoints, plan.task.spec.container_spec.attachments, strict=False):
+        if attachment.addresses:
+            mac_of_service = plan.config.get("MacAddress") if name == networking.mode else ""
+            identity = {
+                "IPAMConfig": _fixed_addresses(attachment),
+                "MacAddress": attachment.mac_address or mac_of_service,
+            }
+            endpoints[name] = {**endpoints[name], **without_empty_values(identity)}
+    return replace(networking, endpoints=endpoints)
 
 
 def _register_bridge(bridge: str, directory: Path, stack: str) -> None:

@@ -13,12 +13,14 @@ from __future__ import annotations
 import contextlib
 import hashlib
 import json
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Mapping
+from functools import partial
 
 import attrs
 import trio
 
 from swarmtui.agent.containers.cluster_lock import steps_lock
+from swarmtui.agent.containers.images import ensure_step_images
 from swarmtui.agent.containers.outages import retry_while_engine_down
 from swarmtui.agent.containers.request import ContainerPlan
 from swarmtui.agent.containers.sharing import RUNNING
@@ -27,7 +29,7 @@ from swarmtui.agent.launcher.client import LauncherLink
 from swarmtui.agent.task.environment import TaskEnvironment
 from swarmtui.agent.task.executor import OnProgress, StepFailed, TaskAction
 from swarmtui.datadir.markers.step_runs import StepRun, step_run_marker
-from swarmtui.engine.api import Engine
+from swarmtui.engine.api import Engine, EngineRefused
 from swarmtui.engine.labels import CLUSTER, RENEWAL, STEP, VERSION
 from swarmtui.objects.records import Task
 from swarmtui.objects.secret_references import without_values
@@ -41,6 +43,35 @@ def version_digest(task: Task, image_id: str) -> str:
     ports = [attrs.asdict(port) for port in task.ports]
     fields = [task.service_id, fields_for_digest(spec), ports, image_id, task.job_iteration]
     return hashlib.sha256(json.dumps(fields, sort_keys=True).encode()).hexdigest()
+
+
+async def pull_step_images_early(
+    engine: Engine, env: TaskEnvironment, task: Task, labels: Mapping[str, str], on_progress: OnProgress
+) -> None:
+    """Pull the steps' images while the task is prepared, unless it may start without steps. Raises TaskRejected.
+
+    The pull then overlaps the wait for dependencies and for the old task. `labels` are those of the task's container.
+    """
+    last_run = step_run_marker(env.state_directory, task.service_name).read()
+    if last_run is not None and last_run.applies_to(task, labels[VERSION]):
+        return
+
+    async def pull() -> None:
+        try:
+            if await engine.containers(_labels_of_version(task, labels)):  # a replica, or a container to reuse
+                return
+        except EngineRefused:
+            return  # The start pulls them, or reports the refusal.
+        await ensure_step_images(engine, task.spec.container_spec, env.shell_variables, on_progress)
+
+    await retry_while_engine_down(engine, on_progress, pull)
+
+
+def _labels_of_version(task: Task, labels: Mapping[str, str]) -> dict[str, str]:
+    """Return the labels of the containers that share a run of the steps with this task's container."""
+    # A rollback, which needs its pin, undoes any forced update too.
+    keys = (CLUSTER, VERSION) if task.needs_pin else (CLUSTER, VERSION, RENEWAL)
+    return {key: labels[key] for key in keys}
 
 
 class PreStart:
@@ -65,7 +96,10 @@ class PreStart:
 
     @contextlib.asynccontextmanager
     async def before_start(self, plan: ContainerPlan) -> AsyncIterator[None]:
-        """Run the steps if they are due. The block must start the task's container. Raises StepFailed and OSError."""
+        """Run the steps if they are due. The block must start the task's container.
+
+        Raises StepFailed and OSError, and TaskRejected if a step's image cannot be pulled.
+        """
         async with contextlib.AsyncExitStack() as stack:
             with self._run_scope:
                 await stack.enter_async_context(steps_lock(self._env, plan.task.service_name, self._report_wait))
@@ -93,6 +127,9 @@ class PreStart:
             return last_run
         if await retry_while_engine_down(self._engine, self._on_progress, lambda: self._has_running_replica(plan)):
             return None
+        spec = task.spec.container_spec
+        pull = partial(ensure_step_images, self._engine, spec, self._env.shell_variables, self._on_progress)
+        await retry_while_engine_down(self._engine, self._on_progress, pull)
         self._record(task, None)
         run = StepRun(version, task.spec_version)
         try:
@@ -112,9 +149,7 @@ class PreStart:
             await self._engine.remove(container)
 
     async def _has_running_replica(self, plan: ContainerPlan) -> bool:
-        # A rollback, which needs its pin, undoes any forced update too.
-        keys = (CLUSTER, VERSION) if plan.task.needs_pin else (CLUSTER, VERSION, RENEWAL)
-        labels = {key: plan.config["Labels"][key] for key in keys}
+        labels = _labels_of_version(plan.task, plan.config["Labels"])
         return bool(await self._engine.list_containers(labels, status=RUNNING))
 
     async def _run_steps(self, plan: ContainerPlan) -> None:

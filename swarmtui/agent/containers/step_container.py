@@ -14,7 +14,7 @@ import trio
 
 from swarmtui.agent.containers.cleanup import REMOVE_LIMIT_S
 from swarmtui.agent.containers.cluster_lock import AddressUse, address_lock
-from swarmtui.agent.containers.networks import Networking, prepare_networking
+from swarmtui.agent.containers.networks import Networking, prepare_step_networking
 from swarmtui.agent.containers.options import create_container
 from swarmtui.agent.containers.outages import retry_while_engine_down
 from swarmtui.agent.containers.request import ContainerPlan
@@ -95,7 +95,7 @@ class StepContainer:
         return f"exited with code {code}" if code else ""
 
     async def _create_and_start(self) -> None:
-        self._networking = await prepare_networking(self._engine, self._env, self._plan, as_service=False)
+        self._networking = await prepare_step_networking(self._engine, self._env, self._plan)
         spec = self._plan.task.spec
         if self._step.image:
             spec = attrs.evolve(spec, container_spec=attrs.evolve(spec.container_spec, platform=""))

@@ -17,6 +17,7 @@ import trio
 from swarmtui.agent.launcher.client import Child, LauncherLink
 from swarmtui.engine.api import ContainerOutput, Engine, EngineAway, EngineRefused, Signals
 
+STDOUT = 1
 LAST_EVENTS_LIMIT_S = 1.0  # how long to wait for events that the engine sent before it became unreachable
 
 
@@ -27,6 +28,8 @@ class ContainerStreams:
         self._is_terminal = is_terminal
         self._recording: Child | None = None  # it ends when the pipes are closed, or the launcher dies
         self._pipes: dict[int, trio.lowlevel.FdStream] = {}  # 1 is stdout and 2 is stderr, as in the engine
+        self._write_lock = trio.StrictFIFOLock()  # the program and its hooks share the pipes
+        self._has_open_line = False  # whether the program's stdout lacks its last newline
         self._output: ContainerOutput | None = None
         self._signals: Signals | None = None
 
@@ -53,7 +56,23 @@ class ContainerStreams:
         with suppress(EngineAway, trio.BrokenResourceError):
             async for stream, data in self._output:
                 if stream in self._pipes:
-                    await self._pipes[stream].send_all(data)
+                    async with self._write_lock:
+                        if stream == STDOUT and data:
+                            self._has_open_line = not data.endswith(b"\n")
+                        await self._pipes[stream].send_all(data)
+
+    async def add_lines(self, lines: bytes) -> None:
+        """Record whole lines from another program in the container. They are dropped once the recording has ended.
+
+        They go to stdout, because the last line of stderr is quoted as the reason for the task's exit.
+        """
+        if STDOUT not in self._pipes:
+            return
+        async with self._write_lock:
+            separator = b"\n" if self._has_open_line else b""
+            self._has_open_line = False
+            with suppress(trio.BrokenResourceError, trio.ClosedResourceError):
+                await self._pipes[STDOUT].send_all(separator + lines)
 
     async def wait_for_launcher_loss(self) -> bool:
         """Wait until the recording ends, and return whether that is because the launcher has died."""

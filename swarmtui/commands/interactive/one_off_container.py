@@ -18,7 +18,7 @@ import attrs
 import trio
 
 from swarmtui.agent.containers.cleanup import REMOVE_LIMIT_S, record_engine, removal_command
-from swarmtui.agent.containers.executor import ensure_images
+from swarmtui.agent.containers.images import ensure_images
 from swarmtui.agent.containers.networks import prepare_networking
 from swarmtui.agent.containers.options import create_container
 from swarmtui.agent.containers.request import ContainerPlan, add_secrets, make_config

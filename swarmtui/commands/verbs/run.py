@@ -39,6 +39,7 @@ from swarmtui.commands.resources.secrets import read_task_files
 from swarmtui.objects.addresses import published_addresses
 from swarmtui.objects.image_label import with_container
 from swarmtui.objects.image_pins import built_image
+from swarmtui.objects.programs import with_only_main_program
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.parsing.tables import typo_hint
 from swarmtui.project.compose.secrets import secret_variables
@@ -133,7 +134,9 @@ async def _run_one_off(
     if project.file is not None and name in file_specs and file_specs[name].task_template.is_container:
         from swarmtui.commands.images.provide import provide_images
 
-        single_service_file = attrs.evolve(project.file, services={name: file_specs[name]})
+        # `run` runs no steps, so it needs none of their images.
+        container = attrs.evolve(file_specs[name].task_template.container_spec, pre_start=())
+        single_service_file = attrs.evolve(project.file, services={name: with_container(file_specs[name], container)})
         options = UpOptions.from_arguments(arguments)
         file_with_images = await provide_images(context, single_service_file, project.env_file.parent, options, Note)
         file_specs |= file_with_images.services
@@ -196,7 +199,7 @@ async def _warn_of_other_checkouts(
 ) -> None:
     from swarmtui.commands.ports.other_checkouts import describe_shared_ports, find_shared_ports  # slow to import
 
-    container = service.task_template.container_spec
+    container = with_only_main_program(service.task_template.container_spec)
     variables = (*container.env, *(f"{name}={value}" for name, value in overrides.items()))
     as_run = with_container(service, attrs.evolve(container, args=tuple(command) or container.args, env=variables))
     shared_ports = await find_shared_ports(context, project, [as_run])

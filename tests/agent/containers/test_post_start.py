@@ -11,6 +11,7 @@ import trio
 
 from swarmtui.agent.task.executor import TaskAction, TaskFailed
 from swarmtui.agent.task_runner import TaskRunner
+from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.specs import Hook
 from swarmtui.objects.states import TaskState
 from tests.agent.containers.helpers import container, executor, stored_lines
@@ -28,13 +29,13 @@ UNTIL_UP = "until [ -e /tmp/up ]; do sleep 0.05; done"
 
 
 @asynccontextmanager
-async def running(root: Path, engine: OwnEngine, program: str, hook: str) -> AsyncIterator[TaskRunner]:
+async def running(root: Path, engine: OwnEngine, program: str, hook: str, **more: object) -> AsyncIterator[TaskRunner]:
     """Run a task, and wait for its end when the block is left."""
 
     async def persist(*_: object) -> None:
         pass
 
-    task = container(program, post_start=(Hook(("sh", "-c", hook)),))
+    task = container(program, post_start=(Hook(("sh", "-c", hook)),), **more)
     async with executor(root, engine) as containers:
         runner = TaskRunner(task, containers, dict, lambda *_: None, persist, print)
         with trio.fail_after(30):
@@ -60,7 +61,9 @@ async def test_a_failed_hook_stops_the_container_with_its_stop_signal(tmp_path: 
     async with running(tmp_path, engine, SERVE, f"{UNTIL_UP}; echo broken; exit 3") as runner:
         pass
     assert runner.status.error == "task: post_start hook sh exited with code 3: broken"
-    assert stored_lines(tmp_path) == [("stdout", "up"), ("stdout", "stopped")]
+    *earlier_lines, last_line = stored_lines(tmp_path)
+    assert sorted(earlier_lines) == [("stdout", "broken"), ("stdout", "up")]
+    assert last_line == ("stdout", "stopped")
 
 
 @pytest.mark.parametrize(
@@ -78,3 +81,21 @@ async def test_a_container_can_be_read_and_ended_during_the_hook(
         else:
             runner.set_desired_state(TaskState.SHUTDOWN)
     assert (runner.status.state, runner.status.exit_code) == (state, code)
+
+
+async def test_the_whole_output_of_hooks_is_stored_in_whole_lines(tmp_path: Path, engine: OwnEngine) -> None:
+    program = "trap 'exit 7' TERM; printf prompt; touch /tmp/up; sleep 300 & wait"
+    hook = f"{UNTIL_UP}; seq 300; printf half >&2; echo out; printf ' line' >&2"
+    pre_stop = (Hook(("sh", "-c", "printf leaving; sleep 300")),)
+    async with running(tmp_path, engine, program, hook, pre_stop=pre_stop, stop_grace_period_ns=SECOND_NS) as runner:
+        await until(lambda: runner.status.state is TaskState.RUNNING)
+        runner.set_desired_state(TaskState.SHUTDOWN)
+    texts = [text for _, text in stored_lines(tmp_path) if text not in ("prompt", "")]
+    assert texts == [*map(str, range(1, 301)), "out", "half line", "leaving"]
+
+
+async def test_an_exit_does_not_quote_a_hook(tmp_path: Path, engine: OwnEngine) -> None:
+    async with running(tmp_path, engine, f"{UNTIL_UP}; exit 3", "printf noise >&2; touch /tmp/up; sleep 300") as runner:
+        pass
+    assert runner.status.error == "task: non-zero exit (3)"
+    assert stored_lines(tmp_path) == [("stdout", "noise")]

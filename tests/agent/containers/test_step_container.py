@@ -11,7 +11,7 @@ import pytest
 import trio
 
 from swarmtui.agent.containers.executor import ContainerExecutor
-from swarmtui.agent.task.executor import TaskAction, ignore_progress
+from swarmtui.agent.task.executor import TaskAction, TaskRejected, ignore_progress
 from swarmtui.agent.task_runner import TaskRunner
 from swarmtui.objects.health import CheckKind
 from swarmtui.objects.records import Task
@@ -115,3 +115,29 @@ async def test_an_outage_repeats_only_the_step_that_it_has_ended(tmp_path: Path,
         engine.docker("exec", *engine.names(STEPS), "touch", "/tmp/go", check=False)
     assert runner.status.state is TaskState.COMPLETE
     assert printed(tmp_path).count("first") == 1
+
+
+async def test_a_missing_image_rejects_only_a_task_that_runs_steps(tmp_path: Path, engine: OwnEngine) -> None:
+    def replica(slot: int) -> Task:
+        steps = (Hook(("echo", "first")), Hook(("true",), image="step-tool:1"))
+        task = container("sleep 300", id=f"t{slot}", pre_start=steps, pull_policy="never", stop_signal="SIGKILL")
+        return attrs.evolve(task, slot=slot)
+
+    engine.docker("tag", "box:1", "step-tool:1")
+    async with executor(tmp_path, engine) as containers:
+        async with trio.open_nursery() as nursery:
+            runners = [make_runner(replica(slot), containers) for slot in (1, 2)]
+            for runner in runners:
+                nursery.start_soon(runner.run)
+                await until(lambda runner=runner: runner.status.state is TaskState.RUNNING)
+                engine.docker("rmi", "step-tool:1", check=False)
+            late = await containers.prepare(replica(3), {}, ignore_progress)  # beside replicas, so it pulls nothing yet
+            for runner in runners:
+                runner.set_desired_state(TaskState.SHUTDOWN)
+        with pytest.raises(TaskRejected, match="image step-tool:1 not found"):
+            await late.start()
+        late.release()
+        with pytest.raises(TaskRejected, match="image step-tool:1 not found"):
+            await containers.prepare(replica(4), {}, ignore_progress)
+    assert printed(tmp_path, "t3") == []
+    assert engine.names("label=swarmtui.task=t3") == []

@@ -3,15 +3,11 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator
-from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
 
 import pytest
 
 from tests.support.real_engine.container_engine import OwnEngine
 from tests.support.waiting import wait_for
-from tests.system.cluster.real_cluster import ended
 from tests.system.compose.runner import Project, why_no_compose
 
 pytestmark = [
@@ -22,16 +18,6 @@ pytestmark = [
 
 BOX = {"image": "box:1", "command": "sleep 300", "stop_signal": "SIGKILL", "volumes": ["./out:/out"]}
 HOLD = "echo began >> /out/log; until [ -e /out/go ]; do sleep 0.1; done"
-
-
-@pytest.fixture
-def project(tmp_path: Path, engine: OwnEngine) -> Iterator[Project]:
-    (tmp_path / "out").mkdir()
-    (tmp_path / "out/log").touch()
-    project = Project(tmp_path, engine)
-    yield project
-    project.run("down", "--volumes", "--timeout", "0", expect=None)
-    ended(project)
 
 
 def write(project: Project, *scripts: str, **keys: object) -> None:
@@ -160,13 +146,3 @@ def test_a_rollback_after_a_forced_retry_runs_no_step_beside_a_replica_of_its_ve
     project.run("service", "update", "--force", "web", expect=1)
     project.run("service", "rollback", "web")
     assert runs(project) == ["v1", "v2", "v2"]
-
-
-@pytest.mark.release
-def test_up_fails_if_another_command_stops_its_step(project: Project) -> None:
-    write(project, f"trap 'exit 0' TERM; {HOLD}")
-    with ThreadPoolExecutor() as pool:
-        up = pool.submit(project.run, "up", "-d", expect=1)
-        wait_for(lambda: runs(project), "the step to begin")
-        project.run("stop", "web")
-        assert "web was stopped before its pre_start steps had finished" in up.result().stderr

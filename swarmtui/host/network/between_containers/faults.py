@@ -19,7 +19,7 @@ from contextlib import aclosing
 
 import trio
 
-from swarmtui.agent.containers.executor import ensure_images
+from swarmtui.agent.containers.images import ensure_images
 from swarmtui.agent.task.executor import TaskRejected, ignore_progress
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 from swarmtui.host.faults import InvalidFault
