@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from textwrap import TextWrapper
 
 from swarmtui.console.drawing.ink import one_line
@@ -12,8 +12,8 @@ from swarmtui.console.model.node_condition import LOOKS, NodeCondition
 from swarmtui.console.model.service_table import as_console_advice
 from swarmtui.console.model.services import ServiceRow, TaskRow, describe_path
 from swarmtui.console.output_follower import EVERYTHING
-from swarmtui.console.panes.columns import format_usage
 from swarmtui.console.panes.task_list import task_appearance
+from swarmtui.console.panes.usage_cells import find_usage_gaps, format_usage
 from swarmtui.console.spec_text import change_lines, spec_lines
 from swarmtui.health.troubles import TroubleKind
 from swarmtui.objects.records import Service
@@ -149,8 +149,9 @@ def _task_fields(task: TaskRow, snapshot: ClusterSnapshot, utc: bool) -> list[tu
     ]
 
 
-def _usage_fields(tasks: Iterable[TaskRow], snapshot: ClusterSnapshot) -> list[tuple[str, str]]:
-    return [(name, text) for name, (text, _) in format_usage(tasks, snapshot).items()]
+def _usage_fields(tasks: Sequence[TaskRow], snapshot: ClusterSnapshot) -> list[tuple[str, str]]:
+    figures = [(name, text) for name, (text, _) in format_usage(tasks, snapshot).items()]
+    return figures + [("not measured", gap.text) for gap in find_usage_gaps(tasks, snapshot)]
 
 
 def _task_line(task: TaskRow) -> str:

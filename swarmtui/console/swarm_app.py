@@ -17,6 +17,7 @@ from swarmtui.interpreter.answer import Answer
 from swarmtui.program import command
 
 OUTPUT_DELAY_S = 0.4  # how long the cursor must stay on a service before its output is opened
+SHOWN_SERVICES_INTERVAL_S = 0.5
 
 
 class SwarmDispatcher(CommandDispatcher):
@@ -80,6 +81,13 @@ class SwarmApp(ConsoleApp):
 
     def make_dispatcher(self, context: KeyContext) -> CommandDispatcher:
         return SwarmDispatcher(context, self._link)
+
+    def on_mount(self) -> None:
+        self.set_interval(SHOWN_SERVICES_INTERVAL_S, self._measure_shown_services)
+
+    def _measure_shown_services(self) -> None:
+        screen = self.main_screen
+        self._link.measure_services(screen.service_list.shown_services | screen.task_list.shown_services)
 
     def choose_default_output(self) -> None:
         """Follow only the selected service's output, because each service needs its own connection."""

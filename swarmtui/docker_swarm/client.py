@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import json
 import time
-from collections.abc import AsyncIterator, Collection, Mapping
+from collections.abc import AsyncIterator, Collection, Mapping, Sequence
 from contextlib import aclosing, asynccontextmanager, suppress
 from http import HTTPStatus
 from typing import Any
@@ -97,6 +97,11 @@ class DockerSwarm:
         return self.info.node_id
 
     @property
+    def engines(self) -> Sequence[SwarmEngine]:
+        """The engines of all contexts, for what only a task's own node knows."""
+        return self._failover.engines
+
+    @property
     def has_several_contexts(self) -> bool:
         return len(self._failover.engines) > 1
 
@@ -180,6 +185,14 @@ class DockerSwarm:
     async def find_contexts(self, node_ids: Collection[str]) -> Mapping[str, str]:
         """Return the contexts that lead to these nodes, by node ID."""
         return await self._failover.find_contexts(node_ids)
+
+    def advise_contexts(self, node_names: Sequence[str]) -> str:
+        """Return the next step if no context is known to lead to these nodes."""
+        contexts = "a context" if len(node_names) == 1 else "contexts"
+        advice = f"add {contexts} for {', '.join(node_names)}, as in: --docker {self.name},CONTEXT"
+        if silent := ", ".join(self.silent_contexts):
+            return f"there is no response from {silent}, so try again later, or {advice}"
+        return advice
 
     def now(self) -> float:
         """Return the time by the manager's clock."""

@@ -41,14 +41,17 @@ PING_ROUTE = "/_ping"
 REGISTRY_ROUTE = "/distribution/"
 RESPONSE_BYTES_MAX = 256 * 1024 * 1024
 REQUEST_CONNECTIONS_MAX = 4  # opened only for concurrent requests
+STATS_CONNECTIONS_MAX = 4
+STATS_REUSE_S = 30.0  # longer than the pause between the console's samples
 STREAMS_MAX = 32
 STREAM_REUSE_S = 5.0  # a connection that was idle for longer may have died, which a stream would not notice
 
 # The /swarm route is not allowed, because it returns the join tokens.
 _ROUTE = re.compile(
     r"/(_ping|version|info|events|nodes|services|tasks|networks|secrets|configs|images|distribution)(/(?!\.\.?(/|$))[^/]+)*"
-    r"|/containers/[0-9a-f]+/json"
+    r"|/containers/[0-9a-f]+/(json|stats)"
 )
+_STATS_ROUTE = re.compile(r"/containers/\w+/stats")
 _RPC_PREFIX = re.compile(r"rpc error: code = \w+ desc = ")
 _NO_LEADER = re.compile(
     r"does not have a leader|no elected cluster leader|lost leader|deadline exceeded"
@@ -84,6 +87,10 @@ class SwarmEngine:
         )
         # For `skips_queue`. While a stream is open, its pool keeps no idle connection, so a probe would connect twice.
         self._probes = httpcore.AsyncConnectionPool(network_backend=self.dialer, keepalive_expiry=STREAM_REUSE_S)
+        # An old engine takes a second for each sample, which must not delay other requests.
+        self._stats = httpcore.AsyncConnectionPool(
+            network_backend=self.dialer, max_connections=STATS_CONNECTIONS_MAX, keepalive_expiry=STATS_REUSE_S
+        )
 
     @property
     def dials(self) -> int:
@@ -94,6 +101,7 @@ class SwarmEngine:
         await self._requests.aclose()
         await self._streams.aclose()
         await self._probes.aclose()
+        await self._stats.aclose()
         if self.dialer.shared_logins:
             self.dialer.shared_logins.close()
 
@@ -151,6 +159,12 @@ class SwarmEngine:
         async with self._checking_login(), self._exchange(method, path, query, body, headers) as response:
             return await self._read_json(response, shape)
 
+    async def container_stats(self, container_id: str) -> Any:
+        """Return one sample of a container's resource usage."""
+        query = {"stream": "false", "one-shot": "true"}
+        async with self._exchange("GET", f"/containers/{container_id}/stats", query) as response:
+            return await self._read_json(response)
+
     async def get_bytes(self, path: str, query: Query = None) -> bytes:
         async with self._exchange("GET", path, query) as response:
             return bytes(await self._read_body(response))
@@ -191,6 +205,8 @@ class SwarmEngine:
         pool = self._streams if is_stream else self._requests
         if skips_queue:
             pool = self._probes
+        elif _STATS_ROUTE.fullmatch(path):
+            pool = self._stats
         with self.translate_connection_errors():
             try:
                 async with pool.stream(

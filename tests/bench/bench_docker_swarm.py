@@ -4,6 +4,9 @@ The tasks stay pending, because one machine cannot run them. The baseline is `do
 
 With `--load SERVICES`, it measures what an open console costs the manager of that many services: requests, bytes and
 the engine's CPU time. The baseline is the engine without a console.
+
+With `--running TASKS`, that many tasks run on the one node, and the console shows them all, so it measures their usage.
+The figures are those of `--load`. To repeat it on a current engine, see `tests.support.real_engine.current_engine`.
 """
 
 from __future__ import annotations
@@ -23,10 +26,12 @@ from swarmtui.docker_swarm.private_socket import USUAL_PARENT, serve_private_soc
 from tests.console.support.real_terminal import RealTerminal, on_terminal
 from tests.docker_swarm.real_swarm import RealSwarm, real_swarm
 from tests.support.real_engine.container_engine import IMAGE
+from tests.support.waiting import wait_for
 from tests.system.cluster.real_cluster import RealCluster
 
 SERVICES, REPLICAS, RUNS = 500, 10, 3
 IDLE_S = 30
+START_S = 600
 KEYS = {  # (key, text that it shows, keys that undo it)
     "help": ("?", "Keys and symbols", "\r"),
     "last service": ("G", "app499", "g"),
@@ -58,6 +63,12 @@ async def populate(context: str, services: int) -> None:
             )
         while sum(bool(task.status.error) for task in (await swarm.snapshot()).tasks) < services * REPLICAS:
             await trio.sleep(2)
+
+
+def start_tasks(swarm: RealSwarm, count: int) -> None:
+    for number, first in enumerate(range(0, count, REPLICAS)):
+        swarm.create_service(f"app{number:03}", f"--replicas={min(REPLICAS, count - first)}")
+    wait_for(lambda: len(swarm.docker("ps", "--quiet").split()) == count, "the tasks", timeout_s=START_S)
 
 
 def measure(swarm: RealSwarm, run: int) -> dict[str, float]:
@@ -115,24 +126,33 @@ class CountingProxy:
 
 
 def measure_load(swarm: RealSwarm, context: str, proxy: CountingProxy) -> dict[str, float]:
-    engines = [process for process in psutil.Process().children(recursive=True) if process.name() == "dockerd"]
+    processes = psutil.Process().children(recursive=True)
+    engines = [process for process in processes if process.name() == "dockerd"]
+    runtimes = [process for process in processes if process.name().startswith("containerd")]  # these read the usage
+    runtimes_before_s = cpu_s(runtimes)
     cpu_before_s = cpu_s(engines)
     time.sleep(IDLE_S)
     baseline_s = cpu_s(engines) - cpu_before_s
+    runtimes_baseline_s = cpu_s(runtimes) - runtimes_before_s
     with on_terminal(RealCluster(swarm.directory), f"--docker {context}", 160, 48) as terminal:
         terminal.type("", " app000 ")
         watch(terminal, 5)
         requests_before = proxy.requests
         bytes_before = proxy.bytes
         cpu_before_s = cpu_s(engines)
+        runtimes_before_s = cpu_s(runtimes)
         watch(terminal, IDLE_S)
         totals = {
             "requests": proxy.requests - requests_before,
             "MB": (proxy.bytes - bytes_before) / 1e6,
             "dockerd's CPU seconds": cpu_s(engines) - cpu_before_s,
             "baseline: dockerd's CPU seconds": baseline_s,
+            "containerd's CPU seconds": cpu_s(runtimes) - runtimes_before_s,
+            "baseline: containerd's CPU seconds": runtimes_baseline_s,
         }
-    return {f"{name} a minute": total * 60 / IDLE_S for name, total in totals.items()}
+    added_s = totals["dockerd's CPU seconds"] + totals["containerd's CPU seconds"] - baseline_s - runtimes_baseline_s
+    figures = {f"{name} a minute": total * 60 / IDLE_S for name, total in totals.items()}
+    return figures | {"added to both (% of a core)": 100 * added_s / IDLE_S}
 
 
 async def load_runs(swarm: RealSwarm) -> list[dict[str, float]]:
@@ -144,12 +164,20 @@ async def load_runs(swarm: RealSwarm) -> list[dict[str, float]]:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--load", type=int, metavar="SERVICES", help=f"how many services of {REPLICAS} tasks")
+    cases = parser.add_mutually_exclusive_group()
+    cases.add_argument("--running", type=int, metavar="TASKS", help="how many running tasks")
+    cases.add_argument("--load", type=int, metavar="SERVICES", help=f"how many services of {REPLICAS} tasks")
     options = parser.parse_args()
     with real_swarm() as swarm:
         os.environ.update(swarm.environment)
-        trio.run(populate, swarm.context, options.load or SERVICES)
-        runs = trio.run(load_runs, swarm) if options.load else [measure(swarm, run) for run in range(1, RUNS + 1)]
+        if options.running:
+            start_tasks(swarm, options.running)
+        else:
+            trio.run(populate, swarm.context, options.load or SERVICES)
+        if options.running or options.load:
+            runs = trio.run(load_runs, swarm)
+        else:
+            runs = [measure(swarm, run) for run in range(1, RUNS + 1)]
     for name in runs[0]:
         values = [run[name] for run in runs]
         print(f"{name}: {statistics.median(values):.2f} ({min(values):.2f} to {max(values):.2f})")

@@ -1,6 +1,5 @@
 """Tests the console on a Docker swarm: keys and outages on the fake engine, and a real swarm from a terminal."""
 
-import asyncio
 import copy
 import gzip
 import re
@@ -11,22 +10,18 @@ from contextlib import ExitStack
 from types import SimpleNamespace
 
 import pytest
-import trio
 
 from swarmtui.console.keys.table import ALIASES, KEYS
 from swarmtui.console.live import swarm_link
-from swarmtui.console.live.swarm_link import SwarmLink
 from swarmtui.console.model.swarm_assessment import SwarmAssessment
-from swarmtui.console.swarm_app import SwarmApp
 from swarmtui.docker_swarm import split_check
-from swarmtui.docker_swarm.client import DockerSwarm
 from swarmtui.health import stalled_update
 from swarmtui.objects.records import Node, NodeStatus
 from swarmtui.objects.specs import NodeSpec
 from swarmtui.objects.states import NodeState
 from tests.commands.docker_swarm.shell import writes
 from tests.console.support.real_terminal import on_terminal
-from tests.console.support.swarm_screen import Screen
+from tests.console.support.swarm_screen import run_scene
 from tests.docker_swarm.fake_containers import check_runs, end_containers, inspections
 from tests.docker_swarm.fake_engine import force_new_cluster
 from tests.docker_swarm.real_swarm import real_swarm
@@ -44,20 +39,11 @@ def console(fake_swarm, tmp_path, monkeypatch):
     fake_swarm.add_service("solo")
 
     def run(scene, *, write=False, size=(160, 48), contexts=fake_swarm.context):
-        swarm = DockerSwarm(contexts, write)
-        trio.run(swarm.open)
-        app = SwarmApp(SwarmLink(swarm), ascii_only=False, paint_interval_s=None)
+        async def after_first_poll(screen):
+            await screen.shows("solo")
+            await scene(screen)
 
-        async def perform():
-            async with app.run_test(size=size, notifications=True) as pilot:
-                screen = Screen(app, pilot)
-                await screen.shows("HEALTHY", "solo")
-                await scene(screen)
-
-        try:
-            asyncio.run(perform())
-        finally:
-            trio.run(swarm.aclose)
+        run_scene(after_first_poll, contexts, write=write, size=size)
 
     return run
 

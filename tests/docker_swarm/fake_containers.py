@@ -1,6 +1,9 @@
-"""The ended containers of a fake engine's tasks."""
+"""The containers of a fake engine's tasks: why they ended, and what they use."""
 
 from collections import Counter
+from datetime import UTC, datetime
+
+MIB = 2**20
 
 
 def check_runs(*runs):
@@ -21,7 +24,7 @@ def end_containers(engine, service, state, exit_code=137, error=""):
                     status |= {"State": "complete", "Err": ""}
 
         def answer(request):
-            if state is not None and request.path.startswith("/containers/"):
+            if state is not None and _asks_container(request, "json"):
                 return 200, {"State": state, "Config": {"Healthcheck": {"Retries": 1}}}
             return None
 
@@ -36,4 +39,34 @@ def limit_memory(engine, service, limit_bytes):
 
 
 def inspections(engine):
-    return Counter(request.path for request in engine.requests if request.path.startswith("/containers/"))
+    return Counter(request.path for request in engine.requests if _asks_container(request, "json"))
+
+
+def report_usage(engine, cores=0.25, memory_bytes=16 * MIB):
+    """Let each container use this much. Its samples are 4 s apart by the node's clock, whenever they are taken."""
+
+    def answer(request):
+        if not _asks_container(request, "stats"):
+            return None
+        seconds = 4 * samples(engine)[request.path.split("/")[2]]
+        return 200, {
+            "read": datetime.fromtimestamp(seconds, UTC).isoformat(),
+            "cpu_stats": {"cpu_usage": {"total_usage": int((100 + seconds * cores) * 1e9)}},
+            "memory_stats": {"usage": memory_bytes + MIB, "stats": {"inactive_file": MIB}},
+            "pids_stats": {"current": 3},
+        }
+
+    engine.intercept = answer
+
+
+def samples(engine):
+    """Count the calls for usage, by container ID."""
+    return Counter(request.path.split("/")[2] for request in engine.requests if _asks_container(request, "stats"))
+
+
+def container_of(task):
+    return task["Status"]["ContainerStatus"]["ContainerID"]
+
+
+def _asks_container(request, subject):
+    return request.path.startswith("/containers/") and request.path.endswith(f"/{subject}")

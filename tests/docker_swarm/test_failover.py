@@ -4,14 +4,14 @@ import pytest
 import trio
 import trio.testing
 
-from swarmtui.docker_swarm import logs, manager_search, transport
+from swarmtui.docker_swarm import logs, manager_search
 from swarmtui.docker_swarm.client import DockerSwarm, connect
 from swarmtui.docker_swarm.errors import ChangeUnconfirmed, NoSuchContext, SwarmRefused, SwarmUnreachable, WrongSwarm
 from swarmtui.docker_swarm.logs import SwarmLogLine
 from swarmtui.docker_swarm.poller import PollState, PollTiming
 from tests.commands.docker_swarm.shell import writes
 from tests.docker_swarm.observing import Reports, docker_children, observing
-from tests.docker_swarm.virtual_connections import VirtualProcess
+from tests.docker_swarm.virtual_connections import connect_virtually
 from tests.support.waiting import until
 
 pytestmark = pytest.mark.slow
@@ -68,12 +68,7 @@ async def test_polling_and_logs_move_to_another_manager_with_their_history(fake_
 @pytest.fixture
 def slow_connections(fake_nodes, nursery, monkeypatch):
     """Connect to the `fake_nodes` without processes, in CONNECT_S of trio's time."""
-
-    def start_process(arguments, environment, stdin, may_prompt):
-        (engine,) = (engine for engine in fake_nodes if engine.context in arguments)
-        return VirtualProcess(engine, stdin, CONNECT_S, nursery)
-
-    monkeypatch.setattr(transport, "StdioProcess", start_process)
+    connect_virtually(fake_nodes, nursery, monkeypatch, CONNECT_S)
 
 
 @pytest.mark.parametrize("fault", FAULTS)

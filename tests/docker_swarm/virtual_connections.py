@@ -3,16 +3,30 @@
 from __future__ import annotations
 
 import socket
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 
 import msgspec
+import pytest
 import trio
 
+from swarmtui.docker_swarm import transport
 from tests.docker_swarm.fake_engine import FakeSwarmEngine, Request
 
 POLL_INTERVAL_S = 0.05  # between checks for a fault, and for more data of a stream
 END_OF_HEADERS = b"\r\n\r\n"
+
+
+def connect_virtually(
+    engines: Sequence[FakeSwarmEngine], nursery: trio.Nursery, monkeypatch: pytest.MonkeyPatch, connect_s: float = 0.0
+) -> None:
+    """Make connections to these engines need no process, and take `connect_s` of trio's time."""
+
+    def start_process(arguments, environment, stdin, may_prompt):
+        (engine,) = (engine for engine in engines if engine.context in arguments)
+        return VirtualProcess(engine, stdin, connect_s, nursery)
+
+    monkeypatch.setattr(transport, "StdioProcess", start_process)
 
 
 class VirtualProcess:

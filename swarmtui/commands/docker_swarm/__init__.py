@@ -6,6 +6,7 @@ reader                            presents the swarm to the listing and waiting 
 status, inspection, logs, events  the read-only commands that need a handler of their own
 values                            `secret ls` and `config ls`
 services, nodes, removal          the commands that change the swarm
+stats                             measures each task through its node's context
 containers                        finds the container and the context for `exec`
 deploy/                           `stack deploy`
 moves                             the tasks that a change moves, and the volumes that stay behind

@@ -32,9 +32,7 @@ async def locate_container(context: Context, word: str) -> tuple[str, str]:
         if task.node_id in contexts:
             return contexts[task.node_id], task.status.container_id
     node = node_names(view).get(tasks[0].node_id, tasks[0].node_id)
-    advice = f"add a context for {node}, as in: --docker {context.swarm.name},CONTEXT"
-    if silent := ", ".join(context.swarm.silent_contexts):
-        advice = f"there is no response from {silent}, so try again later, or {advice}"
+    advice = context.swarm.advise_contexts([node])
     raise CommandFailed(f"{word} runs on {node}, which no named context reaches; {advice}")
 
 

@@ -13,7 +13,7 @@ DOCKER_CLI_COMMANDS = {
     *(f"{kind} {verb}" for kind in KINDS for verb in ("create", "inspect", "rm")),
 }
 """Commands that exist in the docker CLI under the same name."""
-NODE_LOCAL_COMMANDS = {"attach", "cp", "top", "stats", "images"}
+NODE_LOCAL_COMMANDS = {"attach", "cp", "top", "images"}
 """Commands that Docker offers only on the node that runs the task."""
 ALTERNATIVES = {
     "up": "stack deploy STACK",

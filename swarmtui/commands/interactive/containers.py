@@ -7,13 +7,14 @@ from __future__ import annotations
 
 import contextlib
 import time
-from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
+from collections.abc import AsyncIterator, Awaitable, Callable
 from pathlib import Path
 from typing import Any
 
 import attrs
 import trio
 
+from swarmtui.agent.containers.usage import read_usage
 from swarmtui.agent.processes.usage import Usage
 from swarmtui.commands.interactive.attach import TaskUnreachable, relay_terminal
 from swarmtui.commands.interactive.unread_output import UnreadOutput
@@ -100,26 +101,5 @@ async def usage_of_container(address: str, id: str) -> Usage | None:
     """Return a container's resource usage, or None if it has exited or the engine does not respond."""
     with trio.move_on_after(USAGE_TIMEOUT_S), contextlib.suppress(TaskUnreachable):
         async with connect_to_engine(address) as engine:
-            return read_usage(await engine.stats(id))
+            return read_usage(await engine.stats(id), time.monotonic())
     return None
-
-
-def read_usage(stats: Mapping[str, Any]) -> Usage:
-    """Parse the engine's statistics. As in `docker stats`, memory excludes inactive file cache (cgroups v1 and v2)."""
-    memory = stats.get("memory_stats") or {}
-    details = memory.get("stats") or {}
-    inactive_bytes = details.get("total_inactive_file", details.get("inactive_file", 0))
-    disk = (stats.get("blkio_stats") or {}).get("io_service_bytes_recursive") or ()
-    networks = (stats.get("networks") or {}).values()
-    return Usage(
-        time.monotonic(),
-        cpu_s=(stats.get("cpu_stats") or {}).get("cpu_usage", {}).get("total_usage", 0) / 1e9,
-        memory_bytes=max(0, memory.get("usage", 0) - inactive_bytes),
-        read_bytes=sum(entry["value"] for entry in disk if entry["op"].lower() == "read"),
-        written_bytes=sum(entry["value"] for entry in disk if entry["op"].lower() == "write"),
-        processes=(stats.get("pids_stats") or {}).get("current", 0),
-        network_bytes=(
-            sum(network["rx_bytes"] for network in networks),
-            sum(network["tx_bytes"] for network in networks),
-        ),
-    )

@@ -9,34 +9,16 @@ import attrs
 import trio
 
 from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, flag, positional
-from swarmtui.commands.framework.docker_text import human_bytes, short_id
-from swarmtui.commands.framework.output import Column, Listing, Row
+from swarmtui.commands.framework.output import Listing, Row
 from swarmtui.commands.query.listing_options import NO_TRUNC
-from swarmtui.commands.query.listings import task_display_name
-from swarmtui.commands.query.targets import NodeTarget, ServiceTarget, resolve
+from swarmtui.commands.query.stats_rows import COLUMNS, SAMPLE_INTERVAL_S, running_tasks, task_fields, usage_figures
 from swarmtui.commands.query.views import fetch, fetch_view, paused_nodes
 from swarmtui.objects.records import Task
-from swarmtui.objects.states import TaskState
-from swarmtui.util.natural_order import natural_sort_key
 
 if TYPE_CHECKING:
     from swarmtui.agent.processes.usage import Usage
     from swarmtui.client.cluster import Cluster
-    from swarmtui.commands.framework.effects import TargetView
     from swarmtui.commands.framework.machine_api import Machine
-
-SAMPLE_INTERVAL_S = 1.0  # between the two samples from which CPU usage is computed
-COLUMNS = (
-    Column("TASK ID", "ID"),
-    Column("NAME", "Name"),
-    Column("NODE", "Node"),
-    Column("CPU %", "CPUPerc"),
-    Column("MEM USAGE / LIMIT", "MemUsage"),
-    Column("MEM %", "MemPerc"),
-    Column("BLOCK I/O", "BlockIO"),
-    Column("PIDS", "PIDs"),
-    Column("RESTARTS", "Restarts"),
-)
 
 
 async def run_stats(context: Context, arguments: Arguments) -> None:
@@ -45,7 +27,7 @@ async def run_stats(context: Context, arguments: Arguments) -> None:
     previous_usage: Mapping[str, Usage] = {}
     view = await fetch_view(context, "node", "service", "task")
     while True:
-        tasks = _running_tasks(view, arguments.get_texts("targets"))
+        tasks = running_tasks(view, arguments.get_texts("targets"))
         names = {node.id: node.name for node in view.nodes}
         if not previous_usage:
             previous_usage = await usage_of_tasks(context.machine, context.cluster, tasks, names)
@@ -54,8 +36,10 @@ async def run_stats(context: Context, arguments: Arguments) -> None:
         rows = []
         for task in tasks:
             if task_usage := usage.get(task.id):
-                samples = _Samples(task_usage, previous_usage.get(task.id, task_usage), machine_bytes)
-                rows.append(_task_row(task, names, samples, arguments.value(NO_TRUNC)))
+                cpu_percent = task_usage.cpu_percent(previous_usage.get(task.id, task_usage))
+                figures = usage_figures(task, task_usage, cpu_percent, machine_bytes)
+                fields = task_fields(task, names, figures, arguments.value(NO_TRUNC))
+                rows.append(Row({**fields, "Restarts": task.restarts}))
         context.out.show(Listing(COLUMNS, rows, live=not once))
         if once:
             return
@@ -63,6 +47,12 @@ async def run_stats(context: Context, arguments: Arguments) -> None:
         await trio.sleep(SAMPLE_INTERVAL_S)
         tables = await fetch(context, "node", "service", "task")  # `fetch_view` would wait for unreachable nodes
         view = attrs.evolve(view, nodes=tables.nodes, services=tables.services, tasks=tables.tasks)
+
+
+async def run_docker_stats(context: Context, arguments: Arguments) -> None:
+    from swarmtui.commands.docker_swarm import stats
+
+    await stats.show(context, arguments)
 
 
 async def usage_of_tasks(
@@ -81,48 +71,6 @@ async def usage_of_tasks(
     return usage
 
 
-def _running_tasks(view: TargetView, words: Sequence[str]) -> list[Task]:
-    target_task_ids: set[str] = set()
-    for word in words:
-        target = resolve(word, view)
-        if isinstance(target, (ServiceTarget, NodeTarget)):
-            target_task_ids |= {task.id for task in view.tasks if target.id in (task.service_id, task.node_id)}
-        else:
-            target_task_ids.add(target.id)
-    names = {node.id: node.name for node in view.nodes}
-    started = (task for task in view.tasks if task.status.state in (TaskState.STARTING, TaskState.RUNNING))
-    measurable = (task for task in started if task.status.pid or task.spec.is_container)
-    running = [task for task in measurable if task.id in target_task_ids or not words]
-    return sorted(running, key=lambda task: (natural_sort_key(task_display_name(task, names)), task.id))
-
-
-@attrs.frozen
-class _Samples:
-    current: Usage
-    previous: Usage
-    machine_bytes: int
-
-
-def _task_row(task: Task, node_names: Mapping[str, str], samples: _Samples, no_trunc: bool) -> Row:
-    usage = samples.current
-    limit = task.spec.resources.limits.memory_bytes or samples.machine_bytes
-    return Row(
-        {
-            "BlockIO": f"{human_bytes(usage.read_bytes, 1000)} / {human_bytes(usage.written_bytes, 1000)}",
-            "CPUPerc": f"{usage.cpu_percent(samples.previous):.2f}%",
-            "Container": short_id(task.id, no_trunc),
-            "ID": short_id(task.id, no_trunc),
-            "MemPerc": f"{100 * usage.memory_bytes / limit:.2f}%",
-            "MemUsage": f"{human_bytes(usage.memory_bytes)} / {human_bytes(limit)}",
-            "Name": task_display_name(task, node_names),
-            "NetIO": " / ".join(human_bytes(count, 1000) for count in usage.network_bytes or ()) or "-- / --",
-            "PIDs": str(usage.processes),
-            "Node": node_names.get(task.node_id, task.node_id),
-            "Restarts": task.restarts,
-        }
-    )
-
-
 COMMANDS: tuple[Command, ...] = (
     Command(
         name=("stats",),
@@ -134,6 +82,7 @@ COMMANDS: tuple[Command, ...] = (
             positional("targets", required=False, repeated=True, completes=Completes.TARGET, metavar="TARGET"),
         ),
         run=run_stats,
+        on_docker=run_docker_stats,
         in_console=False,
         examples=("stats", "stats --no-stream web"),
     ),

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from functools import partial
 
 import attrs
@@ -13,9 +13,11 @@ from swarmtui.console.history.journals import Journal
 from swarmtui.console.live.swarm_output import SwarmOutput
 from swarmtui.console.live.trio_host import TrioHost, TrioStopped
 from swarmtui.console.model.event_buffer import EVENTS_MAX
-from swarmtui.console.model.observations import EventSeen, Observation, RecordsSeen, SwarmSeen
+from swarmtui.console.model.observations import EventSeen, Observation, RecordsSeen, SwarmSeen, TaskUsage, UsageSeen
 from swarmtui.docker_swarm.client import DockerSwarm
 from swarmtui.docker_swarm.poller import PollResult, PollState, SwarmPoller
+from swarmtui.docker_swarm.usage import SamplingPace, UsageSampler
+from swarmtui.docker_swarm.usage_gap import UsageGap
 from swarmtui.interpreter.answer import Answer
 from swarmtui.interpreter.captured_run import docker_console_command_names, run_captured_on_docker
 from swarmtui.objects.events import Event, EventKind
@@ -24,6 +26,9 @@ from swarmtui.util.exception_groups import primary_error
 from swarmtui.wire.node_calls import RecordsChanged
 
 SPLIT_CHECK_INTERVAL_S = 10.0
+USAGE_INTERVAL_S = 10.0
+USAGE_CALLS_MAX = 30  # for each engine in each interval; a call costs it up to 7 ms
+USAGE_LOGIN_PAUSE_S = 600.0  # the check for a split also tries to log in, and fail2ban counts both
 
 
 class SwarmLink:
@@ -32,6 +37,8 @@ class SwarmLink:
     def __init__(self, swarm: DockerSwarm) -> None:
         self.swarm = swarm
         self.poller = SwarmPoller(swarm)
+        self._usage = UsageSampler(swarm, SamplingPace(USAGE_INTERVAL_S, USAGE_LOGIN_PAUSE_S, USAGE_CALLS_MAX))
+        self._measured_services: Collection[str] = frozenset()
         self._trio = TrioHost(self._on_exit)
         self._sink: Sink = lambda _: None
         self._last_poll = PollResult(0, PollState.LIVE)
@@ -49,6 +56,12 @@ class SwarmLink:
     def follow_output(self, tasks: Sequence[tuple[str, str]], *, restart: bool = True) -> None:
         if self._output is not None and self._last_poll.snapshot is not None:
             self._output.follow({id for _, id in tasks}, self._last_poll.snapshot, restart=restart)
+
+    def measure_services(self, names: Collection[str]) -> None:
+        """Report the usage of these services' tasks, and of no others."""
+        if names != self._measured_services:
+            self._measured_services = names
+            self._watch_usage()
 
     async def run(self, words: Sequence[str], agreed: str = "") -> Answer:
         """Run a command. If it changes the swarm, return a confirmation question; pass that as `agreed` to proceed."""
@@ -80,6 +93,7 @@ class SwarmLink:
         async with trio.open_nursery() as nursery:
             self._output = SwarmOutput(self.swarm, sink, nursery)
             nursery.start_soon(self.poller.follow_container_ends)
+            nursery.start_soon(self._usage.run, self._emit_usage)
             if self.swarm.has_several_contexts:
                 nursery.start_soon(self._watch_for_split)
             await self.poller.run(self._emit_update)
@@ -92,8 +106,19 @@ class SwarmLink:
     def _emit_update(self, update: PollResult) -> None:
         before = self._last_poll
         self._last_poll = update
-        for observation in _observations(before, update, self.swarm):
+        self._watch_usage()
+        gaps = tuple(self._usage.find_gaps(update.snapshot.nodes)) if update.snapshot else ()
+        for observation in _observations(before, update, self.swarm, gaps):
             self._sink(observation)
+
+    def _watch_usage(self) -> None:
+        if snapshot := self._last_poll.snapshot:
+            self._usage.watch(task for task in snapshot.tasks if task.service_name in self._measured_services)
+
+    def _emit_usage(self) -> None:
+        measurements = self._usage.measurements.items()
+        tasks = (TaskUsage(id, found.cpu_percent, found.usage.memory_bytes) for id, found in measurements)
+        self._sink(UsageSeen(tuple(tasks)))
 
     def _on_exit(self, error: BaseException | None) -> None:
         self._output = None
@@ -104,10 +129,18 @@ class SwarmLink:
             )
 
 
-def _observations(before: PollResult, update: PollResult, swarm: DockerSwarm) -> Iterator[Observation]:
+def _observations(
+    before: PollResult, update: PollResult, swarm: DockerSwarm, usage_gaps: tuple[UsageGap, ...]
+) -> Iterator[Observation]:
     """Convert a poll into observations. An event of the kind `gap` reports a change in the connection's state."""
     is_leaderless = update.state is PollState.NO_LEADER
-    seen = SwarmSeen(failure=update.reason, is_leaderless=is_leaderless, context=update.context, sides=swarm.sides)
+    seen = SwarmSeen(
+        failure=update.reason,
+        is_leaderless=is_leaderless,
+        context=update.context,
+        sides=swarm.sides,
+        usage_gaps=usage_gaps,
+    )
     if update.snapshot is not None:
         seen = attrs.evolve(seen, managers=update.snapshot.quorum.managers, read_at=update.snapshot.time)
     yield seen

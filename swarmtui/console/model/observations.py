@@ -9,6 +9,7 @@ import attrs
 
 from swarmtui.console.model.locks import LocksSeen
 from swarmtui.docker_swarm.quorum import SwarmManager
+from swarmtui.docker_swarm.usage_gap import UsageGap
 from swarmtui.health.split import SwarmSide
 from swarmtui.objects.events import Event
 from swarmtui.objects.manifest import NodeEntry
@@ -102,7 +103,7 @@ class TaskUsage:
 
 @attrs.frozen
 class UsageSeen:
-    """The current resource usage of all running tasks."""
+    """The current resource usage of all running tasks or, on a Docker swarm, of those that were measured."""
 
     tasks: tuple[TaskUsage, ...]
 
@@ -148,7 +149,7 @@ class SwarmSeen:
 
     `managers` come from the last successful poll, at `read_at`. After a failed poll, `failure` says why, and
     `is_leaderless` is true if the engine itself responded. `context` is the one in use, if several were named.
-    `sides` are those of a swarm that has split.
+    `sides` are those of a swarm that has split. `usage_gaps` say why the tasks of some nodes are not measured.
     """
 
     managers: tuple[SwarmManager, ...] = ()
@@ -157,6 +158,7 @@ class SwarmSeen:
     is_leaderless: bool = False
     context: str = ""
     sides: tuple[SwarmSide, ...] = ()
+    usage_gaps: tuple[UsageGap, ...] = ()
 
 
 Observation = (

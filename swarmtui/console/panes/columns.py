@@ -9,7 +9,7 @@ user's text through `one_line`. If the row lacks the value, add a field to `Serv
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Sequence
 from typing import Generic, TypeVar
 
 import attrs
@@ -17,12 +17,9 @@ import attrs
 from swarmtui.console.drawing.ink import Pen, Span
 from swarmtui.console.model.capabilities import DOCKER_SWARM, LOCAL_CLUSTER, Capabilities
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
-from swarmtui.console.model.observations import TaskUsage
-from swarmtui.console.model.services import TaskRow
 
 Row = TypeVar("Row")
 
-NOT_MEASURED = -1.0  # sorts below every measured value
 EMPTY_CELL: Span = ("", "")
 
 
@@ -107,70 +104,3 @@ def _write_cell(pen: Pen, text: str, ink: str, width: int, is_number: bool) -> N
         pen.write_number(text, width, ink).skip()
     else:
         pen.skip().write_padded(text, width, ink).skip()
-
-
-def usage_columns(tasks_of: Callable[[Row, ClusterSnapshot], Iterable[TaskRow]]) -> list[PaneColumn[Row]]:
-    """Return the columns `cpu` and `memory`, which add up the usage of the tasks of a row."""
-
-    def cpu(row: Row, snapshot: ClusterSnapshot) -> float:
-        return _total_cpu(_measurements(tasks_of(row, snapshot), snapshot))
-
-    def memory(row: Row, snapshot: ClusterSnapshot) -> float:
-        return _total_memory(_measurements(tasks_of(row, snapshot), snapshot))
-
-    return [
-        PaneColumn(
-            title="cpu",
-            cell=lambda row, snapshot: _cpu_cell(cpu(row, snapshot)),
-            sort_value=cpu,
-            rank=1,
-            width=4,
-            clusters=(LOCAL_CLUSTER,),
-        ),
-        PaneColumn(
-            title="memory",
-            cell=lambda row, snapshot: _memory_cell(memory(row, snapshot)),
-            sort_value=memory,
-            rank=1,
-            width=7,
-            clusters=(LOCAL_CLUSTER,),
-        ),
-    ]
-
-
-def format_usage(tasks: Iterable[TaskRow], snapshot: ClusterSnapshot) -> dict[str, Span]:
-    """Return the cells for the tasks' total `cpu` and `memory`, or {} if no task was measured."""
-    measurements = _measurements(tasks, snapshot)
-    if not measurements:
-        return {}
-    return {"cpu": _cpu_cell(_total_cpu(measurements)), "memory": _memory_cell(_total_memory(measurements))}
-
-
-def _measurements(tasks: Iterable[TaskRow], snapshot: ClusterSnapshot) -> list[TaskUsage]:
-    """Return the usage of each of the tasks that is alive and was measured."""
-    usage = snapshot.usage
-    return [usage[task.id] for task in tasks if task.id in usage and not (task.state.is_terminal or task.is_lost)]
-
-
-def _total_cpu(measurements: Sequence[TaskUsage]) -> float:
-    return sum([usage.cpu_percent for usage in measurements]) if measurements else NOT_MEASURED
-
-
-def _total_memory(measurements: Sequence[TaskUsage]) -> float:
-    return sum([usage.memory_bytes for usage in measurements]) if measurements else NOT_MEASURED
-
-
-def _cpu_cell(percent: float) -> Span:
-    if percent == NOT_MEASURED:
-        return EMPTY_CELL
-    rounded = round(percent)
-    return f"{rounded}%", "" if rounded else "quiet"
-
-
-def _memory_cell(memory_bytes: float) -> Span:
-    if memory_bytes == NOT_MEASURED:
-        return EMPTY_CELL
-    megabytes = memory_bytes / 2**20
-    if megabytes < 999.5:  # anything larger would be rounded to four digits
-        return f"{max(1, megabytes):.0f} MB", ""
-    return f"{megabytes / 1024:.1f} GB", ""

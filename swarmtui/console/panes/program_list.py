@@ -5,8 +5,8 @@ from __future__ import annotations
 from swarmtui.console.drawing.ink import Line, Pen, Span, fit_name, one_line, service_ink
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
 from swarmtui.console.model.services import Override, ServiceRow, ServiceState
-from swarmtui.console.panes.columns import format_usage
 from swarmtui.console.panes.port_notes import NOTE_INK, brief_note, brief_text
+from swarmtui.console.panes.usage_cells import format_usage
 
 NAME_WIDTH_MAX = 24
 NAME_SHARE = 6  # the names take at most a sixth of the screen

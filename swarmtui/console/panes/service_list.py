@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from functools import partial
 from operator import attrgetter
 from typing import ClassVar
@@ -14,11 +15,12 @@ from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
 from swarmtui.console.model.row_filter import row_filter
 from swarmtui.console.model.services import ServiceRow, ServiceState
 from swarmtui.console.output_follower import EVERYTHING
-from swarmtui.console.panes.columns import ColumnLayout, PaneColumn, usage_columns
+from swarmtui.console.panes.columns import ColumnLayout, PaneColumn
 from swarmtui.console.panes.list_pane import NO_CHOICE, ListPane
 from swarmtui.console.panes.port_notes import NOTE_GLYPH, NOTE_INK, row_text
 from swarmtui.console.panes.program_list import USAGE_FROM_WIDTH, program_header, program_line
 from swarmtui.console.panes.sorting import SortValue
+from swarmtui.console.panes.usage_cells import USAGE_TITLES, usage_columns
 from swarmtui.console.view import View
 from swarmtui.objects.states import TaskState
 from swarmtui.util.durations import format_age
@@ -29,6 +31,7 @@ NAME_SHARE = 3  # the services' names take at most a third of it,
 NARROW_NAME_WIDTH_MAX = 10  # or this many cells if that is more
 TABLE_WIDTH_MIN = 56  # a narrower pane shows only names and states
 ADDRESS_FROM_WIDTH = 100  # a narrower pane shows only the port
+NAMED_NODES_MAX = 3  # in the title
 STATE_LOOKS = {
     ServiceState.RUNNING: ("●", "good"),
     ServiceState.STARTING: ("◐", "warn"),
@@ -264,6 +267,15 @@ class ServiceList(ListPane):
         return None if service is None else KeyTarget("service", service.name, service.id)
 
     @property
+    def shown_services(self) -> set[str]:
+        """The names of the services whose usage the pane shows, in their rows or by the order of all rows."""
+        if not self.display:
+            return set()
+        title, _ = self.sorting.order
+        rows = self._rows if title in USAGE_TITLES else self._rows[self.top : self.top + self.window]
+        return {service.name for service in rows if service is not None}
+
+    @property
     def output_source(self) -> KeyTarget | None:
         """The selected row as a source of output."""
         return None if self.chosen_row is None else self.target or EVERYTHING
@@ -309,6 +321,10 @@ class ServiceList(ListPane):
         spans = super().title_detail()
         if failing:
             spans.insert(0, (f" ✗ {failing} more ", "bad"))
+        swarm = self.view.snapshot.swarm if self.view is not None else None
+        if swarm is not None and swarm.usage_gaps:
+            nodes = [node for gap in swarm.usage_gaps for node in gap.nodes]
+            spans.insert(0, (f" not measured: {_name_nodes(nodes)} ", "quiet"))
         return spans
 
     def empty_text(self) -> str:
@@ -359,6 +375,10 @@ class ServiceList(ListPane):
         width_max = max(NARROW_NAME_WIDTH_MAX, pen.width // NAME_SHARE)
         room = min(wanted_width, width_max)
         return pen.write(fit_name(service[0], room), service[1]).skip()
+
+
+def _name_nodes(names: Sequence[str]) -> str:
+    return one_line(", ".join(names)) if len(names) <= NAMED_NODES_MAX else f"{len(names)} nodes"
 
 
 def _searchable_texts(service: ServiceRow) -> tuple[str, ...]:

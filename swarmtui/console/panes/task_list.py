@@ -13,10 +13,11 @@ from swarmtui.console.model.capabilities import LOCAL_CLUSTER
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
 from swarmtui.console.model.row_filter import row_filter
 from swarmtui.console.model.services import TaskRow
-from swarmtui.console.panes.columns import ColumnLayout, PaneColumn, usage_columns
+from swarmtui.console.panes.columns import ColumnLayout, PaneColumn
 from swarmtui.console.panes.list_pane import ListPane
 from swarmtui.console.panes.node_tasks import ENDED, FAILED, STARTING, task_look, why_moved
 from swarmtui.console.panes.sorting import SortValue
+from swarmtui.console.panes.usage_cells import USAGE_TITLES, usage_columns
 from swarmtui.console.view import View
 from swarmtui.health.update_progress import Generation
 from swarmtui.objects.states import TaskState
@@ -195,6 +196,15 @@ class TaskList(ListPane):
     def target(self) -> KeyTarget | None:
         task = self.chosen()
         return None if task is None else KeyTarget("task", task.name, task.id)
+
+    @property
+    def shown_services(self) -> set[str]:
+        """The names of the services whose tasks' usage the pane shows, in their rows or by the order of all rows."""
+        if not self.display:
+            return set()
+        title, _ = self.sorting.order
+        rows = self.tasks if title in USAGE_TITLES else self.tasks[self.top : self.top + self.window]
+        return {task.service for task in rows}
 
     def title_detail(self) -> list[Span]:
         spans = super().title_detail()

@@ -10,7 +10,7 @@ import psutil
 import pytest
 import trio
 
-from swarmtui.commands.interactive.containers import read_usage
+from swarmtui.agent.containers.usage import read_usage
 from swarmtui.datadir.markers.moved_ports import write_port_table
 from swarmtui.engine.hosts_file import BRIDGE_NAME, NAMES_NAME, HostsFile
 from swarmtui.engine.virtual_machine import local_bridge_address
@@ -123,4 +123,4 @@ def test_the_hosts_file_has_the_containers_current_addresses_under_its_full_name
 
 @pytest.mark.parametrize("cached", [{"inactive_file": 30}, {"total_inactive_file": 30, "inactive_file": 1}])
 def test_a_containers_memory_is_counted_without_cached_files(cached: dict[str, int]) -> None:
-    assert read_usage({"memory_stats": {"usage": 100, "stats": cached}}).memory_bytes == 70
+    assert read_usage({"memory_stats": {"usage": 100, "stats": cached}}, at=0).memory_bytes == 70
