@@ -49,7 +49,7 @@ POLL_INTERVAL_S = 0.1
 
 
 def run_in_shell(parsed: Parsed, when_done: Callable[[], None] | None = None) -> int:
-    environment = {**os.environ, "TERM": "dumb"} if parsed.is_plain else os.environ
+    environment = {**os.environ, "TERM": "dumb"} if parsed.is_plain_in(os.environ) else os.environ
     terminal = shell_terminal(parsed.format, quiet=parsed.is_quiet, environment=environment)
     try:
         return run(parsed, terminal, when_done=when_done)

@@ -82,6 +82,16 @@ def running_host(directory: Path) -> HostInfo | None:
     return info if served is not None and is_same_directory(served, directory) else None
 
 
+def host_environment(directory: Path) -> dict[str, str]:
+    """Return the environment of this directory's running host, which is empty if it cannot be read."""
+    host = running_host(directory)
+    process = host.process.find() if host is not None else None
+    try:
+        return process.environ() if process is not None else {}
+    except UNREADABLE:
+        return {}
+
+
 def parse_host_directory(arguments: list[str]) -> Path | None:
     """Return the directory in a host's command line or process title, or None for any other command."""
     if arguments[-2:-1] == ["swarmtui.host"]:  # on macOS the host keeps its original command line

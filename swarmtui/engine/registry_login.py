@@ -1,4 +1,4 @@
-"""Reads the user's registry credentials from Docker's config.json or its credential helper.
+"""Reads the user's registry credentials from DOCKER_AUTH_CONFIG, Docker's config.json or its credential helper.
 
 A node reads them for each pull and sends them only to the local engine. They are never stored.
 """
@@ -13,16 +13,18 @@ from typing import Any, NamedTuple
 
 from swarmtui.engine.address import read_docker_config
 
+AUTH_VARIABLE = "DOCKER_AUTH_CONFIG"
 DOCKER_HUB = "https://index.docker.io/v1/"
 HUB_NAMES = ("docker.io", "index.docker.io")
 HELPER_TIMEOUT_S = 20.0
 HELPER_MESSAGE_MAX = 200
 NO_CREDENTIALS = "credentials not found"  # how a working helper reports that the user has not logged in
+_TOKEN_USER = "<token>"  # the user name with which a helper marks an identity token
 
 
 class Login(NamedTuple):
     header: str  # X-Registry-Auth; empty without credentials
-    problem: str  # why the credential helper failed; a public image can still be pulled
+    problem: str  # why the variable or the credential helper could not be used; a public image can still be pulled
 
 
 class _HelperFailed(Exception):
@@ -32,24 +34,57 @@ class _HelperFailed(Exception):
 def read_registry_login(image: str, environment: Mapping[str, str]) -> Login:
     """Return the credentials for this image's registry. Blocks while a credential helper runs."""
     server = image_registry(image)
+    if from_variable := variable_logins(environment).get(server):
+        return Login(_as_header(server, from_variable), "")
     config = read_docker_config(environment)
     helpers = config.get("credHelpers")
     logins = config.get("auths")
     helper = (helpers.get(server) if isinstance(helpers, dict) else None) or config.get("credsStore")
     credentials = None
     problem = ""
+    if environment.get(AUTH_VARIABLE) and not variable_logins(environment):
+        problem = f"{AUTH_VARIABLE} has no valid login"  # The value is not quoted, since it may contain a password.
     if helper:
         try:
             credentials = _run_helper(str(helper), server, environment)
         except _HelperFailed as error:
             problem = f"docker-credential-{helper} failed: {error}"
     if credentials is None and isinstance(logins, dict):
-        by_host = {key.split("://")[-1].partition("/")[0]: entry for key, entry in logins.items()}  # some keys are URLs
+        by_host = {_host_of(key): entry for key, entry in logins.items()}
         credentials = _read_login(logins.get(server, by_host.get(server)))
     if credentials is None:
         return Login("", problem)
+    return Login(_as_header(server, credentials), problem)
+
+
+def variable_logins(environment: Mapping[str, str]) -> dict[str, dict[str, str]]:
+    """Return the valid credentials in DOCKER_AUTH_CONFIG, which has the format of config.json, by registry."""
+    try:
+        entries = json.loads(environment[AUTH_VARIABLE])["auths"].items()
+    except (KeyError, ValueError, TypeError, AttributeError, RecursionError):
+        return {}
+    logins = {}
+    for key, entry in entries:
+        host = _host_of(key)
+        if credentials := _read_login(entry):
+            logins[DOCKER_HUB if host in HUB_NAMES else host] = credentials
+    return logins
+
+
+def helper_response(server: str, credentials: Mapping[str, str]) -> str:
+    """Return what a credential helper prints for these credentials."""
+    secret = credentials.get("identitytoken") or credentials["password"]
+    return json.dumps({"ServerURL": server, "Username": credentials.get("username", _TOKEN_USER), "Secret": secret})
+
+
+def _as_header(server: str, credentials: Mapping[str, str]) -> str:
     header_json = json.dumps({**credentials, "serveraddress": server})
-    return Login(base64.urlsafe_b64encode(header_json.encode()).decode(), problem)
+    return base64.urlsafe_b64encode(header_json.encode()).decode()
+
+
+def _host_of(key: str) -> str:
+    """Return the host in a key of `auths`, which may be a URL."""
+    return key.split("://")[-1].partition("/")[0]
 
 
 def image_registry(image: str) -> str:
@@ -97,4 +132,4 @@ def _run_helper(helper: str, server: str, environment: Mapping[str, str]) -> dic
     except (ValueError, KeyError, TypeError):
         # The response is not quoted, since it may contain the password.
         raise _HelperFailed("invalid response") from None
-    return {"identitytoken": secret} if name == "<token>" else {"username": name, "password": secret}
+    return {"identitytoken": secret} if name == _TOKEN_USER else {"username": name, "password": secret}

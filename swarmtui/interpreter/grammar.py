@@ -41,6 +41,9 @@ SWARM_ONLY_COMMANDS = ("swarm join-token",)
 DockerAdvice = Callable[[str, Sequence[str]], str]
 """Given the value of `--docker` and a command's words, returns the docker command to run, or "" for a local cluster."""
 
+# For each option, the variable that is its default, and the value that asks for plain output.
+_PLAIN_VARIABLES = {"ansi": ("COMPOSE_ANSI", "never"), "progress": ("COMPOSE_PROGRESS", "plain")}
+
 
 class UsageProblem(ExpectedError):
     """The command line is invalid. The message ends by naming the `--help` to read."""
@@ -68,6 +71,7 @@ class Parsed(NamedTuple):
     help: str | None = None
     project: Mapping[str, Any] = {}  # the project options before the command
     is_plain: bool = False  # no colours and no cursor movement
+    style_options: frozenset[str] = frozenset()  # which of `ansi` and `progress` were given, and so override a variable
     docker: str = ""  # the name of a Docker context
     may_write: bool = False  # --write allows changes to that context's swarm
     words: tuple[str, ...] = ()  # as typed after the command's name
@@ -76,6 +80,11 @@ class Parsed(NamedTuple):
     @property
     def command(self) -> Command | None:
         return _load_command(self.name) if self.name else None
+
+    def is_plain_in(self, environment: Mapping[str, str]) -> bool:
+        """Whether the options, or else Compose's variables for them, ask for plain output."""
+        settings = (setting for option, setting in _PLAIN_VARIABLES.items() if option not in self.style_options)
+        return self.is_plain or any(environment.get(variable) == value for variable, value in settings)
 
     @property
     def is_quiet(self) -> bool:
@@ -182,7 +191,8 @@ def _parse_command(options: Mapping[str, Any], words: list[str], advise: DockerA
         or options.get("progress") == "plain"
         or bool(parsed.values.get("no_color"))
     )
-    return parsed._replace(project=project, is_plain=is_plain, words=tuple(rest))
+    style_options = frozenset(options.keys() & _PLAIN_VARIABLES.keys())
+    return parsed._replace(project=project, is_plain=is_plain, style_options=style_options, words=tuple(rest))
 
 
 def _with_detach_off(command: IndexedCommand) -> IndexedCommand:

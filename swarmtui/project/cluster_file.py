@@ -46,7 +46,7 @@ from swarmtui.project.compose.ports import shared_port_notes, start_first_notes
 from swarmtui.project.compose.secrets import ValueSource, read_sources
 from swarmtui.project.compose.service import ReadFile, ServiceInputs, read_service
 from swarmtui.project.compose.volumes import check_declared_volumes, protected_volumes, volume_names
-from swarmtui.project.file_text import FileText
+from swarmtui.project.file_text import FileText, is_yaml
 from swarmtui.project.jobs import (
     Job,
     keys_needed_only_to_run,
@@ -56,6 +56,7 @@ from swarmtui.project.jobs import (
     with_key_of_job,
 )
 from swarmtui.project.loader import ProjectReader, is_cluster_file
+from swarmtui.project.normalize.default_platform import default_platform
 from swarmtui.project.normalize.services import ProjectServices, normalize_services, with_relative_source_paths
 from swarmtui.project.timing_profiles import PROFILES, Profile
 
@@ -105,6 +106,8 @@ class ClusterFile:
     jobs: Mapping[str, Job] = {}  # the services, also inactive ones, that the file has under `jobs`
     job_errors: Mapping[str, str] = {}  # why a manual job cannot run, by its name; its spec is then incomplete
     builds: Mapping[str, Build] = {}  # images to build, by service
+    default_platform: str = ""  # DOCKER_DEFAULT_PLATFORM, which the services' specs already include
+    ignores_orphans: bool = False  # whether COMPOSE_IGNORE_ORPHANS turns off the warning about them
     service_profiles: frozenset[str] = frozenset()  # every profile that a service names
     protected_volumes: frozenset[str] = frozenset()  # see `compose.volumes.protected_volumes`
     volume_names: Mapping[str, str] = {}  # the `name` of each volume that has one, by its key
@@ -217,10 +220,16 @@ def parse_project(
         protected_volumes=protected,
         volume_names=names_by_key,
         builds=services.builds,
+        default_platform=default_platform(environment, is_stack=is_stack),
+        ignores_orphans=is_yaml(files[0].name) and not is_stack and _ignores_orphans(environment),
         service_profiles=services.profiles,
         notes=tuple(notes),
         tables=tables,
     )
+
+
+def _ignores_orphans(environment: Mapping[str, str]) -> bool:
+    return environment.get("COMPOSE_IGNORE_ORPHANS", "").lower() in ("1", "t", "true", "y")
 
 
 def _take_job_errors(

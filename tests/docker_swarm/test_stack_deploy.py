@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import base64
 import json
 import os
 import pty
@@ -146,6 +147,13 @@ def test_a_deploy_passes_on_the_registry_login_and_never_erases_a_stored_one(pro
         swarm.docker("login", "--username=tester", "--password-stdin", REGISTRY, stdin=PASSWORD.encode())
         project.run(*update)
         swarm.docker("logout", REGISTRY)
+        assert pulls(image_id)
+
+        swarm.docker("service", "update", "--detach", "--with-registry-auth", "app_web")
+        login = base64.b64encode(f"tester:{PASSWORD}".encode()).decode()
+        project.environment["DOCKER_AUTH_CONFIG"] = json.dumps({"auths": {REGISTRY: {"auth": login}}})
+        project.write({"web": box(image=image)})
+        assert login not in project.deploy()
         assert pulls(image_id)
 
 

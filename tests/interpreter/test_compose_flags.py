@@ -117,3 +117,17 @@ def test_hidden_options_for_output_are_obeyed_and_none_is_in_the_help():
     assert parse(["-v"]) == parse(["--version"])
     assert "--force-rm" not in parse(["build", "--help"]).help
     assert "--no-ansi" not in parse(["--help"]).help
+
+
+@pytest.mark.parametrize(
+    ("line", "environment", "expected"),
+    [
+        ("up", {"COMPOSE_ANSI": "never"}, True),
+        ("up", {"COMPOSE_PROGRESS": "plain"}, True),
+        ("--ansi auto up", {"COMPOSE_ANSI": "never"}, False),
+        ("--ansi never up", {"COMPOSE_ANSI": "always"}, True),
+        ("up", {"COMPOSE_ANSI": "always", "COMPOSE_PROGRESS": "json"}, False),
+    ],
+)
+def test_a_variable_is_the_default_of_its_option(line, environment, expected):
+    assert parse(split_line(line)).is_plain_in(environment) == expected

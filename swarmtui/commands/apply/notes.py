@@ -77,7 +77,8 @@ def describe_remaining_differences(
             yield f"{name} has already completed; to run it again: swarmtui start {name}"
         if decision.stored is not None and decision.stored.run_state is RunState.STOPPED:
             yield describe_stopped(name)
-    if request.reads_all_kept_files:  # otherwise a seeming orphan may belong to a file that this command has not read
+    # A seeming orphan may belong to a file that this command has not read.
+    if request.reads_all_kept_files and not request.file.ignores_orphans:
         for orphan in find_orphans(facts.tables.services, request.file, request.stack):
             state = _describe_state(verdicts[orphan.name])
             if orphan.name in request.file.jobs:

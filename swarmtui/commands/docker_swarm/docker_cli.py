@@ -11,6 +11,7 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.machine import docker_command
+from swarmtui.commands.machine.docker_logins import with_variable_logins
 from swarmtui.docker_swarm.engine import reports_no_leader
 from swarmtui.docker_swarm.errors import ChangeUnconfirmed, NoSwarmLeader
 from swarmtui.docker_swarm.redaction import redacted_error
@@ -38,14 +39,16 @@ async def run_docker(
     """
     async with context.swarm.docker_command() as relay:
         relay.precondition = precondition
-        result = await docker_command.run_docker(
-            relay.environment,
-            (*relay.argv, *words),
-            stdin=stdin,
-            capture_stdout=True,
-            capture_stderr=True,
-            start_new_session=context.stays_connected,  # a credential helper must not prompt on the console's terminal
-        )
+        with with_variable_logins(relay.environment) as environment:
+            result = await docker_command.run_docker(
+                environment,
+                (*relay.argv, *words),
+                stdin=stdin,
+                capture_stdout=True,
+                capture_stderr=True,
+                # A credential helper must not prompt on the console's terminal.
+                start_new_session=context.stays_connected,
+            )
     if not quiet:
         for line in result.stdout.decode(errors="replace").splitlines():
             context.out.show(Line(line))

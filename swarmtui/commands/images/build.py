@@ -21,6 +21,7 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.images.build_context import DOCKERFILES, BuildContext, copy_additional_context
 from swarmtui.commands.images.build_lock import building
+from swarmtui.commands.images.variants import lacks_variant
 from swarmtui.commands.machine.docker_command import (
     docker_argv_for_shell,
     docker_output,
@@ -28,6 +29,7 @@ from swarmtui.commands.machine.docker_command import (
     passable_by_name,
     run_docker,
 )
+from swarmtui.commands.machine.docker_logins import with_variable_logins
 from swarmtui.datadir.built_images import other_builder, record_build
 from swarmtui.datadir.layout import DIRECTORY_NAME
 from swarmtui.datadir.scratch import scratch_directory
@@ -58,10 +60,10 @@ async def with_built_images(
 ) -> ClusterFile:
     """Build the missing images, and return the file with each image's ID in its services' labels.
 
-    `rebuild` rebuilds all images, and `always` names services to rebuild in any case. An image that another checkout
-    built counts as missing, except with `no_build` or without a Dockerfile here. `message_type` is the kind of output
-    that announces each build, and `flags` are passed to `docker build`. For `kept_locks`, see `building`.
-    Raises CommandFailed.
+    `rebuild` rebuilds all images, and `always` names services to rebuild in any case. An image that was built by
+    another checkout or for another platform counts as missing, except with `no_build` or without a Dockerfile here.
+    `message_type` is the kind of output that announces each build, and `flags` are passed to `docker build`. For
+    `kept_locks`, see `building`. Raises CommandFailed.
     """
     services = dict(file.services)
     builds = _needed_builds(file)
@@ -73,9 +75,9 @@ async def with_built_images(
             else:
                 images[name] = await image_id(context.place.environment, build.image)
         for name, build in builds.items():
-            other_directory = other_builder(with_default_tag(build.image), images[name], directory)
-            if other_directory and not no_build and _has_dockerfile(build, directory):
-                problem = f"the image {build.image} was built in {other_directory}"
+            platform = services[name].task_template.container_spec.platform if name in services else ""
+            problem = await _why_unsuitable(context, build, images[name], platform, directory)
+            if problem and not no_build and _has_dockerfile(build, directory):
                 context.out.show(Note(f"{problem}, so {name} is built again"))
                 images[name] = ""
         _require_dockerfiles({name: build for name, build in builds.items() if not images[name]}, directory)
@@ -88,6 +90,15 @@ async def with_built_images(
                 if tagged_image(spec) == with_default_tag(build.image):
                     services[user] = _with_built_image_label(spec, image)
     return attrs.evolve(file, services=services)
+
+
+async def _why_unsuitable(context: Context, build: Build, image: str, platform: str, directory: Path) -> str:
+    """Return why the existing image, whose ID is `image`, is not what this build would produce, or ""."""
+    if other_directory := other_builder(with_default_tag(build.image), image, directory):
+        return f"the image {build.image} was built in {other_directory}"
+    if image and await lacks_variant(context.place.environment, build.image, platform):
+        return f"the image {build.image} is not for {platform}"
+    return ""
 
 
 def _needed_builds(file: ClusterFile) -> dict[str, Build]:
@@ -184,7 +195,8 @@ async def build_image(context: Context, name: str, build: Build, directory: Path
         except (OSError, ValueError) as error:
             raise CommandFailed(f"cannot build {name}: {error}; fix this or edit .dockerignore") from None
         command = (*docker_argv_for_shell(shell), "build", *build.options, *file_flags, *flags, *source)
-        result = await run_docker(shell, command, cwd=directory, stdin=stdin, stdout=ERROR_OUTPUT)
+        with with_variable_logins(shell) as environment:
+            result = await run_docker(environment, command, cwd=directory, stdin=stdin, stdout=ERROR_OUTPUT)
     if result.returncode:
         raise CommandFailed(f"cannot build {name}: {command[0]} build exited with code {result.returncode}")
 

@@ -11,7 +11,9 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.images.build import ERROR_OUTPUT, all_images, tagged_image, with_default_tag
+from swarmtui.commands.images.variants import lacks_variant
 from swarmtui.commands.machine.docker_command import docker_argv_for_shell, image_id, run_docker
+from swarmtui.commands.machine.docker_logins import with_variable_logins
 from swarmtui.datadir.built_images import other_builder
 from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.project.compose.build import default_image
@@ -71,7 +73,8 @@ async def run_docker_per_image(
         flags = ["--platform", platforms[image]] if platforms.get(image) else []
         command = (*docker_argv_for_shell(shell), verb, *flags, "--", image)
         stdout = subprocess.DEVNULL if quiet else ERROR_OUTPUT
-        result = await run_docker(shell, command, stdout=stdout)
+        with with_variable_logins(shell) as environment:
+            result = await run_docker(environment, command, stdout=stdout)
         if result.returncode:
             text = f"{command[0]} {verb} {image} exited with code {result.returncode}"
             if not may_fail:
@@ -85,11 +88,16 @@ async def pull_images(
     context: Context, file: ClusterFile, images: set[str], policy: str, *, quiet: bool, may_fail: bool = False
 ) -> None:
     """Pull the images by `policy`: "always" pulls all, "missing" the missing ones, and "never" fails for those."""
+    platforms = dict.fromkeys(images, file.default_platform)
+    platforms |= {tagged_image(spec): spec.task_template.container_spec.platform for spec in file.services.values()}
     if policy == "always":
         images_to_pull = images
     else:
         images_to_pull = await missing_images(context, images)
+    if policy == "missing":
+        for image in (images - images_to_pull) & service_images(file):
+            if await lacks_variant(context.place.environment, image, platforms[image]):
+                images_to_pull.add(image)
     if policy == "never" and images_to_pull:
         raise CommandFailed(f"no such image: {', '.join(sorted(images_to_pull))}; get it with: swarmtui pull")
-    platforms = {tagged_image(spec): spec.task_template.container_spec.platform for spec in file.services.values()}
     await run_docker_per_image(context, "pull", images_to_pull, quiet=quiet, may_fail=may_fail, platforms=platforms)

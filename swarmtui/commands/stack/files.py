@@ -16,6 +16,7 @@ from swarmtui.commands.framework.command import Arguments, Context, ProjectOptio
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Document, Note
 from swarmtui.commands.images.build import with_built_images
+from swarmtui.commands.images.early_pulls import pull_before_nodes
 from swarmtui.commands.loading.cluster_files import Choice, ProjectTexts, read_project_files, read_project_texts
 from swarmtui.commands.loading.inherited import inherited_variables
 from swarmtui.commands.loading.temporary_rules import refuse_project_files, refuse_shared_names
@@ -68,6 +69,7 @@ async def read_stack_file(context: Context, arguments: Arguments, stack: str) ->
     for note in file.notes:
         context.out.show(Note(note))
     file = await with_built_images(context, file, directory, rebuild=False)
+    await pull_before_nodes(context, file, cluster.directory, quiet=True)
     if directory != project:
         rebased_services = {name: rebase_paths(spec, directory, project) for name, spec in file.services.items()}
         file = attrs.evolve(file, services=rebased_services)

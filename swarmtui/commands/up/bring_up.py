@@ -67,9 +67,18 @@ async def _decide_and_prepare(
         if plan.provides_images:  # a build can take minutes, after which the facts may be outdated
             project = await provide_project_images(context, options, project, locks)
             survey, plan = await _decide(context, options, project)
+        await _pull_before_nodes(context, options, project)
         deployment = await prepare_cluster(context, options, survey.project, survey.facts.state, plan.prepare)
         shared_data = tuple(warning_texts(survey.facts.uses))
         return replace(deployment, shared_data=shared_data, image_locks=locks.pop_all()), plan
+
+
+async def _pull_before_nodes(context: Context, options: UpOptions, project: LoadedProject) -> None:
+    if project.file is None or not project.has_containers or options.pull:  # --pull has dealt with every image
+        return
+    from swarmtui.commands.images.early_pulls import pull_before_nodes  # imported only when needed
+
+    await pull_before_nodes(context, project.file, project.directory, quiet=options.quiet_pull)
 
 
 async def _decide(context: Context, options: UpOptions, project: LoadedProject) -> tuple[DataSurvey, UpPlan]:

@@ -19,7 +19,7 @@ from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.ports.foreign_ports import ForeignPort, find_foreign_port
 from swarmtui.commands.ports.old_address import LeftPort, PortSettings, refusal_for_old_address, warning_of_old_address
 from swarmtui.commands.query.views import TableSnapshot
-from swarmtui.commands.up.shell_changes import host_environment
+from swarmtui.datadir.host_info import host_environment
 from swarmtui.objects.fixed_ports import is_forwarded
 from swarmtui.objects.moved_ports.table import NO_MOVED_PORTS, settings_with_local_ports
 from swarmtui.objects.port_waits import called_dependencies, index_by_name
@@ -101,7 +101,8 @@ def _port_settings(project: LoadedProject, specs: Iterable[ServiceSpec], shell: 
 def _read_settings(
     context: Context, project: LoadedProject, tables: TableSnapshot, foreign: ForeignPort, new_ports: Collection[int]
 ) -> LeftPort:
-    shell = host_environment(project) or context.place.environment  # processes keep the shell that started the cluster
+    # Processes keep the shell that started the cluster.
+    shell = host_environment(project.directory) or context.place.environment
     in_file = _port_settings(project, _callers(project, foreign.service), shell)
     active = (service.spec for service in tables.services if service.run_state is RunState.RUNNING)
     unselected = [spec for spec in active if spec.name in in_file and spec.name not in project.services]

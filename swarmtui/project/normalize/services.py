@@ -28,6 +28,7 @@ from swarmtui.project.normalize.containers import (
     volume_keys_needing_engine,
     with_name_aliases,
 )
+from swarmtui.project.normalize.default_platform import default_platform, with_default_platform
 from swarmtui.project.normalize.literals import preserve_literals
 from swarmtui.project.normalize.providers import is_only_provided, without_dependencies_on
 
@@ -84,6 +85,7 @@ def normalize_services(
         if is_only_provided(service):
             provided.append(name)
             continue
+        service = with_default_platform(service, default_platform(reader.environment, is_stack=is_stack))
         if not is_cluster_file(service.source):
             if service.get("build"):
                 image = service.get("image")

@@ -219,3 +219,15 @@ async def test_the_profile_option_replaces_the_variable(run_command, empty, tmp_
     (tmp_path / ".env").write_text(f"COMPOSE_PROFILES={variable}")
     out = await run_command(f"config --services {options}")
     assert [item.text for item in out.items if isinstance(item, Line)] == services
+
+
+async def test_compose_ignore_orphans_turns_off_the_warning_and_keeps_the_service(
+    run_command, empty, tmp_path, autojump_clock
+):
+    (tmp_path / "compose.yaml").write_text("services: {web: {command: serve}, old: {command: serve}}")
+    await run_command("up -d")
+    (tmp_path / "compose.yaml").write_text("services: {web: {command: serve}}")
+    (tmp_path / ".env").write_text("COMPOSE_IGNORE_ORPHANS=True")
+    assert not any("no longer in the file" in line for line in lines(await run_command("up -d")))
+    run_command.environment |= {"COMPOSE_IGNORE_ORPHANS": "0", "COMPOSE_REMOVE_ORPHANS": "1"}
+    assert any("old is no longer in the file" in line for line in lines(await run_command("up -d")))

@@ -1,0 +1,59 @@
+"""Gives the logins in DOCKER_AUTH_CONFIG to the docker command, which reads that variable only since version 28.3.
+
+The command gets a private, temporary copy of its settings that names a credential helper for each of those registries.
+The helper prints a variable, so these logins are written to no file.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import tempfile
+from collections.abc import Iterator, Mapping
+from contextlib import ExitStack, contextmanager
+from pathlib import Path
+
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.engine.address import config_directory, read_docker_config
+from swarmtui.engine.registry_login import AUTH_VARIABLE, helper_response, variable_logins
+
+_CONFIG_NAME = "config.json"
+_HELPER_SCRIPT = '#!/bin/sh\nread -r server\nprintf %s "${variable}"\n'
+
+
+@contextmanager
+def with_variable_logins(shell: Mapping[str, str]) -> Iterator[Mapping[str, str]]:
+    """Yield the environment for a docker command that talks to a registry. Raises CommandFailed."""
+    if not variable_logins(shell):
+        yield shell
+        return
+    with ExitStack() as stack:
+        try:
+            directory = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="swarmtui-docker-")))
+            environment = _write_settings(directory, shell)
+        except OSError as error:
+            raise CommandFailed(f"cannot pass {AUTH_VARIABLE} to docker: {error.strerror or error}") from None
+        yield environment
+
+
+def _write_settings(directory: Path, shell: Mapping[str, str]) -> dict[str, str]:
+    """Write the settings and the helpers, and return the environment that selects them. Raises OSError."""
+    settings = directory / "config"
+    environment = {**shell, "DOCKER_CONFIG": str(settings)}
+    environment["PATH"] = os.pathsep.join((str(directory), shell.get("PATH", os.defpath)))
+    config = read_docker_config(shell)
+    own_helpers = config.get("credHelpers")
+    helpers = dict(own_helpers) if isinstance(own_helpers, dict) else {}
+    for number, (server, credentials) in enumerate(variable_logins(shell).items()):
+        variable = f"SWARMTUI_LOGIN_{number}"
+        environment[variable] = helper_response(server, credentials)
+        helpers[server] = f"swarmtui-{number}"
+        script = directory / f"docker-credential-{helpers[server]}"
+        script.write_text(_HELPER_SCRIPT.format(variable=variable))
+        script.chmod(0o700)
+    settings.mkdir()
+    (settings / _CONFIG_NAME).write_text(json.dumps({**config, "credHelpers": helpers}))
+    for path in config_directory(shell).absolute().glob("*"):  # such as contexts, plugins and builders
+        if path.name != _CONFIG_NAME:
+            (settings / path.name).symlink_to(path)
+    return environment

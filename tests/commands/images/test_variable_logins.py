@@ -1,0 +1,83 @@
+"""Who gets the logins in DOCKER_AUTH_CONFIG: the engine, the docker command, and `up` in place of a node."""
+
+from __future__ import annotations
+
+import base64
+import json
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from swarmtui.commands.images.early_pulls import images_to_pull_early
+from swarmtui.commands.machine.docker_logins import with_variable_logins
+from swarmtui.engine.registry_login import DOCKER_HUB, read_registry_login
+from tests.objects.project_files import project
+
+
+def auths(logins: dict[str, str]) -> str:
+    entries = {server: {"auth": base64.b64encode(login.encode()).decode()} for server, login in logins.items()}
+    return json.dumps({"auths": entries})
+
+
+def user_for(image: str, shell: dict[str, str]) -> str:
+    return json.loads(base64.urlsafe_b64decode(read_registry_login(image, shell).header))["username"]
+
+
+def test_the_variable_overrides_the_settings_only_for_its_registries(tmp_path: Path) -> None:
+    (tmp_path / "config.json").write_text(auths({"a.io": "file:x", "b.io": "file:x"}))
+    variable = auths({"https://a.io/v2/": "variable:x", "docker.io": "hub:x"})
+    shell = {"DOCKER_CONFIG": str(tmp_path), "DOCKER_AUTH_CONFIG": variable}
+    assert [user_for(image, shell) for image in ("a.io/app", "b.io/app", "redis")] == ["variable", "file", "hub"]
+
+
+@pytest.mark.parametrize("value", ["hunter2", "[]", '{"auths": 1}', '{"auths": {"a.io": {"auth": "hunter2"}}}'])
+def test_an_invalid_value_is_reported_without_quoting_it(tmp_path: Path, value: str) -> None:
+    (tmp_path / "config.json").write_text(auths({"a.io": "file:x"}))
+    shell = {"DOCKER_CONFIG": str(tmp_path), "DOCKER_AUTH_CONFIG": value}
+    assert user_for("a.io/app", shell) == "file"
+    assert read_registry_login("a.io/app", shell).problem == "DOCKER_AUTH_CONFIG has no valid login"
+    with with_variable_logins(shell) as environment:
+        assert environment == shell
+
+
+def test_docker_keeps_its_settings_and_gets_the_login_from_no_file(tmp_path: Path) -> None:
+    (tmp_path / "config.json").write_text(json.dumps({"currentContext": "own", "credHelpers": {"b.io": "vault"}}))
+    (tmp_path / "contexts").mkdir()
+    (tmp_path / "contexts/meta").touch()
+    password = "hunter2 %s $HOME '\\"
+    shell = {"DOCKER_CONFIG": str(tmp_path), "DOCKER_AUTH_CONFIG": auths({"docker.io": f"me:{password}"})}
+    with with_variable_logins(shell) as environment:
+        settings = Path(environment["DOCKER_CONFIG"])
+        config = json.loads((settings / "config.json").read_text())
+        assert (config["currentContext"], config["credHelpers"]["b.io"]) == ("own", "vault")
+        assert (settings / "contexts/meta").exists()
+        helper = [f"docker-credential-{config['credHelpers'][DOCKER_HUB]}", "get"]
+        answer = json.loads(subprocess.check_output(helper, input=DOCKER_HUB, env=environment, text=True))
+        assert (answer["Username"], answer["Secret"]) == ("me", password)
+        assert not any("hunter2" in path.read_text() for path in settings.parent.rglob("*") if path.is_file())
+    assert not settings.parent.exists()
+    assert (tmp_path / "contexts/meta").exists()
+
+
+@pytest.mark.parametrize(
+    ("own", "of_nodes", "expected"),
+    [
+        ({"a.io": "me:new"}, {"a.io": "me:old"}, {"a.io/web:latest"}),
+        ({"a.io": "me:new"}, {}, {"a.io/web:latest"}),
+        ({}, {"a.io": "me:old"}, {"a.io/web:latest"}),
+        ({"a.io": "me:same"}, {"a.io": "me:same"}, set()),
+    ],
+)
+def test_up_pulls_itself_if_the_nodes_have_another_login(
+    own: dict[str, str], of_nodes: dict[str, str], expected: set[str]
+) -> None:
+    file = project("""
+    services:
+      web: {image: a.io/web}
+      public: {image: redis}
+      built: {image: a.io/built, build: .}
+      local: {image: a.io/local, pull_policy: never}
+    """)
+    shells = ({"DOCKER_AUTH_CONFIG": auths(logins)} for logins in (own, of_nodes))
+    assert images_to_pull_early(file, *shells) == expected
