@@ -185,6 +185,22 @@ def _merge_address_pools(base: Located, later: Located, path: KeyPath) -> Locate
     return later.with_value([_merge_by_type(old, new, (*path, "*")) if old else new for old, new in pairs])
 
 
+def _append_new(base: Located, later: Located, path: KeyPath) -> Located:
+    """Append the entries that `base` does not have. Repeats within either list stay."""
+    if isinstance(base.value, list) and isinstance(later.value, list):
+        earlier = [_with_project_path(item) for item in base.value]
+        later = later.with_value([item for item in later.value if _with_project_path(item) not in earlier])
+    return _merge_by_type(base, later, path)
+
+
+def _with_project_path(item: Located) -> object:
+    """Return the plain entry. Its `path`, if any, starts from the project, since files may be in other directories."""
+    path = _plain_value_at(item, "path")
+    if isinstance(path, str) and item.source.directory:
+        item = item.with_entries(path=item.source.path(path))
+    return item.plain()
+
+
 def _exclusive_keys_rule(*keys: str) -> Rule:
     """Return the rule for a table that may set only one of `keys`: the later choice wins."""
 
@@ -218,7 +234,10 @@ _RULES: Mapping[str, Rule] = {
     "services.*.depends_on": _long_syntax_rule(partial(as_table, key="depends_on")),
     "services.*.networks": _long_syntax_rule(partial(as_table, key="networks")),
     "services.*.build": _long_syntax_rule(_as_build),
-    "services.*.gpus": _long_syntax_rule(_as_gpu_list),
+    **_rules_for_service_keys(
+        _append_new, "pre_start", "post_start", "pre_stop", "develop.watch", "deploy.resources.reservations.devices"
+    ),
+    "services.*.gpus": lambda base, later, path: _append_new(_as_gpu_list(base), _as_gpu_list(later), path),
     "services.*.logging": _merge_logging,
     f"services.*.{EXTENSION_KEY}": lambda base, later, _: merged(base, later, SERVICE),
     "*.*.labels": _merge_pairs,  # labels of networks, volumes, secrets, configs and nodes

@@ -13,6 +13,7 @@
 #   `\0` without three octal digits in an env file  drops the `0`                 keeps it
 #   `"\d"` or `"\n"` in a `command`                 takes it as an escape         keeps the backslash, as a shell does
 #   a backslash at a line's end in a `command`      keeps the line break          joins the lines, except between quotes
+#   a new step or hook that a later file repeats    keeps one                     keeps both
 #   `extends` of a service of an earlier `-f`       refuses it                    accepts it
 
 # Merging

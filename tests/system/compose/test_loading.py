@@ -1,6 +1,6 @@
 """Docker Compose and swarmtui must make the same project of several files.
 
-`docker-compose config` resolves each case in `loading.yaml` into one flat file. swarmtui must read the same services
+`docker-compose config` resolves each case in `loading*.yaml` into one flat file. swarmtui must read the same services
 from that file as from the original ones. No container engine is needed.
 """
 
@@ -24,7 +24,11 @@ from swarmtui.objects.project_paths import rewrite_service
 from swarmtui.objects.secret_references import service_references, target_path
 from swarmtui.project.compose.watch import watch_rules
 
-CASES = YAML(typ="safe").load(Path(__file__).with_name("loading.yaml"))
+CASES = {
+    name: files
+    for path in sorted(Path(__file__).parent.glob("loading*.yaml"))
+    for name, files in YAML(typ="safe").load(path).items()
+}
 PROJECT = "shop"
 FLAT = "flat.yaml"
 
