@@ -108,7 +108,7 @@ class ProjectReader:
         if source.is_procfile:
             return [read_procfile(file.text, source)]
         if not is_yaml(file.name):
-            root = with_lowercase_keys(read_located_toml(file.text, source), at_top=True)
+            root = with_lowercase_keys(_read_cluster_file(file, source), at_top=True)
             return [_mark_profiles_as_override(self._interpolate_tree(root, ()))]
         roots = [with_lowercase_keys(root) for root in read_yaml(file.text, source, self._unquoted)]
         if only_services:
@@ -262,6 +262,16 @@ class ProjectReader:
             return FileText(name, self._read_file(name))
         except OSError as error:
             raise error_at(reference, key, f"{name!r} cannot be read: {error.strerror or error}") from None
+
+
+def _read_cluster_file(file: FileText, source: SourceFile) -> Located:
+    """Parse a file as TOML. If its name does not say that it is TOML, an error explains why it was read so."""
+    try:
+        return read_located_toml(file.text, source)
+    except InvalidClusterFile as error:
+        if not file.name.lower().endswith(".toml"):
+            error.hint = "only a file whose name ends in .yaml or .yml is read as YAML"
+        raise
 
 
 def _section(root: Located, key: str) -> dict[str, Located]:

@@ -36,7 +36,9 @@ def read_restart_policy(service: FileTable, deploy: FileTable) -> RestartPolicy:
 
 
 def read_condition(value: Any) -> RestartCondition:
-    """Parse a restart condition. As in Compose, the values of `restart` are accepted too."""
+    """Parse a restart condition. As in Compose, the values of `restart` are accepted too, and "" is the default."""
+    if value == "":
+        return RestartCondition.ANY
     return _RESTARTS.get(str(value)) or as_choice(value, RestartCondition)
 
 

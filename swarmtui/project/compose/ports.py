@@ -27,7 +27,7 @@ RANGE_PORTS_MAX = 1024
 _ANY_ADDRESS = re.compile(r"(?:0\.0\.0\.0|\[::\]):(?=\d)")
 _RANGES = re.compile(r"(.+:)?(\d{1,5})-(\d{1,5}):(\d{1,5})-(\d{1,5})(/\w+)?")
 _FLEXIBLE_PORT = re.compile(
-    r"(?P<address>localhost:|127\.0\.0\.1:)?(?P<published>0?|\d+-\d+):(?P<target>(?:auto|\d+)(?:/tcp)?)"
+    r"(?P<address>localhost:|127\.0\.0\.1:)?(?P<published>0?|\d+-\d+):(?P<target>(?:auto|\d+)(?i:/tcp)?)"
 )
 
 _LOOPBACK = ("127.0.0.1", "localhost")
@@ -79,7 +79,7 @@ def parse_port(text: str | int) -> PortConfig:
     80, and with `8000:8000` the program listens on the published port itself.
     """
     words, _, protocol = str(text).strip().partition("/")
-    if (protocol or "tcp") != "tcp":
+    if _protocol_name(protocol) != "tcp":
         raise ValueError(f"{text!r}: only tcp can be published; use {_PROCESS_PORT_HINT}")
     parts = words.split(":")
     if len(parts) == 3 and parts[0] in _LOOPBACK:
@@ -114,20 +114,20 @@ def _read_long_port(value: object, path: str, problems: Problems) -> PortConfig:
     )
     published = table.integer("published", low=0, high=PORT_MAX)
     target = 0 if table.raw("target", "auto") == "auto" else table.integer("target", low=1, high=PORT_MAX)
-    if table.text("protocol", "tcp") != "tcp":
+    if _protocol_name(table.text("protocol", "")) != "tcp":
         table.refuse("protocol", "only tcp can be published")
     return PortConfig(published or EPHEMERAL_PORTS[0], target, published_range=() if published else EPHEMERAL_PORTS)
 
 
 def parse_container_port(text: str | int) -> PortConfig:
     """Parse `[[ADDRESS:][PUBLISHED]:]TARGET[/udp]`. Raises ValueError."""
-    words, slash, protocol = str(text).strip().partition("/")
+    words, _, protocol = str(text).strip().partition("/")
     outer, _, target = words.rpartition(":")
     address, _, published = outer.rpartition(":")
     if address and not published:
         published = "0"
     port = _container_port(published, _parse_port_number(target, text, _CONTAINER_PORT_HINT), text)
-    return _with_address(attrs.evolve(port, protocol=protocol if slash else "tcp"), address.strip("[]"))
+    return _with_address(attrs.evolve(port, protocol=protocol), address.strip("[]"))
 
 
 def _container_port(published: str, target: int, text: object) -> PortConfig:
@@ -165,12 +165,18 @@ def _with_address(port: PortConfig, address: str) -> PortConfig:
 
     The host process serves TCP on 127.0.0.1. The container engine publishes UDP and all other addresses.
     """
-    if port.protocol not in _PROTOCOLS:
+    if _protocol_name(port.protocol) not in _PROTOCOLS:
         raise ValueError(f"unknown protocol {port.protocol!r}: expected {' or '.join(_PROTOCOLS)}")
+    port = attrs.evolve(port, protocol=_protocol_name(port.protocol))
     if address in ("", "localhost", "127.0.0.1"):
         mode = PublishMode.INGRESS if port.protocol == "tcp" else PublishMode.HOST
         return attrs.evolve(port, publish_mode=mode)
     return attrs.evolve(port, publish_mode=PublishMode.HOST, address=str(ipaddress.ip_address(address)))
+
+
+def _protocol_name(text: str) -> str:
+    """Return the protocol as Docker reads it: in any case, and TCP by default."""
+    return text.lower() or "tcp"
 
 
 def _is_port(word: str) -> bool:
@@ -201,9 +207,13 @@ def normalize_ports(ports: Located, key: str, is_container: bool, reader: Projec
         is_completed = text != written  # whether the file gave only a target port
         if not is_container:
             text = _ANY_ADDRESS.sub("", text)
-            if text.endswith("/udp"):
+            if text.lower().endswith("/udp"):
                 reader.record_ignored_key(f"{key} (UDP)")
                 continue
+        if _range_length(text) > RANGE_PORTS_MAX:
+            problem = f"{written!r} has {_range_length(text)} ports, but a range can have at most {RANGE_PORTS_MAX}"
+            reader.refuse(port, key, problem, "split it, or use network_mode: host" if is_container else "split it")
+            continue
         expanded = _expand_range(text)
         last_target = expanded[-1].partition("/")[0].rpartition(":")[2]
         if is_completed and not _is_port(last_target):
@@ -252,7 +262,7 @@ def _port_identity(port: Any) -> tuple[str, ...]:
     else:
         words, _, protocol = port.partition("/")
         address, published, target = ["", "", *words.rsplit(":", 2)][-3:]
-    return address.strip("[]") or "0.0.0.0", published, target, protocol or "tcp"
+    return address.strip("[]") or "0.0.0.0", published, target, _protocol_name(protocol)
 
 
 def _without_published_port(text: str) -> str:
@@ -268,16 +278,23 @@ def with_published_port(text: str) -> str:
     return text if outer.rpartition(":")[2] else f"{outer}{target}:{target}{slash}{protocol}"
 
 
+def _range_length(text: str) -> int:
+    """Return the number of ports in `8000-8002:80-82`, or 0 for anything but two ranges of the same length."""
+    match = _RANGES.fullmatch(text)
+    if match is None:
+        return 0
+    first, last, first_target, last_target = map(int, match.group(2, 3, 4, 5))
+    return last - first + 1 if 0 <= last - first == last_target - first_target else 0
+
+
 def _expand_range(text: str) -> list[str]:
     """Expand `8000-8002:80-82` into three ports. Any other text is returned unchanged."""
     match = _RANGES.fullmatch(text)
-    if match is None:
+    length = _range_length(text)
+    if match is None or not 0 < length <= RANGE_PORTS_MAX:
         return [text]
-    address, *numbers, protocol = match.groups("")
-    first, last, first_target, last_target = map(int, numbers)
-    if last - first != last_target - first_target or not 0 <= last - first < RANGE_PORTS_MAX:
-        return [text]
-    return [f"{address}{first + step}:{first_target + step}{protocol}" for step in range(last - first + 1)]
+    address, first, _, first_target, _, protocol = match.groups("")
+    return [f"{address}{int(first) + step}:{int(first_target) + step}{protocol}" for step in range(length)]
 
 
 def port_conflicts(services: Mapping[str, ServiceSpec]) -> list[str]:

@@ -26,7 +26,7 @@ from swarmtui.project.export.translation import Translation
 from swarmtui.project.export.wider_access import ignored_restrictions, service_restriction_errors
 from swarmtui.project.file_text import is_yaml
 from swarmtui.project.normalize.containers import as_items
-from swarmtui.project.normalize.services import interpolate_service
+from swarmtui.project.normalize.services import interpolate_service, without_empty_settings
 
 _RESOURCES = {
     "mem_limit": ("limits", "memory"),
@@ -47,7 +47,7 @@ def translate_service(name: str, service: Located, translation: Translation) -> 
     """Translate a service. `drop_unsupported` removes unsupported keys later. Raises InvalidClusterFile."""
     key = f"services.{name}"
     notes: list[str] = []
-    service = interpolate_service(service, key, translation.reader, has_port=False)
+    service = interpolate_service(without_empty_settings(service), key, translation.reader, has_port=False)
     table = FileTable(service.plain(), key, _KEYS, translation.problems, MISPLACED_KEYS, IGNORED_KEYS)
     translation.problems.errors += service_restriction_errors(service, key)
     translation.ignored_restrictions.extend((name, restriction) for restriction in ignored_restrictions(service))

@@ -36,6 +36,7 @@ ALL_PROFILES = "*"
 
 _CONTAINER_KEYS = ("image", "build", "runtime")
 _COMMANDS = ("command", "entrypoint")
+_UNSET_IF_EMPTY = ("restart", "stop_signal")
 _OLDER_INITIAL_SYNC = "x-initialsync"  # the loader has made the keys lower case
 
 
@@ -82,6 +83,7 @@ def normalize_services(
             continue
         service = _merge_x_swarmtui(service.without("profiles"))
         service = service.without(*(key for key, item in service.table().items() if item.value is None))
+        service = without_empty_settings(service)
         if is_only_provided(service):
             provided.append(name)
             continue
@@ -161,6 +163,12 @@ def _merge_x_swarmtui(service: Located) -> Located:
         kept_ports = without_replaced_ports(ports, later_ports, is_container=is_container)
         service = service.with_value({**service.table(), "ports": kept_ports})
     return merged(service.without(EXTENSION_KEY), extension, SERVICE)
+
+
+def without_empty_settings(service: Located) -> Located:
+    """Drop the keys whose empty value means the default, as in Compose. `${RESTART:-}` gives such a value."""
+    empty = [key for key, item in service.table().items() if key in _UNSET_IF_EMPTY and item.value == ""]
+    return service.without(*empty)
 
 
 def _with_runtime(service: Located) -> Located:
