@@ -9,8 +9,10 @@ import socket
 import struct
 import subprocess
 import sys
+import tomllib
 import urllib.request
 from collections.abc import Iterator
+from itertools import pairwise
 from pathlib import Path
 
 import psutil
@@ -25,6 +27,7 @@ from swarmtui.objects.specs import GlobalMode, ReplicatedMode
 from swarmtui.project.cluster_file import parse_cluster_file
 from tests.support.ports import free_port
 from tests.support.waiting import PATIENCE_S
+from tests.system.virtual.world import World, simulated
 
 ROOT = Path(__file__).parents[2]
 LINES_MAX = 40
@@ -263,3 +266,17 @@ def test_the_default_cluster_has_the_documented_nodes_and_services() -> None:
     replicated = ReplicatedMode(1)
     assert modes == {"web": ReplicatedMode(5), "ticker": replicated, "flaky": replicated, "agent": GlobalMode()}
     assert [port.published_port for port in file.services["web"].endpoint_spec.ports] == [8080]
+
+
+@pytest.mark.slow
+@simulated
+async def test_an_update_of_the_demo_takes_over_a_second_for_each_task(world: World) -> None:
+    file = tomllib.loads(default_cluster_file().read_text())
+    deploy = file["services"]["web"]["deploy"]
+    delays = f"--update-delay {deploy['update_config']['delay']} --rollback-delay {deploy['rollback_config']['delay']}"
+    await world.must("up -d --managers 1")
+    await world.must(f"service create --name web --replicas {deploy['replicas']} {delays} -- sleep infinity")
+    for command in ("service update --env-add V=2 web", "service rollback web"):
+        await world.must(command)
+        starts = sorted(task.started_at for task in world.tasks)[-deploy["replicas"] :]
+        assert all(later - earlier > 1 for earlier, later in pairwise(starts))

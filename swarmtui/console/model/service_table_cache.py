@@ -62,11 +62,16 @@ class ServiceTableCache:
         self._is_stale = True
 
     def get(self, assessment: ClusterAssessment, names: Mapping[str, str], host: HostReport | None) -> ServiceRows:
-        """Return the rows. They are built again if they are stale, or a node's state or a task's ports have changed."""
+        """Return the rows. They are built again if they are stale, or the nodes or a task's ports have changed."""
         outages = assessment.outages
         listeners = listeners_by_task(host)
         rows = self._rows
-        if rows is None or self._is_stale or rows.context.outages != outages or rows.context.listeners != listeners:
+        inputs = names, outages, listeners
+        if (
+            rows is None
+            or self._is_stale
+            or (rows.context.names, rows.context.outages, rows.context.listeners) != inputs
+        ):
             is_swarm = isinstance(assessment, SwarmAssessment)
             context = NodeContext(self._records.records_of(Node), dict(names), outages, is_swarm, listeners)
             rows = ServiceRows(

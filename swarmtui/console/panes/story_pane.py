@@ -72,13 +72,19 @@ def story_rows(frame: StoryFrame, snapshot: ClusterSnapshot, width: int, height:
 
 
 def _nodes(frame: StoryFrame, snapshot: ClusterSnapshot, width: int) -> list[NodeRow]:
-    """Return the managers of the story's time and the workers that take part. A change of role moves no card."""
+    """Return the managers of the story's time and the workers that take part. A change of role moves no card.
+
+    As far as there is room, the nodes of an update's old tasks follow, and then those of the other tasks.
+    """
     story = frame.story
     managers = story.members or {node.name for node in snapshot.managers}
     shown = story.participants | managers
-    card_width, _ = place_cards([len(shown | story.bystanders)], width)
-    if card_width >= (UPDATE_CARD_WIDTH_MIN if story.task and story.task.is_update else CARD_WIDTH_MIN + 1):
-        shown |= story.bystanders
+    card_width_min = UPDATE_CARD_WIDTH_MIN if story.task and story.task.is_update else CARD_WIDTH_MIN + 1
+    old_nodes = sorted(story.task.old_nodes, key=natural_sort_key) if story.task else []
+    for further in (*({name} for name in old_nodes), story.bystanders):
+        card_width, _ = place_cards([len(shown | further)], width)
+        if card_width >= card_width_min:
+            shown |= further
     nodes = (node_in_frame(node, frame) for node in snapshot.nodes if node.name in shown)
     return sorted(nodes, key=lambda node: (node.name not in managers, natural_sort_key(node.name)))
 

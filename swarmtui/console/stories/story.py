@@ -170,12 +170,16 @@ class Step:
 
 @attrs.frozen
 class FollowedTask:
-    """The service that a story follows, the ID of its new task, and that of the task which this replaces, or ""."""
+    """The service that a story follows, the ID of its new task, and that of the task which this replaces, or "".
+
+    `old_nodes` had the tasks that an update has replaced.
+    """
 
     service: str
     new_id: str = ""
     old_id: str = ""
     is_update: bool = False
+    old_nodes: frozenset[str] = frozenset()
 
 
 @attrs.frozen

@@ -128,7 +128,9 @@ class _Narrator:
     def task(self) -> FollowedTask:
         if not self.slots:
             return FollowedTask(self.rollout.service, is_update=True)
-        return FollowedTask(self.rollout.service, self.slots[0].new_id, self.slots[0].old_id, is_update=True)
+        first = self.slots[0]
+        old_nodes = frozenset(slot.old_node for slot in self.slots if slot.old_node)
+        return FollowedTask(self.rollout.service, first.new_id, first.old_id, is_update=True, old_nodes=old_nodes)
 
     @property
     def action(self) -> str:

@@ -172,6 +172,21 @@ async def test_a_new_task_that_ended_before_the_old_one_is_not_awaited(world: Wo
 
 
 @simulated
+async def test_an_update_has_a_card_for_each_node_with_an_old_task_as_far_as_there_is_room(world: World):
+    async with story_console(world, 3) as console:
+        await world.must("swarm join")
+        await console.run("service scale web=5")
+        await console.run("service update --constraint-add node.role==manager web")
+        story = console.own_story
+        assert {task.node for task in console.reports.snapshot.tasks if not task.past} == {"n1", "n2", "n3"}
+        first = StoryFrame(story, 0)
+        snapshot = console.timeline.state_at(first.moment)[0].snapshot(first.moment)
+        for width, count in ((118, 5), (78, 5), (56, 4)):
+            cards = "\n".join(texts(story_rows(first, snapshot, width, 20))[:6])
+            assert len(set(re.findall(r"old web\.\d", cards))) == count, cards
+
+
+@simulated
 async def test_a_restart_is_told_as_an_update(world: World):
     async with story_console(world) as console:
         await console.run("restart web")
