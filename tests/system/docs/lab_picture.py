@@ -10,12 +10,12 @@ from tests.system.docs.screen_image import screenshot
 
 
 async def draw() -> None:
-    run = LabRun(find_script("figure-8", ROOT).with_setting("without", "commit-own-term"))
+    run = LabRun(find_script("double-vote", ROOT).with_setting("without", "vote-once"))
     while not run.violations:
         run.next_page()
     app = LabApp(run)
     app.speaks_ascii = False
-    async with app.run_test(size=(140, 36)) as pilot:
+    async with app.run_test(size=(100, 26)) as pilot:
         app.theme = "dark"
         await pilot.pause()
         screenshot(app).save(IMAGES / "lab.png", optimize=True)
