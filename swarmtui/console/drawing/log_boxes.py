@@ -97,7 +97,8 @@ def log_boxes(indexes: Sequence[int], rows: Sequence[BoxRow], width: int, *, spa
     cell_width = box_width(max((box.term for row in rows for box in row.boxes), default=0))
     label_width = max([len("index"), *(line_width(row.label) for row in rows)])
     skips = [position > 0 and index > indexes[position - 1] + 1 for position, index in enumerate(indexes)]
-    lines = [_index_row(Pen(width).write_padded("index", label_width, "quiet"), indexes, skips, cell_width)]
+    own = next((index for row in rows for index, box in zip(indexes, row.boxes, strict=True) if box.is_own), None)
+    lines = [_index_row(Pen(width).write_padded("index", label_width, "quiet"), indexes, skips, cell_width, own)]
     for row in rows:
         pen = Pen(width).write_spans(row.label).move_to(label_width)
         for box, skip in zip(row.boxes, skips, strict=True):
@@ -127,24 +128,32 @@ def index_width(indexes: Iterable[int]) -> int:
     return min(INDEX_DIGITS_MAX, max(widths, default=1))
 
 
-def _index_row(pen: Pen, indexes: Sequence[int], has_elision_before: Sequence[bool], cell_width: int) -> Line:
+def _index_row(
+    pen: Pen, indexes: Sequence[int], has_elision_before: Sequence[bool], cell_width: int, own: int | None
+) -> Line:
     """Draw the indexes. If they are wider than a box, label only some boxes.
 
     The labelled boxes are counted from the end of each run, so that the labels keep their places as the log grows.
+    The user's `own` entry always has a label, so its run is counted from there.
     """
     digits = index_width(indexes)
     label_interval = digits // cell_width + 1
     shown = set(indexes)
     run_ends = [index for index in indexes if index + 1 not in shown]
+    run_end_of = {index: next(end for end in run_ends if end >= index) for index in indexes}
+    columns = {}
     column = pen.column
     for index, skip in zip(indexes, has_elision_before, strict=True):
         if skip:
             column += len(ELISION)
-        run_end = next(end for end in run_ends if end >= index)
-        if (run_end - index) % label_interval == 0 and pen.column <= column:
-            label = last_digits(index, digits).center(cell_width - 1)
-            pen.move_to(column + 1).write(label, "quiet")
+        columns[index] = column
         column += cell_width
+    for index, column in columns.items():
+        label = last_digits(index, digits).center(cell_width - 1)
+        anchor = own if own is not None and run_end_of[own] == run_end_of[index] else run_end_of[index]
+        hides_own = own is not None and index < own and column + len(label) >= columns[own]
+        if (anchor - index) % label_interval == 0 and pen.column <= column and not hides_own:
+            pen.move_to(column + 1).write(label, "quiet")
     return pen.line()
 
 

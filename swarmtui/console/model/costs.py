@@ -122,7 +122,9 @@ class Costs:
         steps = cost.steps()
         parts = (*row.parts[:STEPS_BEFORE_COST], *steps, *row.parts[STEPS_BEFORE_COST:])
         bad_news = tuple(step for step, totals in steps.items() if not totals.are_all_served)
-        return attrs.evolve(row, parts=parts, bad_news=bad_news)
+        # A row's first step has its colour, and connections that were all served are no warning.
+        ink = row.ink if row.steps or bad_news else "good"
+        return attrs.evolve(row, parts=parts, bad_news=bad_news, ink=ink)
 
 
 def _network_fault_times(rows: Iterable[Banner], host: HostReport | None) -> set[float]:

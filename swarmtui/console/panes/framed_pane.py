@@ -44,8 +44,9 @@ class FramedPane(LineWidget):
         number: int | None = None,
         detail: Sequence[Span] = (),
         footer: Sequence[Span] = (),
+        footer_detail: Sequence[Span] = (),
     ) -> list[Line]:
-        """Draw the rows in a frame, with `detail` at its top right and `footer` at its bottom left."""
+        """Draw the rows in a frame, with `detail` at its top right, and `footer` and `footer_detail` at its bottom."""
         if self.is_current_pane:
             heading = [(f" {title} ", "title-focus")]
         else:
@@ -58,11 +59,13 @@ class FramedPane(LineWidget):
         if self.placement.shows_echo and self.view is not None and self.view.echo:
             echo_width = max(1, size[0] - len("╰─ $  ─╯"))
             footer = [(f" $ {shorten(self.view.echo, echo_width)} ", self.view.echo_ink)]
+            footer_detail = ()
         room = size[0] - len("╰───╯")  # a stroke remains before the footer, and on each side of the tabs
-        while tabs and line_width([*footer, *tabs]) > room:
+        while tabs and line_width([*footer, *footer_detail, *tabs]) > room:
             del tabs[-2:]  # the last tab's name and key
+        right = [*footer_detail, *tabs]
         strokes, ink = (HEAVY, "frame-focus") if self.is_current_pane else (ROUND, "frame")
-        return framed(rows, *size, heading, detail, footer=footer, footer_detail=tabs, strokes=strokes, ink=ink)
+        return framed(rows, *size, heading, detail, footer=footer, footer_detail=right, strokes=strokes, ink=ink)
 
     @on(events.Click)
     def _pick_clicked_pane(self, event: events.Click) -> None:

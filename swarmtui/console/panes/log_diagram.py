@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from typing import NamedTuple
 
 from swarmtui.console.drawing.frame import FRAME_CELLS, PADDED_FRAME_CELLS
 from swarmtui.console.drawing.ink import Pen, Span, line_width
@@ -10,6 +11,16 @@ from swarmtui.console.drawing.log_boxes import legend, legend_of_signs
 from swarmtui.console.panes.log_figure import LogFigure, log_figure
 from swarmtui.console.panes.log_table import ENTRY_WIDTH_FAIR
 from swarmtui.console.view import View
+
+LEGEND_GAP = 4  # further strokes before the legend, which would otherwise read as the end of a long entry
+
+
+class FrameEdges(NamedTuple):
+    """The legend, at the right of the top edge and of the bottom edge. `footer` has the hidden managers or an entry."""
+
+    legend: list[Span]
+    footer: list[Span]
+    rest_of_legend: list[Span]
 
 
 class LogDiagram:
@@ -40,19 +51,20 @@ class LogDiagram:
         self.indexes = ()
 
 
-def frame_edges(figure: LogFigure, title: str, width: int, height: int) -> tuple[list[Span], list[Span]]:
-    """Return the text for the top and bottom edges: the legend, and the hidden managers or else the newest entry."""
+def frame_edges(figure: LogFigure, title: str, width: int, height: int) -> FrameEdges:
     top, bottom = _split_legend(figure, width - len(f"╭─ {title} <1> ──╮"))
     manager_rows = height - FRAME_CELLS - 1  # the first row has the indexes
     hidden_count = len(figure.rows) - manager_rows
     if hidden_count > 0:
         noun = "managers" if hidden_count > 1 else "manager"
-        return top, [(f" {hidden_count} more {noun} ", "warn"), *bottom]
-    room = width - line_width(bottom) - len(f"╰─ {figure.label}:  ───╯")
+        return FrameEdges(top, [(f" {hidden_count} more {noun} ", "warn")], bottom)
+    room = width - len(f"╰─ {figure.label}:  ───╯")
+    if bottom:
+        room -= line_width(bottom) + LEGEND_GAP
     if figure.newest and room >= ENTRY_WIDTH_FAIR:
         entry = Pen(room).write_spans(figure.newest).line()
-        return top, [(f" {figure.label}: ", "quiet"), *entry, (" ", ""), ("──", "frame"), *bottom]
-    return top, bottom
+        return FrameEdges(top, [(f" {figure.label}: ", "quiet"), *entry, (" ", "")], bottom)
+    return FrameEdges(top, [], bottom)
 
 
 def _split_legend(figure: LogFigure, top_width: int) -> tuple[list[Span], list[Span]]:

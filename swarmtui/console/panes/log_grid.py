@@ -57,8 +57,9 @@ class LogGrid(StreamPane):
         self.window = 0  # no row of the list is visible
         figure = self._diagram.draw(view, width, height)
         lines = [((" ", ""), *line) for line in figure.lines]
-        top_edge, bottom_edge = frame_edges(figure, self.title, width, height)
-        return self.draw_framed(lines, (width, height), self.title, self.NUMBER, top_edge, bottom_edge)
+        edges = frame_edges(figure, self.title, width, height)
+        size = width, height
+        return self.draw_framed(lines, size, self.title, self.NUMBER, edges.legend, edges.footer, edges.rest_of_legend)
 
     def missing_ranges(self) -> list[tuple[str, int, int]]:
         """Return the (node, first, last) ranges that must be fetched for what was last drawn."""

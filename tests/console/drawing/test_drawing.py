@@ -117,3 +117,14 @@ def test_the_seconds_of_a_timer_are_never_cut() -> None:
 def test_the_indexes_after_a_forced_recovery_keep_the_digits_that_differ(indexes: list[int], labels: str) -> None:
     row = BoxRow((("n1", ""),), (Box(EntryState.COMMITTED, 31482501),) * 2)
     assert text_of(log_boxes(indexes, [row], 80))[0].split()[1:] == labels.split()
+
+
+@pytest.mark.parametrize("first", [995, 1200, 184_000])
+@pytest.mark.parametrize("position", range(8))
+def test_the_entry_that_you_wrote_has_its_label_however_long_the_indexes_are(first: int, position: int) -> None:
+    indexes = [first, first + 1, first + 2, *range(first + 20, first + 25)]
+    boxes = tuple(Box(EntryState.COMMITTED, 2, is_changed=at == position, is_own=at == position) for at in range(8))
+    labels, row = text_of(log_boxes(indexes, [BoxRow((("n1", ""),), boxes)], 80))
+    assert labels[row.index("*") :].split()[0] == str(indexes[position])
+    assert labels[row.index("*")] == " "
+    assert set(labels.split()[1:]) <= set(map(str, indexes))

@@ -12,9 +12,11 @@ from swarmtui.console.drawing.ink import to_ascii
 from swarmtui.console.model.connection_history import ConnectionTotals
 from swarmtui.console.model.costs import describe_cost
 from swarmtui.console.model.dirty_flags import DirtyFlags
-from swarmtui.console.model.observations import ConnectionsSeen, RecordsSeen
+from swarmtui.console.model.observations import ConnectionsSeen, EventSeen, RecordsSeen
 from swarmtui.console.panes.what_happened import WhatHappenedPane
 from swarmtui.console.view import View
+from swarmtui.objects.events import Event
+from swarmtui.objects.events.data import TaskSignal
 from swarmtui.objects.records import Service, UpdateStatus
 from swarmtui.objects.run_state import RunState
 from swarmtui.objects.states import UpdateState
@@ -154,6 +156,23 @@ def test_the_cost_of_a_paused_update_grows_while_it_is_paused(observed) -> None:
     pass_seconds(cluster, 10, SERVED)
     assert costs_of(observed.snapshot(), "web update") == ["web: 60 connections, none failed"]
     assert observed.snapshot().banner.parts[1:] == ("web: 30 connections, none failed",)
+
+
+@pytest.mark.parametrize(
+    ("port", "cost", "ink"),
+    [
+        (SERVED, "web: 6 connections, none failed", ""),
+        (PortCount(8080, "web", failed=3), "web: 6 connections, 6 failed", "warn"),
+    ],
+)
+def test_only_connections_that_failed_are_drawn_as_a_warning(observed, port: PortCount, cost: str, ink: str) -> None:
+    signal = TaskSignal(task="web.1", signal="kill")
+    observed.cluster.emit(
+        EventSeen(Event(observed.now, "you", 1, "fault", "kill web.1", object="t1", data=signal.as_dict()))
+    )
+    pass_seconds(observed.cluster, 2, port)
+    view = View(observed.snapshot(), observed.model.log, (), observed.model.output, observed.now)
+    assert (cost, ink) in [span for row in WhatHappenedPane().draw(view, 100, 6) for span in row]
 
 
 def test_a_stop_during_a_fault_is_not_blamed_on_it(observed) -> None:
