@@ -15,6 +15,7 @@ These words recur:
 - a *mark* (`Mark`) is the brief status update that each node streams;
 - a node's *power* is the state of its process according to the host, such as running, paused or killed;
 - a *banner* is a row of the pane "What happened", and a *card* is the box that shows one node;
+- a *chip* is the coloured label on a manager's card with its value of the key that the user used last;
 - an *ink* is the name of a style or, if it is an integer, the number of a service's colour;
 - a *held* view is frozen at one moment, while the cluster keeps running.
 

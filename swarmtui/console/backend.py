@@ -37,6 +37,9 @@ class Backend(Protocol):
     async def run(self, words: Sequence[str]) -> Answer:
         """Run a swarmtui command and return its captured output."""
 
+    async def follow_key(self, key: str) -> None:
+        """Report each manager's value of this key from now on. Wait, for a bounded time, for the present ones."""
+
     async def catch_up(self) -> None:
         """Wait, for a bounded time, until the sink has the faults, voters and records that the cluster has now."""
 
@@ -85,6 +88,10 @@ class LazyBackend:
         if self._backend is None:
             return Answer(EXIT_UNAVAILABLE, error=NOT_CONNECTED)
         return await self._backend.run(words)
+
+    async def follow_key(self, key: str) -> None:
+        if self._backend is not None:
+            await self._backend.follow_key(key)
 
     async def catch_up(self) -> None:
         if self._backend is not None:

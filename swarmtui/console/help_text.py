@@ -32,6 +32,7 @@ LEGEND = (
     "      ◆ LEADER?   claims to lead, but has no quorum or a stale term",
     "  ╭╌╮ ✗ KILLED  ■ STOPPED  ‖ PAUSED  ? silent (may still be running)",
     "  ╳   a partition",
+    "  ▐ red ▌ its value of the key that you used last; red? was seen earlier",
     "",
     "REPLICATED LOG: a row per manager, a box per entry, a colour per term",
     "  [3] committed, from term 3     (3) stored, not yet known committed",

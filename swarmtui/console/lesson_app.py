@@ -24,11 +24,13 @@ from textual.widgets import Input
 from swarmtui.client import Cluster
 from swarmtui.client.discovery import read_manifest
 from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.request_log import latest_for_a_key
 from swarmtui.commands.teaching.player import Player, RuleBroken
 from swarmtui.commands.teaching.referee import Referee
 from swarmtui.console.actions.context import KeyContext
 from swarmtui.console.actions.dispatch import ERROR_SECONDS
 from swarmtui.console.actions.lesson_commands import LessonDispatcher, has_solution_notation, second_terminal_advice
+from swarmtui.console.actions.used_key import key_used_by
 from swarmtui.console.app import ConsoleApp
 from swarmtui.console.arrangement import NODES
 from swarmtui.console.backend import NOT_CONNECTED, Backend
@@ -97,7 +99,14 @@ class LessonLink(ClusterLink):
     async def _on_connected(self, cluster: Cluster, nursery: trio.Nursery) -> None:
         await nursery.start(self._player.run_client, cluster)
         await super()._on_connected(cluster, nursery)
+        self._player.call_before_commands(self._follow_used_key)
+        if request := latest_for_a_key(self._player.request_log.requests):  # of the lesson's setup
+            await self.follow_key_in_trio(request.key)
         self._connected.set()
+
+    async def _follow_used_key(self, words: Sequence[str]) -> None:
+        if key := key_used_by(words):
+            await self.follow_key_in_trio(key)
 
     async def _run_command(self, cluster: Cluster, words: Sequence[str]) -> Answer:
         client, command = split_client(list(words))

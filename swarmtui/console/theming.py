@@ -47,6 +47,18 @@ VARIABLE_DEFAULTS: Mapping[str, str] = {
     "term-3": "#ed50ea",
     "term-4": "#7c86ff",
     "term-5": "#2aa79c",
+    "value-red": "#e02d2d",
+    "value-orange": "#ff8c1a",
+    "value-yellow": "#f5dc1e",
+    "value-green": "#22a844",
+    "value-cyan": "#14b8b8",
+    "value-blue": "#1f6bf0",
+    "value-purple": "#9a3fe0",
+    "value-pink": "#ff7ac0",
+    "value-brown": "#96603a",
+    "value-grey": "#8c9096",
+    "value-white": "#f4f4f4",
+    "value-black": "#3a3a3a",
     **{
         f"service-{number}": colour
         for number, colour in enumerate(

@@ -22,7 +22,7 @@ Other modules:
     transaction_rules      the rules of each operation
     watch, history         the change stream; the recent changes that it can start from
     snapshot               serialization
-    describe, differences  text for display; `line_text` fits it into a line
+    describe, differences  text for display
     no_effects             why a transaction changed nothing, for display
     ended_locks            which lock a removed lease was for, for display
 

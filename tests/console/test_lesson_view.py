@@ -4,12 +4,9 @@ from __future__ import annotations
 
 import attrs
 
-from swarmtui.commands.framework.request_log import RequestLog
-from swarmtui.commands.teaching.node_values import NodeValues
 from swarmtui.console.lesson_view import hide_earlier_votes, show_timers_to_scale
 from swarmtui.console.model.log_cache import LogCache
 from swarmtui.console.model.observations import HostSeen
-from swarmtui.console.panes.client_rows import _values_row
 from swarmtui.wire.host_calls import FaultReport
 from swarmtui.wire.node_calls import LogLine, LogLines
 
@@ -53,9 +50,3 @@ def test_the_newest_entry_is_not_one_that_only_a_deposed_leader_has() -> None:
         lines = tuple(LogLine(index, term, "put", node, 1, index <= commit) for index in range(6, last + 1))
         book.add_entries(node, LogLines(lines, 1, last, commit))
     assert next(book.known_entries(("n1", "n2"), "n2", 7, 9)) == (6, 3, "n2")
-
-
-def test_a_manager_that_never_answered_has_no_last_seen_value() -> None:
-    requests = RequestLog()
-    row = "".join(text for text, _ in _values_row("x", NodeValues(requests), ["n3"], 80))
-    assert row.split() == ["x", "n3:", "no", "answer"]

@@ -141,10 +141,10 @@ def test_a_bad_value_is_named(old: str, new: str, reason: str) -> None:
     ("data", "problem"),
     [
         (b"\xef\xbb\xbf%s", ""),  # as an editor on Windows saves it
-        (b"%s# caf\xe9\n", "theme mine: line 42 contains invalid UTF-8 (0xe9); save the file as UTF-8"),
-        (b"%sprimary\n", "theme mine: line 42: invalid TOML: Expected '=' after a key in a key/value pair"),
-        (b"%squieter = '#fff'\n", "theme mine, line 42: unknown quieter; did you mean quiet?"),
-        (b"%schip = 3\n", "theme mine: line 42: invalid TOML: 'chip' is defined twice; keep one"),
+        (b"%s# caf\xe9\n", "theme mine: line 54 contains invalid UTF-8 (0xe9); save the file as UTF-8"),
+        (b"%sprimary\n", "theme mine: line 54: invalid TOML: Expected '=' after a key in a key/value pair"),
+        (b"%squieter = '#fff'\n", "theme mine, line 54: unknown quieter; did you mean quiet?"),
+        (b"%schip = 3\n", "theme mine: line 54: invalid TOML: 'chip' is defined twice; keep one"),
         (b"variables = 3\n", "theme mine, line 1: variables must be a table of colours: [variables]"),
     ],
 )
@@ -152,7 +152,7 @@ def test_a_file_that_cannot_be_used_says_why_and_where(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, data: bytes, problem: str
 ) -> None:
     text = dark().encode()
-    assert text.count(b"\n") == 41
+    assert text.count(b"\n") == 53
     (tmp_path / "swarmtui" / "themes").mkdir(parents=True)
     (tmp_path / "swarmtui" / "themes" / "mine.toml").write_bytes(data.replace(b"%s", text))
     monkeypatch.setattr("swarmtui.console.theming.platformdirs.user_config_path", lambda name: tmp_path / name)

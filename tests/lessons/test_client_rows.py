@@ -4,12 +4,11 @@ import pytest
 
 from swarmtui.client.errors import NoQuorum, Unknown
 from swarmtui.commands.framework.request_log import RequestLog
-from swarmtui.commands.teaching.node_values import NodeValues
 from swarmtui.console.panes.client_rows import client_rows
 
 
 def shown(log: RequestLog, *, is_tall: bool = False) -> str:
-    rows = client_rows(list(log.requests), NodeValues(log), ["n1"], 80, is_tall=is_tall)
+    rows = client_rows(list(log.requests), 80, is_tall=is_tall)
     return "\n".join("".join(text for text, _ in row) for row in rows)
 
 
@@ -24,7 +23,7 @@ def test_a_write_is_refused_only_if_it_certainly_had_no_effect(error, outcome):
     assert f"put a=1: {outcome}" in shown(log, is_tall=True)
 
 
-def test_a_scale_is_shown_among_the_requests_and_the_values_remain_those_of_the_key():
+def test_a_scale_is_shown_among_the_requests_once_a_key_is_used():
     log = RequestLog()
     with log.track_scale("web", 2):
         pass
@@ -33,16 +32,14 @@ def test_a_scale_is_shown_among_the_requests_and_the_values_remain_those_of_the_
         pass
     with pytest.raises(NoQuorum), log.track_scale("web", 3):
         raise NoQuorum(1, 2, 3)
-    values, requests = shown(log).splitlines()
-    assert values.split()[0] == "colour"
-    assert requests.endswith("put colour=red: acknowledged · scale web=3: refused")
+    assert shown(log).endswith("put colour=red: acknowledged · scale web=3: refused")
 
 
 def test_only_an_acknowledged_write_is_green_and_a_replaced_value_is_marked():
     log = RequestLog()
 
     def outcome():
-        return client_rows(list(log.requests), NodeValues(log), ["n1"], 80, is_tall=False)[-1][-1]
+        return client_rows(list(log.requests), 80, is_tall=False)[-1][-1]
 
     for value in (b"blue", b"green"):
         with log.track("put", "colour", value):
@@ -72,7 +69,7 @@ def test_a_result_of_an_earlier_step_is_dim_but_its_repetition_is_not(is_tall):
     requests = list(log.requests)
 
     def spans(old):
-        rows = client_rows(requests, NodeValues(log), ["n1"], 80, is_tall=is_tall, old=old)
+        rows = client_rows(requests, 80, is_tall=is_tall, old=old)
         return [span for row in rows for span in row]
 
     assert [ink for text, ink in spans(requests[:1]) if "alpha" in text] == ["quiet", "strong"]

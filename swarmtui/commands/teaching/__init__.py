@@ -2,7 +2,7 @@
 
 catalogue    finds and loads lessons
 own_cluster  creates a lesson's cluster
-player       runs the steps; `node_values` polls each manager's value of a key
+player       runs the steps
 readings     reads the variables from the cluster; `visitor` requests a service's page
 referee      judges the student's turn in an exercise
 """

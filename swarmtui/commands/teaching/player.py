@@ -13,7 +13,6 @@ from swarmtui.client import Cluster
 from swarmtui.client.errors import ClientError
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.request_log import RequestLog, latest_for_a_key
-from swarmtui.commands.teaching.node_values import NodeValues
 from swarmtui.commands.teaching.readings import HOST_TIMEOUT_S, Readings
 from swarmtui.commands.teaching.visitor import Visitor
 from swarmtui.commands.waiting.step_limit import step_limit
@@ -37,6 +36,8 @@ REQUIRE_ATTEMPTS = 5  # so that one slow response does not fail a lesson
 RunCommand = Callable[[Cluster, Sequence[str], RequestLog], Awaitable[str]]
 """Runs a command line and returns its error message, or "" on success."""
 
+CommandListener = Callable[[Sequence[str]], Awaitable[None]]
+
 
 class RuleBroken(Exception):
     def __init__(self, rule: str) -> None:
@@ -54,7 +55,6 @@ class Player:
         self.variables: Variables = {}
         self.activity = ""
         self.request_log = RequestLog()
-        self.values = NodeValues(self.request_log)
         self.is_patient = False
         self.needs: Sequence[str] = ()
         self.rules: Sequence[Statement] = ()  # checked at each poll
@@ -62,20 +62,24 @@ class Player:
         self.visitor: Visitor | None = None
         self._own_faults: Sequence[FaultReport] = ()  # the faults after the lesson's last commands
         self._run_command = run_command
+        self._before_command: CommandListener | None = None
         self._remembered: dict[str, str] = {}  # the values that steps have saved with `remember`, by their new names
 
     def set_patient(self, is_patient: bool) -> None:
         self.is_patient = is_patient
 
+    def call_before_commands(self, listener: CommandListener) -> None:
+        self._before_command = listener
+
     async def run_client(self, cluster: Cluster, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
-        """Until cancelled, run the requests that outlast their step, and poll each manager's value of the key."""
+        """Until cancelled, run the requests that outlast their step, and the visitor."""
         async with trio.open_nursery() as nursery:
             self.request_log.nursery = nursery
             if self.visitor is not None:
                 nursery.start_soon(self.visitor.run)
             task_status.started()
             try:
-                await self.values.follow(cluster)
+                await trio.sleep_forever()
             finally:
                 self.request_log.nursery = None
 
@@ -124,6 +128,8 @@ class Player:
         client, words = split_client(shlex.split(command))
         words = [fill_placeholders(word, {**variables, **self._remembered}) for word in words]
         self.activity = f"running {shlex.join(words)}"
+        if self._before_command is not None:
+            await self._before_command(words)
         return await self._run_command(cluster, words, attrs.evolve(self.request_log, client=client))
 
     async def _wait_for_conditions(self, step: LessonStep, cluster: Cluster) -> None:

@@ -154,6 +154,8 @@ class CommandDispatcher:
             if will_wait:
                 self._app.notify("waiting for a leader…", title=invocation.line, timeout=WAITING_SECONDS)
             with self._running(invocation):
+                if typed:
+                    await self._follow_used_key(invocation)
                 answer = await self._run_as_own_change(invocation, typed)
             if will_wait:
                 self._app.clear_notifications()
@@ -190,6 +192,14 @@ class CommandDispatcher:
             return False
         prediction = predict(invocation, self._state.model, snapshot)
         return prediction is not None and prediction.changes_cluster
+
+    async def _follow_used_key(self, invocation: Invocation) -> None:
+        """Show the values of the command's key on the cards, unless the presenter is hiding it from the viewers."""
+        from swarmtui.console.actions.used_key import key_used_by  # keeps start-up fast
+
+        is_hidden = self._app.share is not None and self._app.share.is_hidden
+        if not is_hidden and (key := key_used_by(invocation.words)):
+            await self._state.backend.follow_key(key)
 
     async def _run_as_own_change(self, invocation: Invocation, typed: bool) -> Answer:
         """Run the command, and look out for its entry or fault, which can then be replayed."""

@@ -4,5 +4,6 @@
 `node_card` one node, `cluster` a row of cards with their links and partitions, `log_boxes` the replicated log and
 `write_graph` the write rate, and `connection_graph` the users' connections. `bars` draws the header and the row of
 keys. `caption` draws the captions and client requests of the lab and the lessons, and `sequence_diagram` messages.
-`contrast` keeps text readable, and `emoji_width` keeps emoji from shifting a line.
+`value_chip` draws a manager's value of a key. `contrast` keeps text readable, and
+`emoji_width` keeps emoji from shifting a line.
 """

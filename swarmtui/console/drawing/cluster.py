@@ -4,6 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from itertools import chain, repeat
+from typing import NamedTuple
+
+from rich.cells import cell_len
 
 from swarmtui.console.drawing.ink import Line, Pen, Span, fit_to_width, merge_spans
 from swarmtui.console.drawing.node_card import CARD_ROWS, CARD_WIDTH_MIN, Card, CardStyle, node_card
@@ -16,20 +19,31 @@ WALL = "╳"
 Sides = Sequence[Sequence[Card]]
 
 
-def place_cards(sides: Sequence[int], width: int) -> tuple[int, list[int]]:
+class ChipBand(NamedTuple):
+    """The `height` rows of the cards that have their chips. With a `margin`, the `key` is named left of them."""
+
+    height: int = 0
+    key: str = ""
+    margin: int = 0
+
+
+NO_CHIPS = ChipBand()
+
+
+def place_cards(sides: Sequence[int], width: int, margin: int = 0) -> tuple[int, list[int]]:
     """Return the card width and each card's column, given the number of cards on each side of a partition.
 
-    A width below `CARD_WIDTH_MIN` means that the cards do not fit.
+    At least `margin` cells stay free on the left. A width below `CARD_WIDTH_MIN` means that the cards do not fit.
     """
     count = max(1, sum(sides))
     walls = len(sides) - 1
     # Try ever tighter spacings. `gap` cells separate two cards, and `wall` cells the sides of a partition.
     for gap, wall, card_width_min in ((2, 6, ROOMY_CARD_WIDTH), (1, 3, CARD_WIDTH_MIN + 1), (0, 1, 0)):
         between = gap * (count - 1 - walls) + wall * walls
-        card_width = min(CARD_WIDTH_MAX, (width - between) // count)
+        card_width = min(CARD_WIDTH_MAX, (width - margin - between) // count)
         if card_width >= card_width_min:
             break
-    column = max(0, width - between - card_width * count) // 2
+    column = max(margin, (width - between - card_width * count) // 2)
     columns = []
     for size in sides:
         columns += [column + position * (card_width + gap) for position in range(size)]
@@ -37,16 +51,21 @@ def place_cards(sides: Sequence[int], width: int) -> tuple[int, list[int]]:
     return card_width, columns
 
 
-def card_middles(sides: Sequence[Sequence[str]], width: int) -> dict[str, int]:
+def card_middles(sides: Sequence[Sequence[str]], width: int, margin: int = 0) -> dict[str, int]:
     """Return the column of the middle of each card, given the nodes' names on each side of a partition."""
-    card_width, columns = place_cards([len(side) for side in sides], width)
+    card_width, columns = place_cards([len(side) for side in sides], width, margin)
     return {name: column + card_width // 2 for name, column in zip(chain(*sides), columns, strict=True)}
 
 
-def cluster_rows(sides: Sides, width: int, task_rows: int = 0, captions: Sequence[str] = ()) -> list[Line]:
+def cluster_rows(
+    sides: Sides, width: int, task_rows: int = 0, captions: Sequence[str] = (), chips: ChipBand = NO_CHIPS
+) -> list[Line]:
     """Draw the cards, and below each side of a partition its links, or its caption if it has no links."""
-    card_width, columns = place_cards([len(side) for side in sides], width)
-    pens = [Pen(width) for _ in range(CARD_ROWS + task_rows + 1)]
+    card_width, columns = place_cards([len(side) for side in sides], width, chips.margin)
+    pens = [Pen(width) for _ in range(CARD_ROWS + chips.height + task_rows + 1)]
+    if chips.margin:
+        chip_row = CARD_ROWS - 1 + chips.height // 2  # CARD_ROWS includes the bottom edge
+        pens[chip_row].move_to(columns[0] - cell_len(chips.key) - 1).write(chips.key, "strong")
     first = 0
     for side, caption in zip(sides, chain(captions, repeat("")), strict=False):
         side_columns = columns[first : first + len(side)]
@@ -56,7 +75,7 @@ def cluster_rows(sides: Sides, width: int, task_rows: int = 0, captions: Sequenc
             for pen in pens:
                 pen.move_to(side_columns[0] - (space + len(wall)) // 2).write(wall, "bad")
         for card, column in zip(side, side_columns, strict=True):
-            for pen, line in zip(pens, node_card(card, card_width, task_rows), strict=False):
+            for pen, line in zip(pens, node_card(card, card_width, task_rows, chips.height), strict=False):
                 pen.move_to(column).write_measured(line, card_width)
         if any(card.follows for card in side):
             pens[-1].move_to(side_columns[0]).write_spans(

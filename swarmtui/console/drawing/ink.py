@@ -178,6 +178,7 @@ ASCII_GLYPHS = str.maketrans(
         **dict.fromkeys("╔╗╚╝║", "*"), "═": "*", "╌": ".", "╎": ":", "◃": "<", "×": "x", "±": "~", "▁": "_", "▂": ".",
         "▃": ":", "▄": ":", "▅": "|", "▆": "|", "▽": "_", "◎": "o", "▼": "v", "┳": "#",
         "░": "o", "▓": "n", "┼": "+", "›": ">", "▶": ">", "◀": "<", "▷": "-", "◁": "<", "≥": ">",
+        "▐": "[", "▌": "]", "▀": ":", **dict.fromkeys("▗▖▝▘", " "),
     }
 )  # fmt: skip
 """The ASCII replacement for each glyph. Every replacement is one cell wide, like the glyph."""

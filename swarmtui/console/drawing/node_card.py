@@ -1,4 +1,4 @@
-"""Draws one node as a card: its name, role, election timer or votes, tasks and term.
+"""Draws one node as a card: its name, role, election timer or votes, value, tasks and term.
 
 Each state has its own border shape as well as its own colour, so that a card can be read without colours.
 """
@@ -13,10 +13,11 @@ import attrs
 
 from swarmtui.console.drawing.frame import DASHED, DOUBLE, FRAME_CELLS, HEAVY, ROUND, framed
 from swarmtui.console.drawing.ink import Line, Pen, Span, fit_to_width, line_width, shorten, term_ink
+from swarmtui.console.drawing.value_chip import Chip, chip_rows
 from swarmtui.objects.membership import majority
 
 CARD_WIDTH_MIN = 11
-CARD_ROWS = 4  # the height without task rows
+CARD_ROWS = 4  # the height without the rows for a chip and for tasks
 PADDED_WIDTH_MIN = 14
 ROOMY_TEXT_WIDTH = 20
 GAUGE_CELLS_MAX = 10
@@ -47,7 +48,7 @@ class Card:
 
     `timer` is the remaining fraction of the election timeout. `votes` has one item per voter, true for a vote received.
     `follows` names the node to draw a link to: the leader, or the candidate that this node voted for. `link_label` is
-    written on that link, reduced to its first word if space is short. `body` has the remaining rows.
+    written on that link, reduced to its first word if space is short. `body` has the rows below the `chip`.
     `arrow_ink` is set if the arrow of a move ends at this card.
     """
 
@@ -60,6 +61,7 @@ class Card:
     votes: tuple[bool, ...] = ()
     note: Span | None = None
     zone: str = ""  # shown beside the name if it fits
+    chip: Chip | None = None
     tasks: tuple[Span, ...] = ()  # words that are wrapped, if there is no `body`
     body: tuple[Line, ...] = ()
     more_tasks: int = 0  # those that `body` leaves out, counted in the bottom edge
@@ -70,14 +72,15 @@ class Card:
 
 
 @lru_cache(CARDS_CACHED)
-def node_card(card: Card, width: int, task_rows: int = 0) -> Sequence[Line]:
-    """Draw the card as `CARD_ROWS + task_rows` lines of `width` cells."""
+def node_card(card: Card, width: int, task_rows: int = 0, chip_height: int = 0) -> Sequence[Line]:
+    """Draw the card as `CARD_ROWS + chip_height + task_rows` lines of `width` cells."""
     strokes, ink, role_ink = card.standing.value
     room = text_width(width)
     margin = " " * ((width - FRAME_CELLS - room) // 2)
     role = card.role if len(card.role) <= room else card.role.split(" ", 1)[-1]
     rows: list[Line] = [((margin + fit_to_width(role, room) + margin, role_ink),)]
     rows.append(((margin, ""), *_election_row(card, room)))
+    rows += chip_rows(card.chip, width - FRAME_CELLS, chip_height)
     for row in card.body or wrap_words(card.tasks, room, task_rows):
         edge = margin, row[0][1] if len(row) == 1 else ""  # a task's background reaches the border
         rows.append((edge, *row, edge))
@@ -88,10 +91,10 @@ def node_card(card: Card, width: int, task_rows: int = 0) -> Sequence[Line]:
         footer.write(next((text for text in (f" {count} more ", f" {count} ") if len(text) <= footer.room), count))
     if card.timer is not None and card.votes and card.standing is CardStyle.CANDIDATE:
         if task_rows and not any(card.body) and not card.tasks:
-            rows.insert(2, ((margin, ""), *_timer_row(card.timer, card.timer_text, room)))
+            rows.insert(2 + chip_height, ((margin, ""), *_timer_row(card.timer, card.timer_text, room)))
         else:
             _gauge(footer, card.timer, card.timer_text)
-    height = CARD_ROWS + task_rows
+    height = CARD_ROWS + chip_height + task_rows
     head = [("▼", card.arrow_ink)] if card.arrow_ink else []
     title = _title(card, width, "strong" if ink == "frame" else ink)
     return framed(rows, width, height, title, head, footer=footer.line(), footer_detail=term, strokes=strokes, ink=ink)

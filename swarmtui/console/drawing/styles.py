@@ -9,10 +9,11 @@ from collections.abc import Mapping
 
 import attrs
 from rich.style import Style
-from textual.color import Color
+from textual.color import BLACK, WHITE, Color
 
 from swarmtui.console.drawing.ink import CHANGED, DIMMED_INK, LITERAL_INK, TERM_INKS
 from swarmtui.console.model.service_colours import SERVICE_INKS
+from swarmtui.console.model.value_colours import VALUE_COLOURS
 
 # The opacities of a Raft term's or a service's colour.
 CELL_STRENGTH = 0.34
@@ -21,6 +22,8 @@ DIM_STRENGTH = 0.5
 FADED_STRENGTH = 0.8
 GLOBAL_TASK_STRENGTH = 0.7
 DIMMED_STRENGTH = 0.62
+
+LIGHT_FILL_BRIGHTNESS = 0.45  # from here on, black text is easier to read than white
 
 # xterm's 256 colours include a cube with six levels each of red, green and blue, and a ramp of greys.
 CUBE_LEVELS = (0, 95, 135, 175, 215, 255)
@@ -40,6 +43,7 @@ class Ink:
     strike: bool = False
     strength: float = 1.0
     is_text: bool = True  # false for lines and bars, which need less contrast
+    has_plain_text: bool = False  # whether the text is black or white, whichever suits the background
 
 
 def _styles_for_service(service: str) -> dict[str, Ink]:
@@ -59,6 +63,13 @@ def _styles_for_term(term: str) -> dict[str, Ink]:
         f"{term}-tint": Ink(term, term, bold=True, strength=TINT_STRENGTH),
         f"{term}-dim": Ink(term, strength=DIM_STRENGTH, is_text=False),
         f"{term}-faded": Ink(term, strength=FADED_STRENGTH),
+    }
+
+
+def _styles_for_value(value: str) -> dict[str, Ink]:
+    return {
+        value: Ink(value, is_text=False),
+        f"{value}-fill": Ink(background=value, bold=True, has_plain_text=True),
     }
 
 
@@ -93,6 +104,9 @@ INKS: Mapping[str, Ink] = {
     "cursor": Ink(background="cursor", bold=True),
     **{name: ink for number in range(TERM_INKS) for name, ink in _styles_for_term(f"term-{number}").items()},
     **{name: ink for number in range(SERVICE_INKS) for name, ink in _styles_for_service(f"service-{number}").items()},
+    **{name: ink for colour in VALUE_COLOURS for name, ink in _styles_for_value(f"value-{colour}").items()},
+    "value-unset": Ink("chip", is_text=False),
+    "value-unset-fill": Ink("chip-ink", "chip"),
 }
 
 
@@ -117,9 +131,13 @@ def resolve_style(name: str, variables: Mapping[str, str], *, has_256_colours: b
         return nearest_of_256(mixed) if has_256_colours else mixed
 
     text_strength = 1.0 if ink.background else ink.strength
+    text = colour(ink.text, text_strength) if ink.text else None
+    fill = colour(ink.background, ink.strength) if ink.background else None
+    if fill is not None and ink.has_plain_text:
+        text = BLACK if fill.brightness >= LIGHT_FILL_BRIGHTNESS else WHITE
     return Style(
-        color=colour(ink.text, text_strength).rich_color if ink.text else None,
-        bgcolor=colour(ink.background, ink.strength).rich_color if ink.background else None,
+        color=None if text is None else text.rich_color,
+        bgcolor=None if fill is None else fill.rich_color,
         bold=ink.bold or None,
         strike=ink.strike or None,
     )

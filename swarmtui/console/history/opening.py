@@ -37,6 +37,7 @@ def opening_observations(model: Model, latest: Latest, now: float) -> Iterator[T
         yield now, observations.LogSeen(node, LogLines(lines, log.first, log.last, log.commit))
     if (locks := model.locks(now)).rows:
         yield now, locks
+    yield from ((now, observation) for observation in model.used_keys.as_observations())
     records_of = model.records.records_of
     records: tuple[AnyRecord, ...] = (*records_of(Cluster), *records_of(Node), *records_of(Service), *records_of(Task))
     if records:

@@ -7,6 +7,7 @@
     the log     the ranges that the screen needs, one request per node at a time (`log_requests`)
     output      a stream for each followed task (`output_streams`)
     usage       CPU and memory of the running tasks, every two seconds while they change (`usage`)
+    values      once the user has used a key, each manager's value after it has applied entries (`value_follower`)
 
 Failures are reported as observations and retried until `stop` is called.
 """
@@ -31,6 +32,7 @@ from swarmtui.console.live.output_streams import OutputStreams
 from swarmtui.console.live.records_follower import RecordsFollower
 from swarmtui.console.live.trio_host import TrioHost, TrioStopped
 from swarmtui.console.live.usage import report_usage
+from swarmtui.console.live.value_follower import ValueFollower
 from swarmtui.console.model.observations import (
     ConnectionsSeen,
     EventSeen,
@@ -88,6 +90,7 @@ class ClusterLink:
         self._cluster: Cluster | None = None
         self._log_requests: LogRequests | None = None
         self._outputs: OutputStreams | None = None
+        self._values: ValueFollower | None = None
 
     # ---------------------------------------------------------------------------------------------- from the screen
 
@@ -115,6 +118,11 @@ class ClusterLink:
             return Answer(EXIT_UNAVAILABLE, error=str(error))
         self._host_changed.set()
         return answer
+
+    async def follow_key(self, key: str) -> None:
+        if self._cluster is not None:
+            with contextlib.suppress(TrioStopped):
+                await self._trio.call(partial(self.follow_key_in_trio, key))
 
     async def catch_up(self) -> None:
         if self._cluster is not None:
@@ -151,6 +159,10 @@ class ClusterLink:
     async def _run_command(self, cluster: Cluster, words: Sequence[str]) -> Answer:
         return await run_captured(cluster, words)
 
+    async def follow_key_in_trio(self, key: str) -> None:
+        if self._values is not None:
+            await self._values.follow(key)
+
     async def _catch_up(self, cluster: Cluster) -> None:
         with trio.move_on_after(REPORT_TIMEOUT_S), contextlib.suppress(*Failure):
             self._emit(HostSeen(await cluster.host.report()))
@@ -174,6 +186,7 @@ class ClusterLink:
         """Pass observations to `sink` until cancelled. `swarmtui record` calls this directly, without Textual."""
         self._sink = sink
         async with connect_to(find_cluster(self._directory), self._role) as cluster, trio.open_nursery() as nursery:
+            self._values = ValueFollower(cluster, self._emit, nursery)
             await self._on_connected(cluster, nursery)
             self._log_requests = LogRequests(cluster, self._emit, nursery)
             self._outputs = OutputStreams(cluster, self._emit, nursery)
@@ -228,6 +241,7 @@ class ClusterLink:
 
     async def _observe_node(self, cluster: Cluster, node: str) -> None:
         """Stream one node's status updates and events, reconnecting with backoff."""
+        assert self._values is not None
         seq = -1
         started_at = 0.0
         pause = RETRY_S
@@ -242,6 +256,7 @@ class ClusterLink:
                 async for item in cluster.stream(node, Observe(seq, marks=True)):
                     if isinstance(item, Mark):
                         self._records_follower.on_mark(node, item)
+                        self._values.on_mark(node, item)
                         self._emit(MarkSeen(node, item))
                     elif isinstance(item, Event):
                         seq = item.seq
@@ -256,6 +271,7 @@ class ClusterLink:
                 self._records_follower.forget_node(node)
                 refused = isinstance(error, NotReached) and error.refused
                 self._emit(NodeLost(node, getattr(error, "reason", "") or str(error), refused))
+            self._values.forget_node(node)
             await trio.sleep(pause)
             pause = min(RETRY_MAX_S, pause * BACKOFF_FACTOR)
 

@@ -74,6 +74,9 @@ class SwarmLink:
         self.poller.poll_soon()
         return answer
 
+    async def follow_key(self, key: str) -> None:
+        """Do nothing, because a Docker swarm has no key-value store."""
+
     async def catch_up(self) -> None:
         """Do nothing, because each command reads the swarm itself before it asks its question."""
 

@@ -10,6 +10,7 @@ import attrs
 
 from swarmtui.console.model.capabilities import Capabilities
 from swarmtui.console.model.connection_history import ByService
+from swarmtui.console.model.key_values import KeyValues
 from swarmtui.console.model.locks import LocksSeen
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.node_knowledge import VoterReports
@@ -171,6 +172,12 @@ class ClusterSnapshot:
     moves: tuple[TaskMove, ...]  # the recent ones, oldest first
     swarm: SwarmSeen | None  # None unless this is a Docker swarm
     locks: LocksSeen
+    used_keys: tuple[KeyValues, ...]  # those that the user has written or read, the last one first
+
+    @property
+    def key_values(self) -> KeyValues | None:
+        """The values that the managers' chips show, or None if no key was used."""
+        return self.used_keys[0] if self.used_keys else None
 
     def node(self, name: str) -> NodeRow | None:
         return next((node for node in self.nodes if node.name == name), None)

@@ -21,6 +21,7 @@ from swarmtui.console.model.event_buffer import EventBuffer
 from swarmtui.console.model.host_knowledge import HostKnowledge
 from swarmtui.console.model.incident import Incident
 from swarmtui.console.model.incident_tracker import ClusterState, IncidentTracker
+from swarmtui.console.model.key_values import KeyUsed, UsedKeys, ValueSeen
 from swarmtui.console.model.leaderships import Leaderships
 from swarmtui.console.model.locks import LocksSeen
 from swarmtui.console.model.log_cache import LogCache
@@ -63,6 +64,7 @@ class Model:
         self.capabilities = LOCAL_CLUSTER if self.swarm is None else DOCKER_SWARM
 
         # What was observed.
+        self.used_keys = UsedKeys()
         self.nodes: dict[str, NodeKnowledge] = {}
         self.names: dict[str, str] = {}  # by node ID; includes removed nodes, whose tasks are still listed
         self._set_nodes(manifest.nodes)
@@ -136,6 +138,10 @@ class Model:
                 self.usage = {task.task_id: task for task in tasks}
             case LocksSeen():
                 self._locks = observation
+            case KeyUsed(key):
+                self.used_keys.use(key)
+            case ValueSeen():
+                self.used_keys.add(observation)
             case observations.OutputSeen(_, lines):
                 self.output.add(lines)
             case observations.OpeningSeen():
@@ -178,6 +184,7 @@ class Model:
             node.apply_entry(entry)
             self.nodes[entry.name] = node
             self.names[entry.id] = entry.name
+        self.used_keys.keep_only({node.name for node in self.nodes.values() if node.is_manager})
 
     def _node(self, name: str) -> NodeKnowledge | None:
         """Find a node by its name or ID."""
@@ -397,6 +404,7 @@ class Model:
             moves=tuple(move for move in self.moves.moves if move.is_recent(now)),
             swarm=self.swarm,
             locks=self.locks(now),
+            used_keys=self.used_keys.newest_first,
             faults=active_faults,
             traffic_marks=traffic_marks(self.host.faults, table.tasks),
             host_responds=self.host.report is not None,

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import attrs
 
+from swarmtui.console.model.key_values import KeyUsed, ValueSeen
 from swarmtui.console.model.locks import LocksSeen
 from swarmtui.docker_swarm.quorum import SwarmManager
 from swarmtui.docker_swarm.usage_gap import UsageGap
@@ -174,6 +175,8 @@ Observation = (
     | OutputSeen
     | UsageSeen
     | LocksSeen
+    | KeyUsed
+    | ValueSeen
     | OpeningSeen
     | SwarmSeen
 )

@@ -8,10 +8,13 @@ from __future__ import annotations
 import math
 from typing import NamedTuple
 
-from swarmtui.console.drawing.cluster import place_cards
+from swarmtui.console.drawing.cluster import NO_CHIPS, ChipBand, place_cards
 from swarmtui.console.drawing.node_card import CARD_WIDTH_MIN, TITLE_EDGES
+from swarmtui.console.drawing.value_chip import TALL_CHIP_ROWS
 from swarmtui.console.layouts import TALL
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot, NodeRow
+from swarmtui.console.panes.node_chips import chip_band
+from swarmtui.objects.states import Availability
 
 CARDS_MAX = 7  # with more managers, a table is shown
 WORKER_CARD_WIDTH_MIN = 13
@@ -19,6 +22,9 @@ TASK_ROWS_MIN = 2
 ARRIVAL_ROWS = 3  # room for the tasks of another node, and for a tag that needs its own row
 TASK_ROWS_SHARE = 5  # the tasks take at most a fifth of the screen's height
 TWO_ROWS_ABOVE_HEIGHT = 40  # from this screen height, waiting tasks do not displace the arrow
+TALL_CHIPS_HEIGHT = 36  # from this screen height, chips may be tall even on cards with tasks
+TASK_ROWS_BEFORE_TALL_CHIPS = 5
+TALL_CHIP_EXTRA_ROWS = TALL_CHIP_ROWS - 1
 
 
 class StripRows(NamedTuple):
@@ -41,6 +47,27 @@ def nodes_with_cards(snapshot: ClusterSnapshot, width: int, screen_height: int) 
             sides = ([node for node in nodes if node.name in side] for side in snapshot.sides)
             return [side for side in sides if side]
     return []
+
+
+def chips_on_cards(snapshot: ClusterSnapshot, card_count: int, width: int) -> ChipBand:
+    """Return the least room that the chips need."""
+    return NO_CHIPS if snapshot.key_values is None else chip_band(snapshot.key_values.key, card_count, width)
+
+
+def rows_for_tall_chips(snapshot: ClusterSnapshot, screen_height: int) -> int:
+    """Return how many more rows the strip asks for, to make its chips tall."""
+    return TALL_CHIP_EXTRA_ROWS if snapshot.key_values is not None and screen_height >= TALL_CHIPS_HEIGHT else 0
+
+
+def has_tall_chips(snapshot: ClusterSnapshot, spare: int, wanted: StripRows) -> bool:
+    """Whether the chips can have some of the `spare` rows. Without services, the cards need them only for `drained`."""
+    if snapshot.key_values is None:
+        return False
+    if snapshot.has_records and not snapshot.services:
+        needed = int(any(node.availability is not Availability.ACTIVE for node in snapshot.nodes))
+    else:
+        needed = wanted.above + min(wanted.tasks, TASK_ROWS_BEFORE_TALL_CHIPS)
+    return spare - needed >= TALL_CHIP_EXTRA_ROWS
 
 
 def wanted_rows(snapshot: ClusterSnapshot, screen_height: int) -> StripRows:

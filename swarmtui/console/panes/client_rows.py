@@ -1,16 +1,14 @@
-"""Draws a lesson's client: each manager's applied value, and the latest requests with their outcomes."""
+"""Draws a lesson's client: the latest requests with their outcomes."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 
 from swarmtui.commands.framework.request_log import LoggedRequest, RequestState, latest_for_a_key
-from swarmtui.commands.teaching.node_values import NodeValues
 from swarmtui.console.drawing.caption import client_row, start_labelled_line
-from swarmtui.console.drawing.ink import Line, Pen, one_line, shorten
+from swarmtui.console.drawing.ink import Line, Pen, one_line
 
 TALL_ROWS = 3
-KEY_LETTERS_MAX = 16
 STATE_INKS = {
     RequestState.PENDING: "warn",
     RequestState.ACKNOWLEDGED: "good",
@@ -20,20 +18,13 @@ STATE_INKS = {
 
 
 def client_rows(
-    requests: Sequence[LoggedRequest],
-    values: NodeValues,
-    managers: Sequence[str],
-    width: int,
-    *,
-    is_tall: bool,
-    old: Sequence[LoggedRequest] = (),
+    requests: Sequence[LoggedRequest], width: int, *, is_tall: bool, old: Sequence[LoggedRequest] = ()
 ) -> list[Line]:
     """Draw the client. On a tall screen each request has its own row, with the reason for a failure.
 
     The requests in `old` had ended before the lesson's latest step, and are dim. Nothing is drawn until a key is used.
     """
-    latest = latest_for_a_key(requests)
-    if latest is None:
+    if latest_for_a_key(requests) is None:
         return []
     old_ids = {id(request) for request in old}  # a repeated request equals the earlier one
     lines = []
@@ -45,7 +36,7 @@ def client_rows(
     rows = _tall_rows(requests, lines, width) if is_tall else [client_row(lines, width)]
     if all(id(request) in old_ids for request in requests):
         rows[-1] = Pen(width).write_spans(rows[-1]).write_right([("(from an earlier step) ", "quiet")]).line()
-    return [_values_row(latest.key, values, managers, width), *rows]
+    return rows
 
 
 def _tall_rows(requests: Sequence[LoggedRequest], lines: Sequence[Line], width: int) -> list[Line]:
@@ -54,23 +45,6 @@ def _tall_rows(requests: Sequence[LoggedRequest], lines: Sequence[Line], width: 
         pen = start_labelled_line("" if position else "client", width).write_spans(line)
         rows.append(pen.skip(2).write(one_line(request.reason), "quiet").line())
     return rows
-
-
-def _values_row(key: str, values: NodeValues, managers: Sequence[str], width: int) -> Line:
-    pen = start_labelled_line(shorten(one_line(key), KEY_LETTERS_MAX), width)
-    has_old_value = False
-    for name in managers:
-        value = values.get(name, key)
-        is_old = bool(value.text) and not value.is_current
-        has_old_value |= is_old
-        text = value.text or "no answer"
-        if is_old:
-            text += "?"
-        ink = "strong" if value.is_current else "quiet"
-        pen.write(f"{name}: ", "quiet").write(one_line(text), ink).skip(2)
-    if has_old_value:
-        pen.write_right([("? = last seen ", "quiet")])
-    return pen.line()
 
 
 def _request_line(request: LoggedRequest, earlier: Sequence[LoggedRequest]) -> Line:

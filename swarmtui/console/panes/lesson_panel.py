@@ -11,7 +11,6 @@ from textual.containers import Vertical
 from textual.widgets import Input
 
 from swarmtui.commands.framework.request_log import LoggedRequest, RequestState
-from swarmtui.commands.teaching.node_values import NodeValues
 from swarmtui.commands.teaching.player import Player
 from swarmtui.commands.teaching.referee import Referee
 from swarmtui.console.drawing.bars import KeyHint, clicked_key, key_row
@@ -40,7 +39,6 @@ class ClientPicture:
 
     requests: list[LoggedRequest]
     old: list[LoggedRequest]
-    values: NodeValues
 
 
 class _Lines(LineWidget):
@@ -132,7 +130,7 @@ class LessonPanel(Vertical):
     def client_picture(self) -> ClientPicture:
         """Return a copy of the client's present state."""
         requests, old = copy.deepcopy((list(self._player.request_log.requests), self._old_requests))
-        return ClientPicture(requests, old, self._player.values.copy())
+        return ClientPicture(requests, old)
 
     @property
     def turn(self) -> Exercise | None:
@@ -160,9 +158,8 @@ class LessonPanel(Vertical):
     def show(self, view: View, picture: ClientPicture, target: KeyTarget | None) -> None:
         """Draw the page, the client and the keys, which act on `target`."""
         if width := self.size.width:
-            managers = [node.name for node in view.snapshot.managers]
             is_tall = self.app.size.height >= TALL
-            client = client_rows(picture.requests, picture.values, managers, width, is_tall=is_tall, old=picture.old)
+            client = client_rows(picture.requests, width, is_tall=is_tall, old=picture.old)
             caption = self._caption(width)
             self.styles.height = len(caption)
             last_text_row = len(caption) - 2  # the one above the frame's bottom edge

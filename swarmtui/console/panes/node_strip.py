@@ -16,18 +16,24 @@ from swarmtui.console.arrangement import NODES
 from swarmtui.console.drawing.ink import Line, Pen, Span
 from swarmtui.console.drawing.node_card import CARD_ROWS
 from swarmtui.console.drawing.task_boxes import boxes_on_line, line_of
+from swarmtui.console.drawing.value_chip import TALL_CHIP_ROWS
 from swarmtui.console.keys.commands import KeyTarget
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot, NodeRow
 from swarmtui.console.panes.broken_nodes import broken_counts, broken_first, changed_nodes
 from swarmtui.console.panes.card_layout import (
+    TALL_CHIP_EXTRA_ROWS,
     TASK_ROWS_MIN,
+    chips_on_cards,
     divide_rows,
+    has_tall_chips,
     nodes_with_cards,
     rows_for_all_tasks,
+    rows_for_tall_chips,
     wanted_rows,
 )
 from swarmtui.console.panes.drawn_strip import INLINE_TASKS_WIDTH_MIN, NOT_DRAWN, DrawnStrip, TaskArea
 from swarmtui.console.panes.framed_pane import FramedPane
+from swarmtui.console.panes.node_chips import INLINE_CHIP_WIDTH_MAX, key_rows, node_chips, short_key
 from swarmtui.console.panes.node_selection import NO_NODE, NOTHING, Cursor, Item, NodeScroll, NodeSelection, item_after
 from swarmtui.console.panes.node_table import node_table
 from swarmtui.console.panes.node_tasks import NodeTasksCache
@@ -95,15 +101,22 @@ class NodeStrip(FramedPane, can_focus=True):
 
     def _draw_line(self, snapshot: ClusterSnapshot, width: int) -> DrawnStrip:
         nodes = _display_order(snapshot, is_crowded=line_hides_trouble(snapshot.nodes, width))
-        return draw_line("nodes", nodes, self._shown_cursor(), width)
+        title = "nodes" if snapshot.key_values is None else short_key(snapshot.key_values.key)
+        chips = node_chips(snapshot, INLINE_CHIP_WIDTH_MAX)
+        return draw_line(title, nodes, self._shown_cursor(), width, chips=chips)
 
     def _draw_cards(self, snapshot: ClusterSnapshot, sides: Sides, width: int, height: int) -> DrawnStrip:
         wanted = wanted_rows(snapshot, self.placement.screen_height)
-        rows = divide_rows(height - _fixed_card_rows(snapshot, sides), wanted)
+        spare = height - _fixed_card_rows(snapshot, sides, width)
+        band = chips_on_cards(snapshot, sum(map(len, sides)), width)
+        if has_tall_chips(snapshot, spare, wanted):
+            band = band._replace(height=TALL_CHIP_ROWS)
+            spare -= TALL_CHIP_EXTRA_ROWS
+        rows = divide_rows(spare, wanted)
         cursor = self._shown_cursor()
         tasks = self._node_tasks.get(snapshot, cursor.highlighted_task)
         waiting = self._waiting_rows.rows(snapshot, cursor.highlighted_task, width, rows.above)
-        return draw_cards(snapshot, sides, tasks, waiting, cursor, width, rows)
+        return draw_cards(snapshot, sides, tasks, waiting, cursor, width, rows, band)
 
     def _draw_table(self, snapshot: ClusterSnapshot, width: int, height: int) -> DrawnStrip:
         cursor = self._shown_cursor()
@@ -234,10 +247,11 @@ def strip_heights(snapshot: ClusterSnapshot, width: int, screen_height: int) -> 
         node_rows = max(1, min(len(snapshot.nodes), rows_max))
         rows = TABLE_EDGES + node_rows
         return range(min(rows, TABLE_EDGES + TABLE_ROWS_MIN), rows + 1), 0
-    rows_min = _fixed_card_rows(snapshot, sides)
+    rows_min = _fixed_card_rows(snapshot, sides, width)
     wanted_strip_rows = wanted_rows(snapshot, screen_height)
     usual = min(TASK_ROWS_MIN, wanted_strip_rows.tasks) + 1  # with the row for the arrow
-    return range(rows_min, rows_min + usual + 1), sum(wanted_strip_rows) - usual
+    further_rows = sum(wanted_strip_rows) - usual + rows_for_tall_chips(snapshot, screen_height)
+    return range(rows_min, rows_min + usual + 1), further_rows
 
 
 def full_strip_height(snapshot: ClusterSnapshot, width: int, screen_height: int) -> int:
@@ -246,13 +260,15 @@ def full_strip_height(snapshot: ClusterSnapshot, width: int, screen_height: int)
     if not sides:
         return TABLE_EDGES + max(1, len(snapshot.nodes))
     above = wanted_rows(snapshot, screen_height).above
-    return above + _fixed_card_rows(snapshot, sides) + rows_for_all_tasks(snapshot)
+    return above + _fixed_card_rows(snapshot, sides, width) + rows_for_all_tasks(snapshot)
 
 
-def _fixed_card_rows(snapshot: ClusterSnapshot, sides: Sides) -> int:
+def _fixed_card_rows(snapshot: ClusterSnapshot, sides: Sides, width: int) -> int:
     """Return the rows that the cards need without any tasks, with the line of the workers that have no card."""
-    has_worker_line = sum(map(len, sides)) < len(snapshot.nodes)
-    return CARD_ROWS + LINK_ROWS + (1 if has_worker_line else 0)
+    card_count = sum(map(len, sides))
+    band = chips_on_cards(snapshot, card_count, width)
+    has_worker_line = card_count < len(snapshot.nodes)
+    return len(key_rows(band, width)) + CARD_ROWS + band.height + LINK_ROWS + (1 if has_worker_line else 0)
 
 
 def _display_order(snapshot: ClusterSnapshot, *, is_crowded: bool) -> Sequence[NodeRow]:

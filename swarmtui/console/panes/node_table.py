@@ -8,10 +8,12 @@ import attrs
 from textual.geometry import Region
 
 from swarmtui.console.drawing.ink import Line, Pen, Span, line_width, merge_spans, one_line, term_ink
+from swarmtui.console.drawing.value_chip import chip_rows
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot, NodeRow
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
 from swarmtui.console.model.role_history import RoleCell, role_cells
 from swarmtui.console.panes.node_cards import role_change
+from swarmtui.console.panes.node_chips import INLINE_CHIP_WIDTH_MAX, node_chips
 from swarmtui.objects.states import Availability, NodeState
 
 ROOMY_WIDTH = 116
@@ -98,6 +100,10 @@ def node_table(
     columns = [column for column in COLUMNS if column.is_shown(snapshot, width)]
     history_width = ROLE_HISTORY_CELLS if width >= ROOMY_WIDTH else 0
     header = Pen(width).skip(len("▸● ")).write_padded("node", name_width + 1, "quiet")
+    chips = node_chips(snapshot, INLINE_CHIP_WIDTH_MAX)
+    if snapshot.key_values is not None:
+        header.skip().write_padded(one_line(snapshot.key_values.key), INLINE_CHIP_WIDTH_MAX - 1, "strong").skip()
+    chips_end = header.column
     for column in columns:
         header.write_padded(column.title, column.width + 1, "quiet")
     tasks_width = header.room - history_width - 1
@@ -107,6 +113,7 @@ def node_table(
         pen = Pen(width).write("▸" if node.name == selected else " ", "key").write(look.glyph, look.ink).skip()
         name_ink = "strong" if node.condition.is_responding else look.ink
         pen.write_padded(one_line(node.name), name_width, name_ink).skip()
+        pen.write_spans(chip_rows(chips.get(node.name), INLINE_CHIP_WIDTH_MAX)[0]).move_to(chips_end)
         for column in columns:
             text, ink = column.cell(node, snapshot)
             pen.write_padded(one_line(text), column.width, ink).skip()

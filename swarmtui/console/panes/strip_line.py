@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 
 from textual.geometry import Region
 
 from swarmtui.console.drawing.ink import Pen, Span, line_width, one_line
 from swarmtui.console.drawing.task_boxes import boxes_on_line, line_of
+from swarmtui.console.drawing.value_chip import Chip, inline_chip
 from swarmtui.console.model.cluster_snapshot import NodeRow
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
 from swarmtui.console.panes.broken_nodes import broken_counts, broken_state, is_broken
@@ -20,13 +21,22 @@ USUAL_CONDITIONS = (NodeCondition.FOLLOWER, NodeCondition.REACHABLE, NodeConditi
 
 
 def draw_line(
-    title: str, nodes: Sequence[NodeRow], cursor: Cursor, width: int, y: int = 0, tasks: NodeTasks | None = None
+    title: str,
+    nodes: Sequence[NodeRow],
+    cursor: Cursor,
+    width: int,
+    y: int = 0,
+    tasks: NodeTasks | None = None,
+    chips: Mapping[str, Chip] | None = None,
 ) -> DrawnStrip:
     """Draw as many nodes as fit, and count the rest. If `tasks` are given, they share the room that is left."""
     names = [node.name for node in nodes]
     entries = [_node_spans(node, is_selected=node.name == cursor.highlighted_node) for node in nodes]
     if line_hides_trouble(nodes, width):
         entries = _grouped_entries(nodes, entries)
+    for node, entry in zip(nodes, entries, strict=True):
+        if chips and node.name in chips:
+            entry.extend(inline_chip(chips[node.name]))
     widths = [line_width(entry) for entry in entries]
     pen = Pen(width).write(f" {title} ", "quiet")
     tasks_width = (pen.room - sum(widths)) // max(1, len(nodes)) - 1

@@ -85,6 +85,9 @@ class ScriptedCluster(ScriptedNodes):
         self.apply_command(*words)
         return Answer(0, (f"{' '.join(words)} done",))
 
+    async def follow_key(self, key: str) -> None:
+        """Do nothing, because this cluster stores no values."""
+
     async def catch_up(self) -> None:
         """Do nothing, because a command's effects are emitted at once."""
 

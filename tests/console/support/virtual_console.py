@@ -22,6 +22,7 @@ class VirtualConsole:
     def __init__(self, world: World) -> None:
         self.world = world
         self.model = Model(read_manifest(world.cluster_directory))
+        self.link = ClusterLink(world.cluster_directory)
         self.observed: list[tuple[float, Observation]] = []
 
     def take(self, observation: Observation) -> None:
@@ -41,7 +42,7 @@ class VirtualConsole:
 async def watching(world: World) -> AsyncIterator[VirtualConsole]:
     console = VirtualConsole(world)
     async with trio.open_nursery() as nursery:
-        nursery.start_soon(ClusterLink(world.cluster_directory).observe, console.take)
+        nursery.start_soon(console.link.observe, console.take)
         await console.until("the records", lambda snapshot: snapshot.has_records)
         yield console
         nursery.cancel_scope.cancel()
