@@ -2,7 +2,8 @@
 
 Commands run against five managers, two workers and two services. With the warm process, the result is the median of
 three rounds of nine runs; without it (`SWARMTUI_WARM=0`), of one round. Help and completion need no cluster. The
-baselines are an empty Python program and, where root can start an engine, `docker node ls`.
+baselines are an empty Python program and, where root can start an engine, `docker node ls`. `status --wait` never uses
+the warm process; it runs the passing health check of three replicas, after its 2 s for reloaders.
 """
 
 from __future__ import annotations
@@ -24,6 +25,7 @@ ROUNDS = 3
 RUNS = 9
 COMMANDS = ("status", "service ls", "ps", "kv get color", "kv put color green", "logs --tail 10")
 ALONE = (("--help",), ("__complete", "bash", "swarmtui service "))
+ADD_CHECK = ("service", "update", "--health-cmd", "true", "web")
 FILE = """[cluster]
 managers = 5
 workers = 2
@@ -81,6 +83,9 @@ def main() -> None:
             for words, *medians in zip(calls, *rounds, strict=True):
                 ms = statistics.median(medians)
                 print(f"{words:24}{ms:8.0f}{alone[words]:8.0f}" if words in alone else f"{words:32}{ms:8.0f}")
+            run_ms((program, *ADD_CHECK), directory)  # only now, so that the other commands run beside no checks
+            waiting_ms = median_ms((program, "status", "--wait"), directory)
+            print(f"{'status --wait':32}{waiting_ms:8.0f}")
         finally:
             run_ms((program, "down", "--volumes"), directory)
 
