@@ -124,3 +124,7 @@ def test_a_wait_says_once_why_a_task_stays_new_and_continues(shell, fake_swarm):
 
     fake_swarm.intercept = free_an_address
     assert shell("--write service scale solo=1").err.count("full network: back") == 1
+
+
+def test_status_cannot_wait_for_a_swarm(shell, fake_swarm):
+    assert "--wait is not available with --docker" in shell("status --wait", expect=2).err
