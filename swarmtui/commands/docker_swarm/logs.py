@@ -8,6 +8,7 @@ from collections.abc import Collection, Sequence
 from contextlib import suppress
 
 import trio
+from msgspec import Struct
 
 from swarmtui.commands.docker_swarm.reader import read_view
 from swarmtui.commands.framework.command import Arguments, Context
@@ -17,9 +18,9 @@ from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.logs.lines import LinePrinter, LogRequest
 from swarmtui.commands.logs.merging import LiveMerger
-from swarmtui.commands.logs.sources import LogSource, make_source, with_stacks_expanded
+from swarmtui.commands.logs.sources import LogSource, left_out_task_ids, make_source, with_stacks_expanded
 from swarmtui.commands.logs.task_output import UNTIL_GRACE_S
-from swarmtui.commands.query.targets import EVERY_KIND, TargetKind, node_names, resolve
+from swarmtui.commands.query.targets import EVERY_KIND, TargetKind, TaskTarget, node_names, resolve
 from swarmtui.commands.query.views import fetch
 from swarmtui.docker_swarm.errors import SwarmError
 from swarmtui.docker_swarm.logs import STDOUT, LogGap, SwarmLogLine, follow_logs, open_logs, why_unreadable
@@ -32,6 +33,18 @@ SORTED_LINES_MAX = 100_000  # longer output is sorted in parts of this size
 SILENCE_S = 10.0  # timeout for a silent stream: Docker keeps it open while waiting for a failed node
 
 SourcedLine = tuple[LogSource, OutputLine]
+
+
+class _Selection(Struct, frozen=True):
+    """The tasks whose lines are requested, including those that start later."""
+
+    ids: set[str]  # of services, nodes and tasks
+    slots: set[str]  # names such as `web.2`, for which every task counts
+    left_out_ids: set[str]
+
+    def __contains__(self, task: Task) -> bool:
+        is_named = task.name in self.slots or not self.ids.isdisjoint((task.id, task.service_id, task.node_id))
+        return is_named and task.id not in self.left_out_ids
 
 
 async def show(context: Context, arguments: Arguments) -> None:
@@ -49,30 +62,39 @@ async def _show_logs(
 ) -> None:
     request = LogRequest.of(arguments, context.wall(), split_streams)
     view = await read_view(context.swarm, tasks=True)
-    words = with_stacks_expanded(words, view, kinds)
-    targets = {resolve(word, view, kinds).id for word in words} or {service.id for service in view.services}
-    ids = targets | {task.service_id for task in view.tasks if targets & {task.id, task.node_id}}
+    selection = _select(words, view, arguments, kinds)
+    ids = selection.ids | {task.service_id for task in view.tasks if selection.ids & {task.id, task.node_id}}
     services = [service for service in view.services if service.id in ids]
     for service in services:
         if why := why_unreadable(service.spec.task_template):
             context.out.show(Note(f"{service.name}: {why}"))
-    reader = _LogReader(context, arguments, request, view, targets)
+    reader = _LogReader(context, arguments, request, view, selection)
     if request.follow:
         await reader.follow(services)
     else:
         await reader.read(services)
 
 
+def _select(words: Sequence[str], view: TargetView, arguments: Arguments, kinds: Collection[TargetKind]) -> _Selection:
+    """A slot's name means its current task. With --latest it means the slot, because that task may not have started."""
+    targets = [resolve(word, view, kinds) for word in with_stacks_expanded(words, view, kinds)]
+    ids = {target.id for target in targets} or {service.id for service in view.services}
+    slots = set()
+    if arguments.if_declared("latest"):
+        slots = {target.task.name for target in targets if isinstance(target, TaskTarget) and target.is_slot}
+    return _Selection(ids, slots, left_out_task_ids(words, view, arguments))
+
+
 class _LogReader:
-    """Prints the log lines of the services, nodes and tasks whose IDs are in `targets`."""
+    """Prints the log lines of the selected tasks."""
 
     def __init__(
-        self, context: Context, arguments: Arguments, request: LogRequest, view: TargetView, targets: set[str]
+        self, context: Context, arguments: Arguments, request: LogRequest, view: TargetView, selection: _Selection
     ) -> None:
         self._context = context
         self._arguments = arguments
         self._request = request
-        self._targets = targets
+        self._selection = selection
         self._view = view
         self._node_names = node_names(view)
         self._tasks = {task.id: task for task in view.tasks}
@@ -163,17 +185,21 @@ class _LogReader:
             # A gap matters if it is on a node that has requested output, or if Docker does not say where it is.
             self._is_incomplete |= not line.node_ids or any(self._is_wanted_on(service, id) for id in line.node_ids)
             return None
-        if line.time not in self._request.live_span or not self._targets & {service.id, line.node_id, line.task_id}:
+        if line.time not in self._request.live_span:
             return None
         if line.task_id not in self._tasks:
             await self._fetch_task(service, line)
+        if self._tasks[line.task_id] not in self._selection:
+            return None
         source = make_source(self._tasks[line.task_id], self._node_names, self._arguments)
         return source, OutputLine(line.time, "stdout" if line.stream == STDOUT else "stderr", line.text)
 
     def _is_wanted_on(self, service: Service, node_id: str) -> bool:
         """Whether the targets include output that the service has on this node."""
-        tasks = (task.id for task in self._tasks.values() if (task.service_id, task.node_id) == (service.id, node_id))
-        return not self._targets.isdisjoint((service.id, node_id, *tasks))
+        tasks = [task for task in self._tasks.values() if (task.service_id, task.node_id) == (service.id, node_id)]
+        if tasks:
+            return any(task in self._selection for task in tasks)
+        return not self._selection.ids.isdisjoint((service.id, node_id))
 
     async def _fetch_task(self, service: Service, line: SwarmLogLine) -> None:
         """Fetch the task that wrote the line. If Docker has deleted the task, use a placeholder without a slot."""

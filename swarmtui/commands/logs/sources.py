@@ -8,6 +8,7 @@ import attrs
 
 from swarmtui.commands.framework.command import Arguments
 from swarmtui.commands.framework.effects import TargetView
+from swarmtui.commands.logs.latest import earlier_task_ids
 from swarmtui.commands.query.listings import task_display_name
 from swarmtui.commands.query.targets import (
     EVERY_KIND,
@@ -62,6 +63,13 @@ def resolve_sources(
     sources = {source.task.id: source for source in sources_for_tasks(selected_tasks, names, arguments, since)}
     sources |= {source.task.id: source for source in sources_for_tasks(named_tasks, names, arguments)}
     return sorted(sources.values(), key=_age_key)
+
+
+def left_out_task_ids(words: Sequence[str], view: TargetView, arguments: Arguments) -> set[str]:
+    """Return the tasks whose output is not shown because of `--latest`."""
+    if not arguments.if_declared("latest"):
+        return set()
+    return earlier_task_ids(view, (resolve(word, view) for word in with_stacks_expanded(words, view)))
 
 
 def with_stacks_expanded(

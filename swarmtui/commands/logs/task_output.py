@@ -22,7 +22,7 @@ from swarmtui.commands.framework.output import Note
 from swarmtui.commands.logs.lines import TAIL, LinePrinter, LogRequest
 from swarmtui.commands.logs.merging import LiveMerger, PastMerger, Show
 from swarmtui.commands.logs.place import ReadPosition
-from swarmtui.commands.logs.sources import LogSource, resolve_sources, sources_for_tasks
+from swarmtui.commands.logs.sources import LogSource, left_out_task_ids, resolve_sources, sources_for_tasks
 from swarmtui.commands.options.compose import NO_COLOR
 from swarmtui.commands.query.listing_options import NO_RESOLVE
 from swarmtui.commands.query.targets import EVERY_KIND, TargetKind
@@ -80,12 +80,13 @@ async def show_logs(
         started_at = await _cluster_start_time(context)
 
     def find(view: TargetView) -> list[LogSource]:
-        return resolve_sources(words, view, arguments, kinds, started_at)
+        return _past_sources(words, view, arguments, kinds, started_at)
 
     notes = _MissingOutputNotes(context)
     if request.follow:
         view = await fetch_view(context, "node", "service", "task")
         ended_ids = {task.id for task in view.tasks if task.status.state.is_terminal}
+        unfollowed_ids = ended_ids | left_out_task_ids(words, view, arguments)
 
         def find_remaining(latest_view: TargetView) -> list[LogSource]:
             sources: list[LogSource] = []
@@ -94,11 +95,11 @@ async def show_logs(
                 with suppress(ExpectedError):  # this target is gone, and the others are still followed
                     sources += resolve_sources(targets, latest_view, arguments, kinds, 0.0)
             # New tasks are not recognised by their time, because the clock may have been set back.
-            return [source for source in sources if source.task.id not in ended_ids]
+            return [source for source in sources if source.task.id not in unfollowed_ids]
 
         sources = find(view)
         await _follow_logs(context, request, view, sources, find_remaining, printer, notes)
-    elif words:
+    elif words or arguments.if_declared("latest"):
         sources = find(await fetch_view(context, "node", "service", "task"))
         await _show_from_nodes(context, request, sources, printer.show, notes)
     else:  # the status is needed only to resolve targets, and fetching it polls every node
@@ -118,9 +119,17 @@ async def show_stored_logs(context: Context, arguments: Arguments, stream: Strea
     printer = LinePrinter(context, request)
     view = await fetch_view(context, "node", "service", "task")
     since = 0.0 if arguments.get_flag("all") or request.span.since is not None else started_at
-    sources = resolve_sources(arguments.get_texts("targets"), view, arguments, since=since)
+    sources = _past_sources(arguments.get_texts("targets"), view, arguments, EVERY_KIND, since)
     await _show_past_output(request, sources, printer.show, _MissingOutputNotes(context), stream, math.inf)
     printer.finish(sources)
+
+
+def _past_sources(
+    words: Sequence[str], view: TargetView, arguments: Arguments, kinds: Collection[TargetKind], since: float
+) -> list[LogSource]:
+    left_out_ids = left_out_task_ids(words, view, arguments)
+    sources = resolve_sources(words, view, arguments, kinds, since)
+    return [source for source in sources if source.task.id not in left_out_ids]
 
 
 async def _cluster_start_time(context: Context) -> float:

@@ -25,12 +25,13 @@ COMMANDS: tuple[Command, ...] = (
         parameters=(
             *LOG_OPTIONS,
             flag("-a --all", "Include output from before the cluster last started"),
+            flag("--latest", "Show only the newest task of each slot that has started"),
             positional("targets", required=False, repeated=True, completes=Completes.TARGET, metavar="TARGET"),
         ),
         run=run_logs,
         on_docker=run_docker_logs,
         brief=True,
         foreign=LOG_FOREIGN,
-        examples=("logs -f web", "logs web.2 ticker"),
+        examples=("logs -f web", "logs --latest --tail 20 web", "logs web.2 ticker"),
     ),
 )
