@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import select
+import sys
 from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -30,6 +32,7 @@ class Connection:
     _blocking: AbstractContextManager[BlockingCluster]
 
     def __init__(self, connection: AbstractAsyncContextManager[Cluster]) -> None:
+        _refuse_gevent()
         self._connection = connection
         self._used = False
 
@@ -56,3 +59,16 @@ class Connection:
         if self._used:
             raise RuntimeError("a connection can only be used once; call connect() or start() again")
         self._used = True
+
+
+def _refuse_gevent() -> None:
+    """Raise RuntimeError if gevent has replaced what trio needs. trio's own error would not name the cause."""
+    monkey = sys.modules.get("gevent.monkey")
+    if monkey is None:
+        return
+    lacks_poller = monkey.is_module_patched("select") and not (hasattr(select, "epoll") or hasattr(select, "kqueue"))
+    if lacks_poller or monkey.is_module_patched("threading"):
+        raise RuntimeError(
+            "swarmtui's client cannot run after gevent has patched threading or select, as patch_all does; "
+            "use it in a process without gevent, such as gunicorn's gthread worker, or run the swarmtui command"
+        )

@@ -49,6 +49,17 @@ class FoundCluster(Struct, frozen=True):
     nodes: int
 
 
+class NoClusterHere(NoCluster):
+    """Nothing selects a cluster, and the search has found none. `others` says how to select a running one, or is ""."""
+
+    def __init__(self, others: str) -> None:
+        if others:
+            super().__init__(f"no cluster here; {others}")
+        else:
+            super().__init__("no cluster here, and none is running; start one with swarmtui up")
+        self.others = others
+
+
 class CopiedCluster(NoCluster):
     """The selected directory is a copy of another cluster's, and still refers to that cluster."""
 
@@ -156,20 +167,21 @@ def _find_cluster_directory(selector: str | Path | None, start: Path | None, sto
     default = default_cluster_parent() / DIRECTORY_NAME
     if holds_cluster(default) and (stopped_default or running_host(default) is not None):
         return default
-    raise NoCluster(_no_cluster_message())
+    raise NoClusterHere(_advice_to_select())
 
 
-def _no_cluster_message() -> str:
+def _advice_to_select() -> str:
+    """Say how to select one of the running clusters, or return "" if there is none."""
     running = [cluster for cluster in list_clusters() if cluster.running]
     if not running:
-        return "no cluster here, and none is running; start one with swarmtui up"
+        return ""
     if len(running) == 1:
         (cluster,) = running
         project = cluster.directory.parent
         selector = shlex.quote(_selector_for(cluster, running))
-        return f"no cluster here; {cluster.name} is running in {project}: select it with --cluster {selector}"
+        return f"{cluster.name} is running in {project}: select it with --cluster {selector}"
     names = ", ".join(_selector_for(cluster, running) for cluster in running)
-    return f"no cluster here; {names} are running: select one with --cluster"
+    return f"{names} are running: select one with --cluster"
 
 
 def _selector_for(cluster: FoundCluster, running: list[FoundCluster]) -> str:

@@ -140,6 +140,10 @@ class FaultMissedWarning(UserWarning):
     """A network fault does not affect traffic that it should, so a test may pass without experiencing the fault."""
 
 
+class PlainKeyWarning(UserWarning):
+    """A client waits for a lock whose key was written like any other. Such a key has no lease, and never expires."""
+
+
 class StartFailed(ClientError):
     """`start` could not run the project. If a service failed, the message ends with its last output."""
 

@@ -9,12 +9,17 @@ import trio
 import trio.testing
 
 from swarmtui.client import Cluster, LockHeld, LockLost, Refused, TryAgain, Unknown
+from swarmtui.client.errors import PlainKeyWarning
+from swarmtui.client.locks.claim import LockClaim
 from swarmtui.client.locks.lease import GRACE_S as DEFAULT_GRACE_S
 from swarmtui.client.locks.lease import RENEWALS_PER_TTL, default_ttl_s, renewal_interval_s
 from swarmtui.objects.codec import encode
 from swarmtui.objects.operations import LEASE_TTL_MAX_S, VALUE_BYTES_MAX, Remove, Transaction, Update
 from swarmtui.objects.records import KeyValue, Lease
 from tests.client.fake_swarm import connected, until
+
+# Several tests let a plain key stand in for another holder.
+pytestmark = pytest.mark.filterwarnings("ignore::swarmtui.client.errors.PlainKeyWarning")
 
 TTL_S = 1.0
 GRACE_S = 0.2
@@ -333,7 +338,7 @@ async def test_a_release_wakes_only_the_next_waiter(world, cluster, monkeypatch)
 
 
 async def test_lock_held_names_a_holder_whose_name_is_invalid_utf_8(cluster):
-    await cluster.kv.put("locks/deploy", b"\xff")
+    await cluster.transact(LockClaim("deploy", Lease(id="other", holder="other", ttl_s=60), b"\xff").take_free_lock())
     with pytest.raises(LockHeld, match="is held by \N{REPLACEMENT CHARACTER}"):
         async with cluster.kv.lock("deploy", timeout_s=0):
             pytest.fail("two holders")
@@ -400,3 +405,22 @@ async def test_the_key_of_a_held_lock_cannot_be_changed(world, cluster):
 
 def test_a_long_lease_is_renewed_often_enough_to_notice_that_it_is_gone() -> None:
     assert [renewal_interval_s(ttl_s) for ttl_s in (5.0, 10.0, 300.0)] == [1.0, 2.0, 2.0]
+
+
+async def test_a_waiter_names_the_plain_key_that_blocks_its_lock(world, cluster):
+    await cluster.kv.put("locks/deploy", "hunter2")
+    blocked = "lock deploy is blocked by the plain key locks/deploy, .*: swarmtui kv delete locks/deploy$"
+    with pytest.raises(LockHeld, match=blocked):
+        async with cluster.kv.lock("deploy", timeout_s=0):
+            pytest.fail("held")
+
+    async def follow_advice() -> None:
+        await until(lambda: len(warned) > 0)
+        await cluster.kv.delete("locks/deploy")
+
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(follow_advice)
+        with pytest.warns(PlainKeyWarning, match=blocked) as warned:
+            async with cluster.kv.lock("deploy"):
+                assert world.store.get(KeyValue, "locks/deploy").lease
+    assert len(warned) == 1

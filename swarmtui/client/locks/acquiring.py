@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import warnings
 from contextlib import suppress
 
 import trio
@@ -14,6 +15,7 @@ from swarmtui.client.errors import (
     NoCluster,
     NoHost,
     NoLeader,
+    PlainKeyWarning,
     Refused,
     TryAgain,
     Unknown,
@@ -48,6 +50,7 @@ class Contender:
         self._deadline = began + timeout_s
         self._leader_deadline = began + leader_timeout_s(timeout_s)
         self._last_keys = LockKeys(None, ())
+        self._has_warned = False
 
     async def acquire(self) -> int:
         """Acquire the lock and return its version. Raises LockHeld or TryAgain once the deadline has passed.
@@ -105,7 +108,18 @@ class Contender:
     def _held_error(self, keys: LockKeys) -> LockHeld:
         if keys.holder is None:
             return LockHeld(self._claim.name, "has other clients waiting for it")
+        if keys.has_plain_key:
+            advice = f"if it is not needed, delete it with: swarmtui kv delete {self._claim.key}"
+            return LockHeld(
+                self._claim.name, f"is blocked by the plain key {self._claim.key}, which never expires; {advice}"
+            )
         return LockHeld(self._claim.name, f"is held by {short_holder(keys.holder.value)}")
+
+    def _warn_of_plain_key(self, keys: LockKeys) -> None:
+        """Without a timeout, no error would ever name the key."""
+        if keys.has_plain_key and not self._has_warned:
+            self._has_warned = True
+            warnings.warn(str(self._held_error(keys)), PlainKeyWarning, stacklevel=1)
 
     async def _read_lock(self) -> LockKeys:
         self._last_keys = await read_lock_keys(self._state, self._claim)
@@ -120,6 +134,7 @@ class Contender:
                     case ClaimState.NEXT:
                         return (await self._state.transact(self._claim.take_turn())).index
                     case ClaimState.WAITING:
+                        self._warn_of_plain_key(keys)
                         ahead = self._claim.keys_ahead(keys)
                         await self._wait_until_deleted(ahead[-1], POLL_INTERVAL_S * len(ahead))
                     case ClaimState.HOLDING if keys.holder is not None:

@@ -42,6 +42,11 @@ class LockKeys(Struct, frozen=True):
     def is_free(self) -> bool:
         return self.holder is None and not self.waiters
 
+    @property
+    def has_plain_key(self) -> bool:
+        """Whether the holder's key has no lease, because it was written like any other key while the lock was free."""
+        return self.holder is not None and not self.holder.lease
+
 
 class LockClaim(Struct, frozen=True):
     """One client's claim to the lock `name`. `holder` is the value of its keys."""

@@ -14,7 +14,9 @@ from collections.abc import Sequence
 # Matches an advised command that does not already select a cluster or files.
 _COMMAND = re.compile(r"(?:: |&& |, or )swarmtui (?!-|\w+ (?:--cluster|-f) )")
 # Matches such a command if it stops, deletes or overwrites something.
-_HARMFUL = re.compile(_COMMAND.pattern + r"(?:\w+ )?(?:down|stop|kill|restart|rm|leave|init|update|--force|--reset)\b")
+_HARMFUL = re.compile(
+    _COMMAND.pattern + r"(?:\w+ )?(?:down|stop|kill|restart|rm|delete|leave|init|update|--force|--reset)\b"
+)
 
 
 def with_selection(text: str, options: Sequence[str]) -> str:

@@ -366,7 +366,9 @@ class _Selector:
             project = self._surroundings.try_find_files(self._surroundings.upward_directories())
             if project is None:
                 raise
-            return self._require_cluster(project, _not_started_error(project, str(error)))
+            return self._require_cluster(
+                project, _not_started_error(project, _describe_missing_cluster(project, error))
+            )
         return self._find_nested_cluster(directory, scope) or directory
 
     def _find_nested_cluster(self, directory: Path, scope: Scope) -> Path | None:
@@ -395,6 +397,13 @@ class _Selector:
         if not discovery.holds_cluster(directory):
             raise error
         return self._machine.find(str(directory), self._start)
+
+
+def _describe_missing_cluster(project: FoundFiles, error: NoCluster) -> str:
+    """Name `up` first, because a running cluster is probably another checkout's, with other code and data."""
+    if isinstance(error, discovery.NoClusterHere) and error.others:
+        return f"no cluster here; start one for {project.paths[0].name} with swarmtui up; {error.others}"
+    return str(error)
 
 
 def _not_started_error(project: FoundFiles, text: str) -> NoCluster:

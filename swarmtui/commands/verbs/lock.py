@@ -2,9 +2,15 @@
 
 from __future__ import annotations
 
+import warnings
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+from swarmtui.client.errors import PlainKeyWarning
 from swarmtui.client.locks.holding import LOCK_NAME
 from swarmtui.commands.framework.command import Arguments, Command, Context, Parameter, Risk, flag, option, positional
 from swarmtui.commands.framework.errors import FailedWith, WrongUsage
+from swarmtui.commands.framework.output import Note, Output
 from swarmtui.commands.framework.signals import cleaning_up_on_signal
 from swarmtui.objects.quantities import parse_duration_s
 
@@ -41,13 +47,30 @@ async def run_lock(context: Context, arguments: Arguments) -> None:
         )
     holder = arguments.get(HOLDER) or ""
     lock = context.cluster.kv.lock(name, timeout_s=timeout_s, ttl_s=ttl_s, holder=holder)
-    async with cleaning_up_on_signal(), lock as fence:
-        environment = {**context.place.environment, LOCK_VARIABLE: name, "SWARMTUI_LOCK_VERSION": str(fence.version)}
-        code = await context.machine.run_program(
-            arguments.get_texts("command"), environment, KILL_AFTER_S, lambda: fence.left_s() - MARGIN_S
-        )
+    with _showing_warnings(context.out):
+        async with cleaning_up_on_signal(), lock as fence:
+            environment = {
+                **context.place.environment,
+                LOCK_VARIABLE: name,
+                "SWARMTUI_LOCK_VERSION": str(fence.version),
+            }
+            code = await context.machine.run_program(
+                arguments.get_texts("command"), environment, KILL_AFTER_S, lambda: fence.left_s() - MARGIN_S
+            )
     if code:
         raise FailedWith("", code)
+
+
+@contextmanager
+def _showing_warnings(out: Output) -> Iterator[None]:
+    """Show the client's warnings as notes, without Python's file and line."""
+
+    def show(message: Warning | str, *_: object, **__: object) -> None:
+        out.show(Note(str(message)))
+
+    with warnings.catch_warnings(action="always", category=PlainKeyWarning):
+        warnings.showwarning = show
+        yield
 
 
 COMMANDS: tuple[Command, ...] = (
