@@ -4,20 +4,40 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 
+from swarmtui.objects.addresses import as_variable_name
 from swarmtui.objects.dependencies import waits_for_port
 from swarmtui.objects.file_labels import is_from_project
+from swarmtui.objects.moved_ports.address_text import POSTGRES_PORT
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.slots.account import SlotAccount
 from swarmtui.objects.states import TaskCause
+from swarmtui.parsing.tables import join_names
 
 # An address that does not follow the new port leads to the program that holds the old one.
 PUBLISH_ANOTHER = "publish another port, and change every address that has the old one"
-USE_FREE_PORTS = "if the address is in a variable or a command, run: swarmtui down && swarmtui up --free-ports"
+USE_FREE_PORTS = "run: swarmtui down && swarmtui up --free-ports"
 
 
-def other_port_choices(*, can_move: bool) -> str:
-    """Name the ways out that leave the port to its holder. `can_move` says whether --free-ports would replace it."""
-    return f"or, {USE_FREE_PORTS}; or {PUBLISH_ANOTHER}" if can_move else f"or {PUBLISH_ANOTHER}"
+def other_port_choices(*, can_move: bool, first_step: str = "") -> str:
+    """Name the ways out that leave the port to its holder.
+
+    `can_move` says whether --free-ports would replace it, and `first_step` comes from `variable_step`.
+    """
+    if not can_move:
+        return f"or {PUBLISH_ANOTHER}"
+    if first_step:
+        return f"or {first_step}, and then {USE_FREE_PORTS}; or {PUBLISH_ANOTHER}"
+    return f"or, if the address is in a variable or a command, {USE_FREE_PORTS}; or {PUBLISH_ANOTHER}"
+
+
+def variable_step(service: str, port: int, callers: Sequence[str]) -> str:
+    """Say what must precede a move of the port, given its `callers_without_address`. Return "" if there are none."""
+    if not callers:
+        return ""
+    example = "PGPORT" if port == POSTGRES_PORT else f"{as_variable_name(service)}_PORT"
+    verb = "shows" if len(callers) == 1 else "show"
+    reason = f"{join_names(callers)} {verb} no address that would follow it"
+    return f"put the port of {service} into a variable first, such as {example}, because {reason}"
 
 
 def find_waiting_task(slots: Iterable[SlotAccount]) -> Task | None:

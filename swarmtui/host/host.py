@@ -48,6 +48,7 @@ from swarmtui.host.pinned_images import PinnedImages
 from swarmtui.host.ports.bridge import BridgePorts
 from swarmtui.host.ports.dependency_check import DependencyCheck
 from swarmtui.host.ports.listening.watch import ListenerWatch
+from swarmtui.host.ports.missing_addresses import with_missing_addresses
 from swarmtui.host.ports.published import PublishedPorts
 from swarmtui.host.ports.targets import is_usable
 from swarmtui.host.ports.wrong_server.watch import WrongServerWatch
@@ -267,6 +268,7 @@ class Host:
 
     def report(self) -> HostReport:
         frozen_task_ids = self._frozen.frozen_task_ids()
+        services = self._feed.newest_view.services.values()
         return HostReport(
             name=self.manifest.name,
             cluster_id=self.manifest.id,
@@ -274,7 +276,9 @@ class Host:
             nodes=tuple(supervisor.report() for supervisor in self.power.supervisors.values()),
             faults=self.power.faults(),
             links={id: faults for id, faults in self.power.link_faults_by_node().items() if faults},
-            published=self.ports.report(),
+            published=tuple(
+                with_missing_addresses(port, services, self.layout, self.manifest) for port in self.ports.report()
+            ),
             directory=str(self.layout.directory),
             version=__version__,
             started_at=self._started_at,

@@ -91,3 +91,12 @@ def expected_slot_port(task: Task) -> int:
 def is_likely_server(task: Task) -> bool:
     """Whether the task's service is named `web`, or its command mentions a port variable."""
     return task.service_name == SERVER_NAME or any(map(_PORT_VARIABLE.search, task.spec.container_spec.args))
+
+
+def address_variable(service: str) -> str:
+    """Return the name of the variable in which a process finds the service's published address."""
+    return f"SWARMTUI_{as_variable_name(service)}_ADDR"
+
+
+def as_variable_name(service: str) -> str:
+    return re.sub("[^A-Z0-9]", "_", service.upper())

@@ -8,7 +8,6 @@ to PATH. Addresses in the first two follow the ports that `up --free-ports` has 
 from __future__ import annotations
 
 import os
-import re
 import shutil
 import sys
 from collections.abc import Callable, Mapping, Sequence
@@ -29,13 +28,13 @@ from swarmtui.agent.task.volumes import Volumes, writable_volumes
 from swarmtui.datadir.markers.moved_ports import UnreadablePortTable, read_port_table
 from swarmtui.datadir.markers.piped_env import read_piped_env
 from swarmtui.datadir.markers.shell_variables import with_saved_shell, withheld_names
-from swarmtui.objects.addresses import first_address
+from swarmtui.objects.addresses import address_variable, first_address
 from swarmtui.objects.file_labels import NO_DOT_ENV_LABEL
 from swarmtui.objects.health import CheckKind, enabled_health_check
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.records import Task
 from swarmtui.objects.secret_references import SECRETS_VARIABLE
-from swarmtui.objects.specs import ContainerSpec
+from swarmtui.objects.specs import ContainerSpec, TaskSpec
 from swarmtui.objects.stacks import service_aliases, stack_of
 from swarmtui.objects.templates import VOLUME_VARIABLE_PREFIX, check_template, fill_template
 from swarmtui.parsing.env_file import EnvFile, read_env_file
@@ -128,11 +127,8 @@ def make_program(
     def expand(text: str, volume: Callable[[str], str] = volumes.path) -> str:
         return expand_templates(text, task, env.node, port, volume)
 
-    shell = _inheritable_variables(with_saved_shell(env.state_directory, env.shell_variables))
-    dotenv = EnvFile({}) if NO_DOT_ENV_LABEL in container.labels else _read_default_env(env, shell)
-    hidden_names = {SECRETS_VARIABLE, *env.withheld, *withheld_names(env.state_directory)}
-    environ = {key: value for key, value in {**shell, **dotenv.variables}.items() if key not in hidden_names}
-    environ = _with_moved_ports(task, env, environ)
+    inherited = read_inherited(task.spec, env)
+    environ = dict(inherited.variables)
     secrets = private.with_name(SECRETS_NAME)
     if container.secrets or container.configs:
         environ[SECRETS_VARIABLE] = str(secrets)
@@ -146,7 +142,7 @@ def make_program(
         key, _, value = entry.partition("=")
         environ[key] = with_real_paths(expand(value), container, secrets)
     environ[MARK] = mark_for(env.manifest.id, env.node.id, task.id)
-    environ["PATH"] = _with_interpreter_directory(environ.get("PATH", os.defpath))
+    environ["PATH"] = with_interpreter_directory(environ.get("PATH", os.defpath))
     cwd = resolve_path(expand(container.dir), env.state_directory, env.manifest)
     if not os.path.isdir(cwd):
         raise TaskRejected(f"working directory {cwd} does not exist")
@@ -164,7 +160,7 @@ def make_program(
         argv = list(run_as(account, argv))
         if test[:1] == (CheckKind.COMMAND,):
             test = (CheckKind.COMMAND, *run_as(account, test[1:]))
-    notes = [*dotenv.faults, *dotenv.notes]
+    notes = [*inherited.faults, *inherited.notes]
     if container.user and account is None:
         notes.append(f"user {container.user} is ignored: swarmtui must run as root to run tasks as another user")
     uid = account.uid if account else 0
@@ -173,13 +169,22 @@ def make_program(
     )
 
 
-def _with_moved_ports(task: Task, env: TaskEnvironment, inherited: Mapping[str, str]) -> dict[str, str]:
+def read_inherited(spec: TaskSpec, env: TaskEnvironment) -> EnvFile:
+    """Return what a process gets from the shell and `.env`, and the warnings about that file. Raises TaskRejected."""
+    shell = _inheritable_variables(with_saved_shell(env.state_directory, env.shell_variables))
+    dotenv = EnvFile({}) if NO_DOT_ENV_LABEL in spec.container_spec.labels else _read_default_env(env, shell)
+    hidden_names = {SECRETS_VARIABLE, *env.withheld, *withheld_names(env.state_directory)}
+    variables = {key: value for key, value in {**shell, **dotenv.variables}.items() if key not in hidden_names}
+    return EnvFile(_with_moved_ports(spec, env, variables), dotenv.faults, dotenv.notes)
+
+
+def _with_moved_ports(spec: TaskSpec, env: TaskEnvironment, inherited: Mapping[str, str]) -> dict[str, str]:
     """Return the inherited variables with the cluster's own ports in their addresses. Raises TaskRejected.
 
     They are rewritten only now, because a spec is stored and shown, and such a value may hold a password.
     """
     try:
-        return read_port_table(env.state_directory, env.manifest.id).with_new_variables(task.spec, inherited)
+        return read_port_table(env.state_directory, env.manifest.id).with_new_variables(spec, inherited)
     except UnreadablePortTable as error:
         raise TaskRejected(str(error)) from None
 
@@ -267,20 +272,16 @@ def _swarmtui_variables(
     }
     if address := first_address(task.ports):
         addresses = {task.service_name: address, **addresses}
-    variables |= {_address_variable(service): address for service, address in addresses.items()}
+    variables |= {address_variable(service): address for service, address in addresses.items()}
     stack = stack_of(task.spec.container_spec.labels)
     for service, address in addresses.items():  # On a name clash, a service of the task's own stack wins.
-        variables |= {_address_variable(short): address for short in service_aliases(stack, service)[1:]}
+        variables |= {address_variable(short): address for short in service_aliases(stack, service)[1:]}
     if port:
         variables["PORT"] = str(port)
     return variables
 
 
-def _address_variable(service: str) -> str:
-    return f"SWARMTUI_{re.sub('[^A-Z0-9]', '_', service.upper())}_ADDR"
-
-
-def _with_interpreter_directory(path: str) -> str:
+def with_interpreter_directory(path: str) -> str:
     interpreter_directory = os.path.dirname(sys.executable)
     entries = [entry for entry in path.split(os.pathsep) if entry]
     if interpreter_directory not in entries:

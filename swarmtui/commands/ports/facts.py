@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
 from msgspec import Struct
 
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.loading.loaded_project import LoadedProject
 from swarmtui.commands.ports.choose import fixed_ports
+from swarmtui.commands.ports.missing_addresses import step_before_move
 from swarmtui.commands.ports.other_checkouts import describe_shared_ports, describe_unmovable_service, find_shared_ports
 from swarmtui.commands.ports.taken_ports import (
     dependencies_among,
@@ -17,7 +18,8 @@ from swarmtui.commands.ports.taken_ports import (
     other_cluster_at,
 )
 from swarmtui.objects.fixed_ports import auto_port_hint, fixed_target_port
-from swarmtui.objects.specs import PortConfig
+from swarmtui.objects.moved_ports.table import settings_with_local_ports, uses_host_network
+from swarmtui.objects.specs import PortConfig, ServiceSpec
 
 
 class PortFacts(Struct, frozen=True):
@@ -44,9 +46,25 @@ async def _describe_taken_dependency(context: Context, project: LoadedProject) -
     """Describe a dependency's published port that another cluster holds, or return ""."""
     services = project.services.values()
     for taken in await find_taken_ports(context, dependencies_among(project.services, services), project.directory):
-        dependent = dependents_of(taken.service, services)[-1].name
-        return f"{taken}, and {dependent} would connect to that cluster; {taken.advice(is_running=False)}"
+        port = taken.config.published_port
+        advice = taken.advice(is_running=False, first_step=step_before_move(context, project, taken.service, port))
+        return f"{taken}, and {describe_dependents(taken.service, port, services)}; {advice}"
     return ""
+
+
+def describe_dependents(name: str, port: int, services: Iterable[ServiceSpec]) -> str:
+    """Say what it means for the dependents of the service `name` that another cluster holds its port."""
+    dependents = dependents_of(name, services)
+    if callers := [spec for spec in dependents if _may_use_published_port(spec, port)]:
+        return f"{callers[-1].name} would connect to that cluster"
+    return f"{dependents[-1].name} depends on {name}"
+
+
+def _may_use_published_port(spec: ServiceSpec, port: int) -> bool:
+    """A container reaches its dependencies through its own network, unless a setting leads it to this machine."""
+    return uses_host_network(spec.task_template) or any(
+        found == port for found, _ in settings_with_local_ports(spec, {})
+    )
 
 
 async def _describe_taken_program_port(context: Context, project: LoadedProject, *, is_running: bool) -> str:

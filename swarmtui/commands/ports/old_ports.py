@@ -3,15 +3,17 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 
 import attrs
 
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.loading.inherited import inherited_variables
-from swarmtui.commands.loading.loaded_project import ChosenPorts, LoadedProject
+from swarmtui.commands.loading.loaded_project import LoadedProject
+from swarmtui.commands.ports.missing_addresses import step_before_move
 from swarmtui.commands.ports.unmoved import describe_typed_ports, describe_unmoved, find_unmoved
 from swarmtui.objects.image_label import with_container
+from swarmtui.objects.moved_ports.table import PortChange
 from swarmtui.objects.programs import with_only_main_program
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.parsing.tables import join_names
@@ -19,7 +21,7 @@ from swarmtui.parsing.tables import join_names
 _ADDRESS_WORD = re.compile(r"PORT|HOST|SERVER|ADDR|URL|URI|DSN|localhost|127\.0\.0\.1")
 
 
-async def describe_old_ports(context: Context, project: LoadedProject, services: Iterable[ServiceSpec]) -> list[str]:
+async def describe_old_ports(context: Context, project: LoadedProject, services: Collection[ServiceSpec]) -> list[str]:
     """Return the warnings for these services of the project, which have the new numbers."""
     file = project.file
     ports = project.ports
@@ -32,7 +34,7 @@ async def describe_old_ports(context: Context, project: LoadedProject, services:
         for spec in services
         for unmoved in find_unmoved(spec, ports.table, inherited, ports.services.values(), file.builds.get(spec.name))
     )
-    return [*describe_unmoved(found), *await _describe_holders(context, ports)]
+    return [*describe_unmoved(found), *await _describe_holders(context, project, services)]
 
 
 async def describe_old_ports_of_run(
@@ -55,15 +57,19 @@ def _without_unrelated(inherited: Mapping[str, str], dot_env: Mapping[str, str])
     }
 
 
-async def _describe_holders(context: Context, ports: ChosenPorts) -> list[str]:
+async def _describe_holders(context: Context, project: LoadedProject, services: Collection[ServiceSpec]) -> list[str]:
     """Return a warning for each program that holds old ports, but only from the command that chooses their numbers."""
-    ports_by_holder: dict[str, dict[int, str]] = {}
-    for change in ports.table.tcp_changes:
-        if change.new in ports.new_numbers and await context.machine.is_port_open(change.old):
+    assert project.ports is not None
+    changes_by_holder: dict[str, list[PortChange]] = {}
+    for change in project.ports.table.tcp_changes:
+        if change.new in project.ports.new_numbers and await context.machine.is_port_open(change.old):
             holder = context.machine.describe_port_holder(change.old) or "another program"
-            ports_by_holder.setdefault(holder, {})[change.old] = f"{change.old} of {change.service}"
-    return [
-        f"{holder} holds the old {'port' if len(held) == 1 else 'ports'} {join_names(list(held.values()))}; "
-        "a port in your code, in a configuration file or in a library's defaults still leads there"
-        for holder, held in ports_by_holder.items()
-    ]
+            changes_by_holder.setdefault(holder, []).append(change)
+    warnings = []
+    for holder, changes in changes_by_holder.items():
+        held = {change.old: f"{change.old} of {change.service}" for change in changes}
+        problem = f"{holder} holds the old {'port' if len(held) == 1 else 'ports'} {join_names(list(held.values()))}"
+        risk = "a port in your code, in a configuration file or in a library's defaults still leads there"
+        steps = (step_before_move(context, project, change.service, change.old, services) for change in changes)
+        warnings.append("; ".join([problem, risk, *dict.fromkeys(filter(None, steps))]))
+    return warnings

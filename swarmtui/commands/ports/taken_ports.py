@@ -24,9 +24,12 @@ class TakenPort(Struct, frozen=True):
     def __str__(self) -> str:
         return f"port {self.config.published_port} of {self.service} is taken by the cluster in {self.holder}"
 
-    def advice(self, *, is_running: bool) -> str:
+    def advice(self, *, is_running: bool, first_step: str) -> str:
+        """`first_step` is what the service's callers need before its port can move, or ""."""
         stop_other = f"stop that cluster with: swarmtui down --cluster {shlex.quote(str(self.holder))}"
         run_both = free_ports_advice(is_running=is_running)
+        if first_step:
+            run_both = f"{first_step}, and then {run_both}"
         if fixed_target_port(self.config):
             run_both = f"{auto_port_hint(self.config)}, and {run_both}"
         return f"{run_both}; or {stop_other}"

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import fcntl
 import itertools
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Iterable
 from contextlib import ExitStack, asynccontextmanager, suppress
 from pathlib import Path
 
@@ -30,6 +30,7 @@ from swarmtui.commands.machine.last_run import read_run, save_run
 from swarmtui.commands.machine.shutdown import shut_down
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.ports.foreign_ports import cluster_checks_ports, find_foreign_bound_ports, find_foreign_ports
+from swarmtui.commands.ports.missing_addresses import step_before_move
 from swarmtui.commands.ports.report import taken_port_advice
 from swarmtui.commands.query.views import TableSnapshot, fetch
 from swarmtui.commands.up.bring_up import bring_up
@@ -45,7 +46,7 @@ from swarmtui.objects.dependencies import describe_waiting, make_lookup, unmet_d
 from swarmtui.objects.port_waits import called_dependencies, index_by_name
 from swarmtui.objects.records import Service
 from swarmtui.objects.run_state import RunState
-from swarmtui.objects.specs import Dependency
+from swarmtui.objects.specs import Dependency, ServiceSpec
 from swarmtui.project.selection import select_services
 
 
@@ -219,12 +220,17 @@ class _Dependencies:
             forwarded = await find_foreign_ports(context, [verdict.service.spec for verdict in needed], tables.services)
             bound = await find_foreign_bound_ports(context, failed)
         for foreign in (*forwarded, *bound):
+            step = step_before_move(self._context, self._project, foreign.service, foreign.port, self._callers())
             choices = (
                 "free the port and repeat this command",
-                other_port_choices(can_move=bool(forwarded)),
+                other_port_choices(can_move=bool(forwarded), first_step=step),
                 f"or, to use that server on purpose, run: {self._options.run_without_dependencies}",
             )
             raise CommandFailed(f"{self._name} is held back, because {foreign}; {'; '.join(choices)}")
+
+    def _callers(self) -> Iterable[ServiceSpec]:
+        """Return the service and all that `run` starts for it."""
+        return select_services(self._services, [self._name]).values()
 
     def _may_be_replaced(self, dependency: Service) -> bool:
         """Whether the user has asked for another server in its place. A `stop` of the whole project does not."""

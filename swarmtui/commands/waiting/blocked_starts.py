@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator
+from contextlib import suppress
 
 import trio
 
+from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Failure
 from swarmtui.health.obstacles import diagnose_unmet, unmet_services
-from swarmtui.health.port_advice import other_port_choices, taken_port_choices
+from swarmtui.health.port_advice import other_port_choices, taken_port_choices, variable_step
 from swarmtui.health.troubles import Trouble, TroubleKind
 from swarmtui.objects.dependencies import RecordLookup, waits_for_port
 from swarmtui.objects.file_labels import is_from_project
@@ -17,6 +19,7 @@ from swarmtui.objects.port_waits import guarded_dependencies
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.slots.lifecycle import is_runnable
 from swarmtui.objects.states import TaskState
+from swarmtui.util.errors import ExpectedError
 from swarmtui.wire.host_calls import HostReport
 
 RESUME_S = 3.0  # a waiting task notices within this time that the port is free
@@ -51,7 +54,9 @@ class BlockedStarts:
         is_held = status.state is TaskState.READY and task.desired_state is TaskState.READY
         return is_held and not status.awaited_ports and status.timestamp < self._since
 
-    def fail_if_waiting(self, service: Service, lookup: RecordLookup, nodes: Collection[Node]) -> None:
+    async def fail_if_waiting(
+        self, context: Context, service: Service, lookup: RecordLookup, nodes: Collection[Node]
+    ) -> None:
         """Raise CommandFailed if the service waits for a port, or waits for a dependency that does."""
         is_blocked = any(task.desired_state is TaskState.READY for task in lookup.tasks(service.id))
         dependencies = unmet_services(service, lookup) if is_blocked else []
@@ -60,14 +65,23 @@ class BlockedStarts:
             if waiting and not self.may_resume(waiting):
                 trouble = diagnose_unmet(other, lookup, list(nodes))
                 if trouble is not None and trouble.kind is TroubleKind.WAITING:
-                    raise CommandFailed(trouble.text, advice=_with_other_choices(trouble, other))
+                    raise CommandFailed(trouble.text, advice=await _with_other_choices(context, trouble, other))
 
 
-def _with_other_choices(trouble: Trouble, service: Service) -> str:
+async def _with_other_choices(context: Context, trouble: Trouble, service: Service) -> str:
     """`up` and `status` name these on the line about the port, which other commands do not print."""
     if not trouble.awaited:
         return trouble.see
-    return f"{trouble.see}; {other_port_choices(can_move=is_from_project(service))}"
+    step = await _step_before_move(context, trouble.awaited)
+    return f"{trouble.see}; {other_port_choices(can_move=is_from_project(service), first_step=step)}"
+
+
+async def _step_before_move(context: Context, dependency: str) -> str:
+    with suppress(ExpectedError):  # the rest of the advice holds without the host's answer
+        for port in (await context.cluster.host.report()).published:
+            if port.service == dependency and port.is_taken:
+                return variable_step(dependency, port.port, port.callers_without_address)
+    return ""
 
 
 def waiting_failures(troubles: Iterable[Trouble]) -> Iterator[Failure]:

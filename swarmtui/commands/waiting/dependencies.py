@@ -42,7 +42,7 @@ async def wait_for_one_shots(context: Context, service_ids: Sequence[str], *, qu
         first_name = min(names)
         _raise_if_failed(one_shots, tables, lookup)
         for one_shot in one_shots:
-            blocked_starts.fail_if_waiting(one_shot, lookup, tables.nodes)
+            await blocked_starts.fail_if_waiting(context, one_shot, lookup, tables.nodes)
         if not quiet:
             context.out.show(
                 WaitProgress(first_name, (), 0, 1, text=f"waiting for {first_name} to complete", word="completed")

@@ -121,7 +121,7 @@ async def wait_for_service(
             return _conclude(context, verdict, outcome, None if quiet else progress)
         if not quiet:
             context.out.show(progress)
-        blocked_starts.fail_if_waiting(service, lookup, tables.nodes)
+        await blocked_starts.fail_if_waiting(context, service, lookup, tables.nodes)
         observe_with_dependencies(wait.poller, service, tables, lookup)
         wait.fail_if_stalled(verdict, tables.why_stale or wait_reason)
         await wait.poller.pause()

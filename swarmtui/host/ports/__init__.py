@@ -6,6 +6,7 @@ connection_counter   what became of those connections
 holder               whether a port that is taken will soon be free
 holder_cache         which program has such a port
 dependency_check     whether a process may start, by the ports of its dependencies
+missing_addresses    which of those processes could not follow a new port
 unhealthy_callers    connections between tasks that need each other to become healthy
 bridge               connections from containers to processes
 listening/           what each task listens on, according to the kernel

@@ -133,6 +133,23 @@ def test_worktrees_of_a_procfile_start_at_once_and_keep_their_own_data(checkout:
     assert [set(rows(cluster)) for cluster in (main, second, third)] == [{"shop"}, {"second"}, {"third"}]
 
 
+def test_a_process_without_an_address_is_named_until_the_port_is_in_a_variable(checkout: Worktree, port: int) -> None:
+    main = checkout("shop")
+    write_compose_file(main, f"{port}:auto")
+    second = checkout("second")
+    main.run("up", "-d", "db")
+    step = "put the port of db into a variable first, such as DB_PORT, because migrate shows no address"
+    (second.directory / ".env").write_text("DB_HOST=localhost\n")
+    assert f"migrate would connect to that cluster; {step}" in second.run("up", "-d", expect=1).stderr
+    assert step in second.run("run", "--free-ports", "--no-deps", "migrate", "true").stderr
+    second.run("down", "--volumes", "--yes")
+    (second.directory / ".env").write_text(f"DB_HOST=localhost\nDB_PORT={port}\n")
+    followed = second.run("run", "--free-ports", "--no-deps", "migrate", "printenv", "DB_PORT")
+    assert f"holds the old port {port} of db" in followed.stderr
+    assert step not in followed.stderr
+    assert int(followed.stdout) != port
+
+
 def test_without_the_flag_the_other_checkout_is_named_and_not_migrated(checkout: Worktree, port: int) -> None:
     main = checkout("shop")
     write_compose_file(main, f"{port}:auto")
