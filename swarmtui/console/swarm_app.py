@@ -16,12 +16,13 @@ from swarmtui.docker_swarm.errors import ReadOnly
 from swarmtui.interpreter.answer import Answer
 from swarmtui.program import command
 
+ON_TERMINAL = ("exec", "run")
 OUTPUT_DELAY_S = 0.4  # how long the cursor must stay on a service before its output is opened
 SHOWN_SERVICES_INTERVAL_S = 0.5
 
 
 class SwarmDispatcher(CommandDispatcher):
-    """Runs commands through the swarm link. Only `exec`, which needs the terminal, gets a process of its own."""
+    """Runs commands through the swarm link. `exec` and `run` need the terminal, so each gets a process."""
 
     def __init__(self, context: KeyContext, link: SwarmLink) -> None:
         super().__init__(context)
@@ -57,7 +58,7 @@ class SwarmDispatcher(CommandDispatcher):
         return CommandResult(shown, answer, began)
 
     async def _run(self, invocation: Invocation, typed: bool) -> Answer:
-        if invocation.words[0] != "exec":
+        if invocation.words[0] not in ON_TERMINAL:
             return await self._link.run(invocation.words)
         swarm = self._link.swarm
         try:

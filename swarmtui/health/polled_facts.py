@@ -12,6 +12,7 @@ from swarmtui.health.problems import HealthFacts, Replicas
 from swarmtui.health.status import ClusterStatus, quorum_from_status
 from swarmtui.health.troubles import Trouble
 from swarmtui.health.verdict import ServiceVerdict, find_troubles
+from swarmtui.objects.one_off import is_one_off
 from swarmtui.objects.records import Node
 from swarmtui.objects.run_state import RunState
 from swarmtui.wire.host_calls import HostReport
@@ -31,9 +32,8 @@ def polled_facts(
     for counts in status.services:
         if service := services.get(counts.name):
             is_held = service.run_state is RunState.HELD
-            replicas.append(
-                Replicas(counts.name, counts.running, counts.wanted, counts.completed, service.is_job, is_held)
-            )
+            is_job = service.is_job or is_one_off(service)
+            replicas.append(Replicas(counts.name, counts.running, counts.wanted, counts.completed, is_job, is_held))
     tasks = (task for verdict in verdicts for task in verdict.tasks)
     return HealthFacts(
         quorum=quorum_from_status(status),

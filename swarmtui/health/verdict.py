@@ -15,6 +15,7 @@ from msgspec.structs import replace
 from swarmtui.health.convergence import Convergence, compute_convergence
 from swarmtui.health.last_exit import last_exit_note
 from swarmtui.health.notes import HealthNote, find_task_notes
+from swarmtui.health.one_off import one_off_note
 from swarmtui.health.ports import must_listen_somewhere, port_troubles
 from swarmtui.health.stalled_update import stalled_update_trouble, unreported_update_note
 from swarmtui.health.swarm_advice import with_swarm_advice
@@ -27,6 +28,7 @@ from swarmtui.health.troubles import (
     stopped_container_trouble,
     worst_first,
 )
+from swarmtui.objects.one_off import is_one_off
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.slots.account import SlotAccount
 from swarmtui.objects.slots.lifecycle import is_running
@@ -48,6 +50,8 @@ class ServiceVerdict(Struct, frozen=True):
 
     def trouble(self, now: float) -> Trouble | None:
         """Return the worst problem, if any. `now` is in seconds since the epoch."""
+        if is_one_off(self.service):
+            return None
         name = self.service.name
         trouble = diagnose_service(self.service, self.tasks, self.convergence, now)
         if trouble is None and self.frozen:
@@ -122,6 +126,9 @@ def find_swarm_notes(verdicts: Iterable[ServiceVerdict], now: float) -> tuple[He
     """Return the notes on the services of a Docker swarm. `now` is by the manager's clock."""
     notes = []
     for verdict in verdicts:
+        if is_one_off(verdict.service):
+            notes.append(one_off_note(verdict.service, verdict.tasks, verdict.nodes))
+            continue
         if note := unreported_update_note(verdict.service, verdict.convergence, verdict.tasks, verdict.nodes, now):
             notes.append(note)
         task_notes = find_task_notes(verdict.service, verdict.convergence, now)
@@ -138,6 +145,8 @@ def find_troubles(
     """Return the troubles of all services, worst first. Those of ports and frozen tasks need the `host`."""
     troubles = []
     for verdict in verdicts:
+        if is_one_off(verdict.service):
+            continue
         if host is not None and host.frozen_task_ids:
             verdict = replace(verdict, frozen=[task for task in verdict.tasks if task.id in host.frozen_task_ids])
         convergence = verdict.convergence

@@ -60,6 +60,10 @@ class OutputFields(NamedTuple):
         return FAILURES_FIELD in self.result and value.keys() >= set(self.result) - {FAILURES_FIELD}
 
 
+NO_FIELDS = OutputFields(())
+"""For a command that only copies a program's output, and refuses --format."""
+
+
 def field_names(template: Sequence[str | Field]) -> set[str]:
     """Return the top-level fields that the template reads."""
     return {part.path[0] for part in template if isinstance(part, Field) and part.path}
@@ -83,6 +87,8 @@ def output_fields(command: Command, arguments: Arguments, *, on_docker: bool) ->
         case "stack deploy":
             has_verdict = on_docker and not arguments.get_flag("detach")
             return OutputFields((*_NAME, *_HEALTH) if has_verdict else _NAME, (_NAME,))
+        case "run" if on_docker:
+            return NO_FIELDS
         case "service create":
             return OutputFields(("ID",))
         case "service rebalance":

@@ -19,7 +19,7 @@ from msgspec.structs import replace
 
 from swarmtui.commands.framework.advice import with_selection
 from swarmtui.commands.framework.command import DUMB_TERMINALS
-from swarmtui.commands.framework.errors import OutputLost
+from swarmtui.commands.framework.errors import OutputLost, WrongUsage
 from swarmtui.commands.framework.output import (
     Document,
     Failure,
@@ -32,7 +32,7 @@ from swarmtui.commands.framework.output import (
     WaitProgress,
 )
 from swarmtui.interpreter.formats import Format, Style, escape_non_ascii, listing_lines, render_template, to_json
-from swarmtui.interpreter.output_fields import FAILURES_FIELD, OutputFields, field_names
+from swarmtui.interpreter.output_fields import FAILURES_FIELD, NO_FIELDS, OutputFields, field_names
 from swarmtui.interpreter.progress import LiveProgress, PlainProgress
 from swarmtui.interpreter.streams import tolerate_encoding_errors
 from swarmtui.util.errors import ExpectedError
@@ -76,6 +76,8 @@ class Terminal:
     def expect(self, fields: OutputFields | None) -> None:
         """Take note of the fields that the command will print. Raises WrongUsage if the template fits no line."""
         self._fields = fields
+        if fields == NO_FIELDS and self.form.style is not Style.TABLE:
+            raise WrongUsage("--format does not apply to a program's own output, which is copied unchanged; omit it")
         if fields is not None and self.form.style is Style.TEMPLATE:
             fields.check(self.form.parts)
 

@@ -8,6 +8,7 @@ values                            `secret ls` and `config ls`
 services, nodes, removal          the commands that change the swarm
 stats                             measures each task through its node's context
 containers                        finds the container and the context for `exec`
+run/                              `run`, with a service for the one command
 deploy/                           `stack deploy`
 moves                             the tasks that a change moves, and the volumes that stay behind
 paused_updates                    the warning that a change resumes a paused update

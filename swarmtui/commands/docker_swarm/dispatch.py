@@ -19,12 +19,13 @@ from swarmtui.util.errors import ExpectedError
 from swarmtui.util.exception_groups import primary_error
 
 HANDLES_NO_LEADER = (("status",), ("events",), ("exec",))
+NEEDS_ONLY_SWARM = (("run",),)  # locally, these work without a cluster
 # Matches the start of an advised command that does not have --docker yet.
 _HINT = re.compile(r"\b(see:?|with:|use:|example:) swarmtui (?!--docker)")
 # Matches the commands that need --write.
 _CHANGE = re.compile(
     r"service (scale|update|rollback|rm)|stack (deploy|rm)|node (update|promote|demote)"
-    r"|scale|restart|drain|activate|exec"
+    r"|scale|restart|drain|activate|exec|run"
 )
 
 
@@ -43,7 +44,7 @@ async def run_on_docker(command: Command, context: Context, arguments: Arguments
                 f"{target.context} is read-only: {command.words} needs --write after --docker {target.context}"
             )
         async with AsyncExitStack() as stack:
-            if command.needs is Needs.CLUSTER:
+            if command.needs is Needs.CLUSTER or command.name in NEEDS_ONLY_SWARM:
                 write = target.may_write and not is_dry_run
                 allow_no_leader = command.name in HANDLES_NO_LEADER
                 swarm = context.connected_swarm or await stack.enter_async_context(

@@ -22,7 +22,6 @@ ALTERNATIVES = {
     "config": "stack config",
     "down": "stack rm STACK",
     "rm": "service rm SERVICE",
-    "run": "exec SERVICE COMMAND",
     "start": "service scale SERVICE=1",
     "stop": "service scale SERVICE=0",
     "service rebalance": "restart SERVICE",

@@ -22,6 +22,7 @@ from swarmtui.docker_swarm.client import filters
 from swarmtui.docker_swarm.errors import SwarmRefused
 from swarmtui.docker_swarm.records import read_task_state
 from swarmtui.objects.counting import down_nodes
+from swarmtui.objects.one_off import ONE_OFF_STACK_LABEL
 from swarmtui.objects.stacks import STACK_LABEL
 
 KINDS = ("service", "secret", "config", "network")  # in removal order; services go first, as they use the rest
@@ -64,7 +65,12 @@ def _removal_warning(names: str) -> str:
 
 
 async def _list_stack_objects(context: Context, kind: str, stack: str) -> Any:
-    return await context.swarm.get(f"/{kind}s", filters(label=[f"{STACK_LABEL}={stack}"])) or []
+    """List the stack's objects with its one-off commands, which would keep its networks and secrets in use."""
+    labels = (STACK_LABEL, ONE_OFF_STACK_LABEL) if kind in ("service", "task") else (STACK_LABEL,)
+    objects: list[Any] = []
+    for label in labels:
+        objects += await context.swarm.get(f"/{kind}s", filters(label=[f"{label}={stack}"])) or []
+    return objects
 
 
 async def _fetch_stack_contents(context: Context, stack: str) -> Contents:

@@ -85,6 +85,13 @@ async def run_run(context: Context, arguments: Arguments) -> None:
             raise FailedWith("", code)
 
 
+async def run_docker_run(context: Context, arguments: Arguments) -> None:
+    from swarmtui.commands.docker_swarm.run.command import run
+
+    refuse_variable_as_name(arguments.get_text("service"))
+    await run(context, arguments, env_overrides(arguments, context))
+
+
 def _arguments_of_earlier_job(arguments: Arguments, job: str) -> Arguments:
     """Drop the command and the options that change it. Those for the project and its images stay."""
     dropped = Arguments.of((VARIABLES, *COMMAND_OPTIONS, *OVERRIDES)).values
@@ -319,6 +326,7 @@ COMMANDS: tuple[Command, ...] = (
             ),
         ),
         run=run_run,
+        on_docker=run_docker_run,
         risk=Risk.CHANGE,
         needs=Needs.NOTHING,
         in_console=False,

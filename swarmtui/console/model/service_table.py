@@ -28,6 +28,7 @@ from swarmtui.objects.counting import completed_slot_count, count_replicas, down
 from swarmtui.objects.dependencies import make_lookup, why_not_running
 from swarmtui.objects.health import is_paused
 from swarmtui.objects.jobs import JobRun, describe_job, run_progress
+from swarmtui.objects.one_off import is_one_off
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.reported_ends import ReportedEnds
 from swarmtui.objects.slots.account import SlotAccount
@@ -114,6 +115,8 @@ class _ServiceEntry:
             if update is not None and update.state.is_paused:
                 rollback = judge_rollback(service, tasks, nodes)
                 row = attrs.evolve(row, instead_of_rollback="" if rollback.is_advised else way_back(service, rollback))
+        if is_one_off(service):
+            return _one_off_row(row, tasks)
         return job_row(row, service, run_progress(service, tasks)) if service.is_job else row
 
     @cached_property
@@ -232,6 +235,14 @@ def _add_step_to_row(row: ServiceRow, tasks: Sequence[Task]) -> ServiceRow:
         if task.desired_state is TaskState.RUNNING and runs_step(task.status):
             return attrs.evolve(row, text=task.status.message, step=task.status.detail)
     return row
+
+
+def _one_off_row(row: ServiceRow, tasks: Sequence[Task]) -> ServiceRow:
+    """Like a job, a one-off command never lacks a task. Its note has its result."""
+    row = attrs.evolve(row, is_job=True)
+    if row.running or not any(task.desired_state > TaskState.RUNNING for task in tasks):
+        return row
+    return attrs.evolve(row, state=ServiceState.COMPLETE if row.completed else ServiceState.STOPPED, text="")
 
 
 def _add_trouble_to_row(row: ServiceRow, verdict: ServiceVerdict, trouble: Trouble | None, now: float) -> ServiceRow:

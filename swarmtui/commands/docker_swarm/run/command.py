@@ -1,0 +1,60 @@
+"""Runs a one-off command in a new container, with a deployed service's settings."""
+
+from __future__ import annotations
+
+import os
+import stat
+from collections.abc import Mapping
+from typing import Any
+
+import trio
+
+from swarmtui.commands.docker_swarm.reader import read_view
+from swarmtui.commands.docker_swarm.run.options import OneOff, read_one_off
+from swarmtui.commands.docker_swarm.run.place import choose_place
+from swarmtui.commands.docker_swarm.run.service import OneOffService
+from swarmtui.commands.docker_swarm.run.spec import one_off_spec
+from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.errors import FailedWith
+from swarmtui.commands.framework.output import Note
+from swarmtui.commands.framework.signals import raising_on_signal
+from swarmtui.commands.query.targets import find_service
+from swarmtui.docker_swarm.client import DockerSwarm
+from swarmtui.objects.records import Service, Task
+from swarmtui.objects.specs import ReplicatedMode
+
+
+async def run(context: Context, arguments: Arguments, variables: Mapping[str, str]) -> None:
+    one_off = read_one_off(arguments, variables)
+    context.interrupted = "nothing was changed"
+    view = await read_view(context.swarm, tasks=True)
+    source = find_service(arguments.get_text("service"), view.services)
+    place = choose_place(source, view.nodes, view.tasks, context.swarm.context)
+    spec = await _fetch_spec(context.swarm, source, one_off, place.task)
+    if place.warning:
+        context.out.show(Note(place.warning))
+    if _has_redirected_input():
+        context.out.show(Note(f"the command gets no input; for that, use: swarmtui exec {source.name} COMMAND"))
+    service = OneOffService(context, source, spec)
+    async with raising_on_signal():
+        try:
+            await service.create()
+            exit_code = await service.follow()
+        finally:
+            with trio.CancelScope(shield=True):
+                await service.remove()
+    if exit_code:
+        raise FailedWith("", exit_code)
+
+
+async def _fetch_spec(swarm: DockerSwarm, source: Service, one_off: OneOff, task: Task | None) -> dict[str, Any]:
+    service = await swarm.get_for_update(f"/services/{source.id}")
+    if task is None:
+        return one_off_spec(service, one_off, slot=1 if isinstance(source.mode, ReplicatedMode) else 0)
+    is_numbered_from_zero = source.is_job and task.slot > 0  # by Docker
+    return one_off_spec(service, one_off, task.node_id, task.slot - 1 if is_numbered_from_zero else task.slot)
+
+
+def _has_redirected_input() -> bool:
+    mode = os.fstat(0).st_mode
+    return stat.S_ISFIFO(mode) or stat.S_ISREG(mode)

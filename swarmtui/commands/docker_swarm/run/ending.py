@@ -1,0 +1,20 @@
+"""Says what an ended task proves about its command."""
+
+from __future__ import annotations
+
+from swarmtui.commands.framework.errors import FailedWith
+from swarmtui.objects.records import TaskStatus
+from swarmtui.objects.states import TaskCause, TaskState
+
+CANNOT_EXECUTE_CODES = (126, 127)  # as in a shell
+LOST_CONTAINER_CODE = 255  # Docker reports this for a container that ran when its engine or machine stopped
+
+
+def raise_if_not_started(status: TaskStatus, node: str) -> None:
+    if status.state is not TaskState.REJECTED and status.cause != TaskCause.NOT_STARTED:
+        return
+    exit_code = status.exit_code or 1
+    raise FailedWith(
+        f"the command could not start on {node}: {status.error}\nnothing has run, so correct that and try again",
+        exit_code if exit_code in CANNOT_EXECUTE_CODES else 1,
+    )

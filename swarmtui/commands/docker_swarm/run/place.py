@@ -1,0 +1,62 @@
+"""Chooses the node for a one-off command. Each node has its own copy of a local volume, so the choice matters."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+
+from msgspec import Struct
+
+from swarmtui.commands.docker_swarm.docker_cli import docker_command_line
+from swarmtui.commands.docker_swarm.moves import local_volumes
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.objects.constraints import meets_placement
+from swarmtui.objects.records import Node, Service, Task
+from swarmtui.objects.states import NodeState, TaskState
+from swarmtui.placement.filters import is_available
+
+
+class RunPlace(Struct, frozen=True):
+    """The task whose node and slot the command gets. If it is None, Docker chooses the node."""
+
+    task: Task | None = None
+    warning: str = ""
+
+
+def choose_place(service: Service, nodes: Collection[Node], tasks: Collection[Task], context: str) -> RunPlace:
+    """Choose the newest task that has had a container, preferring one that runs. Raises CommandFailed."""
+    template = service.spec.task_template
+    volumes = ", ".join(sorted(local_volumes(template)))
+    allowed = {node.id: node for node in nodes if meets_placement(node, template.placement)}
+    available_ids = {id for id, node in allowed.items() if is_available(node)}
+    started = [task for task in tasks if task.service_id == service.id and task.status.container_id]
+    candidates = [task for task in started if task.node_id in (allowed if volumes else available_ids)]
+
+    def preference(task: Task) -> tuple[bool, bool, float]:
+        is_running = task.status.state is TaskState.RUNNING and task.desired_state <= TaskState.COMPLETE
+        return is_running, is_running and task.node_id in available_ids, task.created_at
+
+    if candidates:
+        task = max(candidates, key=preference)
+        node = allowed[task.node_id]
+        if node.id not in available_ids:
+            raise CommandFailed(f"{service.name} last used {volumes} on {_describe_unavailable(node)}")
+        other_ids = {other.node_id for other in started} - {node.id}
+        others = ", ".join(sorted(other.name for other in nodes if other.id in other_ids))
+        if volumes and others:
+            return RunPlace(task, f"using {volumes} on {node.name}; {service.name} also has a copy on {others}")
+        return RunPlace(task)
+    if not available_ids:
+        raise CommandFailed(f"no available node meets the constraints of {service.name}; see: swarmtui node ls")
+    if volumes and len(allowed) > 1:
+        update = f"service update --constraint-add node.hostname==NODE {service.name}"
+        raise CommandFailed(
+            f"{service.name} has no task that shows which node has {volumes}; "
+            f"keep it on that node with: {docker_command_line(context, update)}"
+        )
+    return RunPlace()
+
+
+def _describe_unavailable(node: Node) -> str:
+    if node.status.state is not NodeState.READY:
+        return f"{node.name}, which is {node.status.state}; start that node, and see: swarmtui node ls"
+    return f"{node.name}, which takes no new tasks; allow them with: swarmtui activate {node.name}"
