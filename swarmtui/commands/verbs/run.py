@@ -303,7 +303,10 @@ COMMANDS: tuple[Command, ...] = (
             "fixed port, gets its usual PORT even if that is taken; set another with -e PORT=8001. Everything is "
             "cleaned up afterwards. No cluster is needed; if one is running, the command can use its keys and locks, "
             "as tasks do. Dependencies are started first, and a cluster started for them stops when the command "
-            "exits. SERVICE may also be one of the file's `jobs`; the jobs that it depends on then run first."
+            "exits. SERVICE may also be one of the file's `jobs`; the jobs that it depends on then run first. "
+            "With --docker and --write, COMMAND is required, and runs in a new container with the deployed service's "
+            "settings, on the node of its newest task. It gets no input and no traffic, and never runs twice. Of the "
+            "options, only -e, -u, -w and --entrypoint apply."
         ),
         parameters=(
             *map(_without_short_p, FILE_OPTIONS),

@@ -75,7 +75,8 @@ COMMANDS: tuple[Command, ...] = (
     Command(
         name=("stats",),
         summary="Show the CPU, memory, disk usage and restarts of tasks",
-        detail="100% is one CPU core. Memory shared by a task's processes is counted once.",
+        detail="100% is one CPU core. Memory shared by a task's processes is counted once. With --docker, a task is "
+        "measured through its node's context, so name those too.",
         parameters=(
             flag("--no-stream", "Print once instead of every second"),
             NO_TRUNC,
