@@ -10,7 +10,7 @@ from urllib.parse import parse_qs, urlsplit
 import pytest
 
 from swarmtui.agent.containers.images import ensure_images
-from swarmtui.agent.task.executor import ignore_progress
+from swarmtui.agent.task.executor import TaskRejected, ignore_progress
 from swarmtui.engine.api import Engine
 from swarmtui.engine.image_platform import parse_platform
 from swarmtui.objects.specs import ContainerSpec
@@ -47,3 +47,11 @@ async def test_asking_for_a_platform_leaves_the_version_of_later_requests(tmp_pa
         await engine.image("db:1", "linux/amd64")
         await engine.image("db:1")
     assert fake.targets[-1] == "/v1.41/images/db:1/json"
+
+
+async def test_a_failed_pull_names_the_platform(tmp_path: Path) -> None:
+    async with canned_engine(tmp_path) as (fake, address), aclosing(Engine(address)) as engine:
+        fake.responses["GET /version"] = json_response({"ApiVersion": "1.41"})
+        fake.responses["GET /images/db:1/json"] = json_response({"Architecture": "amd64"})
+        with pytest.raises(TaskRejected, match="cannot pull image db:1 for linux/arm64: "):
+            await ensure_images(engine, ContainerSpec("db:1", platform="linux/arm64"), {}, ignore_progress)

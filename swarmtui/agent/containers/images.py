@@ -50,8 +50,8 @@ async def _ensure_image(
             return image
     except EngineRefused as error:
         raise TaskRejected(f"the engine rejected image {name!r}: {error}") from None
+    description = f"{name} for {spec.platform}" if spec.platform else name
     if spec.pull_policy == "never":
-        description = f"{name} for {spec.platform}" if spec.platform else name
         raise TaskRejected(f"image {description} not found, and pull_policy is never")
     login = await run_in_thread(read_registry_login, name, environment)
     try:
@@ -66,7 +66,7 @@ async def _ensure_image(
         image = await engine.image(name, spec.platform)
     except EngineRefused as error:
         cause = f"{login.problem}; {error}" if login.problem else error
-        raise TaskRejected(f"cannot pull image {name}: {cause}") from None
+        raise TaskRejected(f"cannot pull image {description}: {cause}") from None
     if image is None:
         raise TaskRejected(f"image {name} not found after pulling it")
     return image

@@ -43,6 +43,18 @@ async def missing_images(context: Context, images: Iterable[str]) -> set[str]:
     return {image for image in images if not await image_id(context.place.environment, image)}
 
 
+async def images_of_other_platforms(context: Context, file: ClusterFile, images: set[str]) -> set[str]:
+    """Return those of the `images` that the engine has, but not for the platform of their service."""
+    shell = context.place.environment
+    platforms = _service_platforms(file)
+    return {image for image in images if await lacks_variant(shell, image, platforms.get(image, ""))}
+
+
+def _service_platforms(file: ClusterFile) -> dict[str, str]:
+    """Return the platform of each service's own image."""
+    return {tagged_image(spec): spec.task_template.container_spec.platform for spec in file.services.values()}
+
+
 async def images_built_elsewhere(context: Context, images: Iterable[str], directory: Path) -> set[str]:
     """Return the images that another project directory has built, such as a second checkout."""
     shell = context.place.environment
@@ -89,15 +101,13 @@ async def pull_images(
 ) -> None:
     """Pull the images by `policy`: "always" pulls all, "missing" the missing ones, and "never" fails for those."""
     platforms = dict.fromkeys(images, file.default_platform)
-    platforms |= {tagged_image(spec): spec.task_template.container_spec.platform for spec in file.services.values()}
+    platforms |= _service_platforms(file)
     if policy == "always":
         images_to_pull = images
     else:
         images_to_pull = await missing_images(context, images)
     if policy == "missing":
-        for image in (images - images_to_pull) & service_images(file):
-            if await lacks_variant(context.place.environment, image, platforms[image]):
-                images_to_pull.add(image)
+        images_to_pull |= await images_of_other_platforms(context, file, images)
     if policy == "never" and images_to_pull:
         raise CommandFailed(f"no such image: {', '.join(sorted(images_to_pull))}; get it with: swarmtui pull")
     await run_docker_per_image(context, "pull", images_to_pull, quiet=quiet, may_fail=may_fail, platforms=platforms)

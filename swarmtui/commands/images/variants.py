@@ -10,13 +10,15 @@ from swarmtui.engine.image_platform import is_for_platform
 
 
 async def lacks_variant(shell: Mapping[str, str], image: str, platform: str) -> bool:
-    """Whether the image is known to be missing for this `platform`. Without a platform, any variant will do."""
+    """Whether the engine has the image, but not for this `platform`. Without a platform, any variant will do."""
     if not platform:
         return False
     from swarmtui.engine.api import Engine, EngineAway, EngineRefused  # loads an HTTP client
 
     try:
         async with aclosing(Engine(find_engine(shell))) as engine:
+            if await engine.image(image) is None:
+                return False
             variant = await engine.image(image, platform)
     except (NoEngine, EngineAway, EngineRefused):
         return False

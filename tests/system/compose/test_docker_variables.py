@@ -82,7 +82,7 @@ def test_a_later_up_pulls_and_builds_for_a_new_default_platform(project: Project
     (project.directory / "Dockerfile").write_text("FROM scratch\nCOPY word /\nADD box.tar /\n")
     with busybox_registry(ARCHITECTURES) as registry:
         write(project, db={"image": f"{registry}/db"}, web={"build": "."})
-        for architecture in ("riscv64", "s390x"):
+        for architecture in ("riscv64", "s390x", "riscv64"):
             (project.directory / "word").write_text(architecture)
             project.environment["DOCKER_DEFAULT_PLATFORM"] = f"linux/{architecture}"
             assert "building web" in project.run("up", "-d").stdout
