@@ -30,6 +30,8 @@ _FIRST_ENTRY = re.compile(r"no-op: |leader of term \d+ begins")
 _NO_CHANGE = "no change: "
 _CONDITION = re.compile(r" if version (\d+)(?=[,;]|$)")
 _CONDITIONS_ON_OTHER_KEYS = re.compile(r"^(atomic )?write \(if ")
+# A text that is incomplete, or that is about a lease, whose keys go with it.
+_UNNAMED_CHANGES = re.compile(r"…$|and \d+ more|unreadable|cannot be described|\b(lease|lock)\b")
 _END_OF_CHANGE = r"($|[,;]| if version )"
 _VALUE_LETTERS_COMPARED = 20  # a log line has only the beginning of a value
 _EVENT_SUBTYPES = {
@@ -217,6 +219,16 @@ def key_change_pattern(key: str, value: str | None) -> re.Pattern[str]:
     return re.compile(pattern)
 
 
+def changes_key(entry_text: str, key: str) -> bool:
+    """Whether the entry puts any value into this key, or removes it."""
+    return f"put {key} = " in entry_text or bool(key_change_pattern(key, None).search(entry_text))
+
+
+def may_change_key(entry_text: str, key: str) -> bool:
+    """Whether the entry changes this key, or its text does not rule that out."""
+    return not key.isprintable() or changes_key(entry_text, key) or bool(_UNNAMED_CHANGES.search(entry_text))
+
+
 def has_condition(entry_text: str) -> bool:
     """Whether the entry's write depends on the version of a key."""
     text = entry_text.removeprefix(_NO_CHANGE)
@@ -242,6 +254,11 @@ def with_brief_condition(proposed_text: str) -> str:
 def without_put(entry_text: str) -> str:
     """Shorten `put a = 1` to `a = 1`, for a narrow box."""
     return entry_text.removeprefix("put ")
+
+
+def without_key(entry_text: str, key: str) -> str:
+    """Shorten `put a = 1` to `put 1`, for a narrow box beside the key's name."""
+    return entry_text.replace(f"put {key} = ", "put ", 1)
 
 
 def without_table(event_text: str, table: str) -> str:

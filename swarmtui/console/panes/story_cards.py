@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import partial
 
 import attrs
 
@@ -12,10 +13,12 @@ from swarmtui.console.drawing.log_boxes import EntryState
 from swarmtui.console.drawing.node_card import Card, CardStyle, text_width
 from swarmtui.console.drawing.sequence_diagram import Lifelines
 from swarmtui.console.drawing.task_boxes import Rank, TaskBox, boxes_on_card, line_of
+from swarmtui.console.drawing.value_chip import Chip, make_chips
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot, NodeRow
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.panes.node_cards import availability_spans, build_card, card_style, role_text
 from swarmtui.console.panes.node_tasks import ENDED, FAILED, LOST, OLD_GLYPH, RUNNING, STARTING, STOPPING, NodeTasks
+from swarmtui.console.stories.entry_values import colours_in_frame, values_in_frame
 from swarmtui.console.stories.story import (
     Copy,
     EntryCopies,
@@ -27,7 +30,7 @@ from swarmtui.console.stories.story import (
     TaskStage,
 )
 from swarmtui.health.update_progress import Generation
-from swarmtui.objects.older_wording import with_brief_condition, without_put
+from swarmtui.objects.older_wording import with_brief_condition, without_key, without_put
 from swarmtui.objects.states import TaskState
 
 FRAMED_ENTRY_ROWS = 3
@@ -126,6 +129,16 @@ def _card_without_history(node: NodeRow, frame: StoryFrame) -> Card:
     return Card(name, CardStyle.FOLLOWER, "manager" if is_manager else "worker")
 
 
+def story_chips(nodes: Sequence[NodeRow], frame: StoryFrame, card_width: int) -> dict[str, Chip]:
+    key = frame.story.key
+    if key is None:
+        return {}
+    values = values_in_frame(key, frame, nodes)
+    colours = colours_in_frame(key, list(values.values()))
+    silent = [node.name for node in nodes if frame.has_history and not node.condition.is_responding]
+    return make_chips(values, colours, card_width - FRAME_CELLS, silent)
+
+
 def task_boxes(
     node: NodeRow, snapshot: ClusterSnapshot, frame: StoryFrame, *, shows_other_services: bool
 ) -> tuple[TaskBox, ...]:
@@ -199,8 +212,11 @@ def _with_generation(box: TaskBox, generation: Generation) -> TaskBox:
     return box._replace(name=f"{generation} {box.name}", glyph=glyph)
 
 
-def entry_rows(entry: EntryCopies | None, lifelines: Lifelines, card_width: int, height: int) -> list[Line]:
-    """Draw each manager's entry on its lifeline: in one row, or as a box in FRAMED_ENTRY_ROWS."""
+def entry_rows(entry: EntryCopies | None, lifelines: Lifelines, card_width: int, height: int, key: str) -> list[Line]:
+    """Draw each manager's entry on its lifeline: in one row, or as a box in FRAMED_ENTRY_ROWS.
+
+    A narrow box leaves out the `key`, which is named beside the chips.
+    """
     pens = [Pen(lifelines.width) for _ in range(height)]
     cells = lifelines.cells()
     for name, x in lifelines.columns.items():
@@ -208,7 +224,7 @@ def entry_rows(entry: EntryCopies | None, lifelines: Lifelines, card_width: int,
             for pen in pens:
                 pen.move_to(x).write(*cells[x])
             continue
-        draw = _framed_entry if height == FRAMED_ENTRY_ROWS else _brief_entry
+        draw = partial(_framed_entry, key=key) if height == FRAMED_ENTRY_ROWS else _brief_entry
         for pen, line in zip(pens, draw(entry.index, entry.copy_on(name), card_width), strict=False):
             pen.move_to(x - card_width // 2).write_spans(line)
     return [pen.line() for pen in pens]
@@ -229,9 +245,11 @@ def _first_that_fits(texts: Sequence[str], room: int) -> str:
     return next((text for text in texts if len(text) <= room), texts[-1])
 
 
-def _entry_text(copy: Copy, room: int) -> str:
+def _entry_text(copy: Copy, room: int, key: str) -> str:
     text = one_line(copy.text)
     forms = [text, without_put(text), with_brief_condition(without_put(text))]
+    if key and without_key(text, key) != text:
+        forms.append(with_brief_condition(without_key(text, key)))
     if copy.begins_term:
         forms = [f"start of term {copy.term}", "term start"]
     return fit_to_width(_first_that_fits(forms, room).center(room), room)
@@ -244,17 +262,19 @@ def _brief_entry(index: int, copy: Copy, width: int) -> list[Line]:
     return [Pen(width).skip((width - len(text) + 1) // 2).write(text, _entry_ink(copy)).line()]
 
 
-def _framed_entry(index: int, copy: Copy, width: int) -> list[Line]:
+def _framed_entry(index: int, copy: Copy, width: int, key: str) -> list[Line]:
     room = width - FRAME_CELLS
     if copy.state in ABSENT_TEXTS:
         row = ((_first_that_fits(ABSENT_TEXTS[copy.state], room).center(room), "quiet"),)
         return framed([row], width, FRAMED_ENTRY_ROWS, strokes=DASHED, ink="faint")
-    row = ((_entry_text(copy, room), _entry_ink(copy)),)
+    row = ((_entry_text(copy, room, key), _entry_ink(copy)),)
     ink = "bad" if copy.state is EntryState.CONFLICTING else term_ink(copy.term)
     name = f" {_entry_name(index, room - len('─  '))} "
     term = _first_that_fits((f" term {copy.term} ", f" t{copy.term} ", ""), room - len(name) - TITLE_STROKES)
     detail = [(term, term_ink(copy.term))] if term else []
     word = f" {STATE_WORDS[copy.state]} "
+    if key and len(word) > room:  # the key's name has made the cards narrower
+        word = word.strip()
     footer = [(word, ink)] if len(word) <= room else []
     strokes = HEAVY if copy.state is EntryState.COMMITTED else ROUND
     return framed([row], width, FRAMED_ENTRY_ROWS, [(name, ink)], detail, footer=footer, strokes=strokes, ink=ink)

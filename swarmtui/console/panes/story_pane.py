@@ -10,15 +10,19 @@ from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from itertools import zip_longest
 
-from swarmtui.console.drawing.cluster import card_middles, cluster_rows, place_cards
+import attrs
+
+from swarmtui.console.drawing.cluster import NO_CHIPS, ChipBand, card_middles, cluster_rows, place_cards
 from swarmtui.console.drawing.frame import FRAME_CELLS, PADDED_FRAME_CELLS, framed, padded
 from swarmtui.console.drawing.ink import DIMMED_INK, Line, Pen, Span, one_line
 from swarmtui.console.drawing.node_card import CARD_ROWS, CARD_WIDTH_MIN
 from swarmtui.console.drawing.sequence_diagram import Lifelines, lane_rows, legend, narrow_lifelines, narrow_row
+from swarmtui.console.drawing.value_chip import TALL_CHIP_ROWS
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot, NodeRow
 from swarmtui.console.model.exchange import Exchange
 from swarmtui.console.panes.card_layout import CARDS_MAX
 from swarmtui.console.panes.line_widget import LineWidget
+from swarmtui.console.panes.node_chips import chip_band, key_rows
 from swarmtui.console.panes.story_cards import (
     FRAMED_ENTRY_ROWS,
     UPDATE_CARD_WIDTH_MIN,
@@ -26,6 +30,7 @@ from swarmtui.console.panes.story_cards import (
     entry_rows,
     node_in_frame,
     story_card,
+    story_chips,
 )
 from swarmtui.console.stories.story import Step, Story, StoryFrame
 from swarmtui.console.view import View
@@ -37,6 +42,7 @@ ROOMY_HEIGHT = 26  # above the caption; from here on, the cards have all tasks a
 ROOMY_TASK_ROWS = 4
 ALL_TASKS_ROWS = 3  # below that height, if the story shows all tasks
 FRAMED_ENTRY_HEIGHT = 13  # from here on, the entry has a frame if the cards have no tasks
+TALL_CHIPS_HEIGHT = 22  # from here on, chips are tall
 TRANSCRIPT_WIDTH = 50  # of the column with the earlier steps' sentences
 ROOMY_LANE_WIDTH = 15  # what each lane keeps beside that column
 NUMBER_WIDTH = len(" 12  ")
@@ -66,7 +72,8 @@ def story_rows(frame: StoryFrame, snapshot: ClusterSnapshot, width: int, height:
     sides = _sides(nodes, frame, snapshot)
     card_width, _ = place_cards([len(side) for side in sides], width)
     has_cards = 0 < len(frame.story.members or snapshot.managers) <= CARDS_MAX and card_width >= CARD_WIDTH_MIN
-    if has_cards and height >= CARD_ROWS + sum(_task_and_entry_rows(frame.story, height)) + LANE_ROWS_MIN:
+    card_rows = CARD_ROWS + _chip_band(frame.story, len(nodes), width, height).height
+    if has_cards and height >= card_rows + sum(_task_and_entry_rows(frame.story, height)) + LANE_ROWS_MIN:
         return [*_cards_and_lanes(frame, snapshot, sides, width, height), *caption]
     return [*_narrow_diagram(frame, [node.name for node in nodes], width, height), *caption]
 
@@ -112,6 +119,12 @@ def _task_and_entry_rows(story: Story, height: int) -> tuple[int, int]:
     return task_rows, FRAMED_ENTRY_ROWS if has_room_for_frame and story.leader else 1
 
 
+def _chip_band(story: Story, card_count: int, width: int, height: int) -> ChipBand:
+    if story.key is None:
+        return NO_CHIPS
+    return chip_band(story.key.values.key, card_count, width, TALL_CHIP_ROWS if height >= TALL_CHIPS_HEIGHT else 1)
+
+
 def _cards_and_lanes(
     frame: StoryFrame, snapshot: ClusterSnapshot, sides: Sequence[Sequence[NodeRow]], width: int, height: int
 ) -> list[Line]:
@@ -119,13 +132,18 @@ def _cards_and_lanes(
     has_transcript = width - TRANSCRIPT_WIDTH >= ROOMY_LANE_WIDTH * len(nodes)
     if has_transcript:
         width -= TRANSCRIPT_WIDTH
-    card_width, _ = place_cards([len(side) for side in sides], width)
+    band = _chip_band(frame.story, len(nodes), width, height)
+    card_width, _ = place_cards([len(side) for side in sides], width, band.margin)
     silent = [node.name for node in nodes if frame.has_history and not node.condition.is_responding]
-    lifelines = Lifelines(card_middles([[node.name for node in side] for side in sides], width), width, silent)
+    middles = card_middles([[node.name for node in side] for side in sides], width, band.margin)
+    lifelines = Lifelines(middles, width, silent)
     task_rows, entry_height = _task_and_entry_rows(frame.story, height)
     cards = [[story_card(node, snapshot, frame, card_width, task_rows) for node in side] for side in sides]
-    top = cluster_rows(cards, width, task_rows)[: CARD_ROWS + task_rows]
-    top += entry_rows(frame.scene.entry, lifelines, card_width, entry_height)
+    chips = story_chips(nodes, frame, card_width)
+    cards = [[attrs.evolve(card, chip=chips.get(card.name)) for card in side] for side in cards]
+    top = key_rows(band, width)
+    top += cluster_rows(cards, width, task_rows, chips=band)[: CARD_ROWS + band.height + task_rows]
+    top += entry_rows(frame.scene.entry, lifelines, card_width, entry_height, band.key)
     if has_transcript:
         for y, text in enumerate(HOW_TO_READ, 1):
             top[y] = (*padded(top[y], width + NUMBER_WIDTH), (text, "quiet"))

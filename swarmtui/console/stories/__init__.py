@@ -11,6 +11,7 @@ roles              each manager's role and term at each step
 entry_marks        when a log entry was appended
 entry_facts        who wrote, stored and committed a log entry
 write_steps        those facts as steps, up to the entry's commit or its replacement
+entry_values       each manager's value of the entry's key at each of those steps
 outcomes           what applying it did, such as a refused compare-and-swap
 members            the managers at an index of the log
 member_steps       a promotion or a demotion

@@ -13,6 +13,7 @@ from swarmtui.console.model.cluster_snapshot import Banner
 from swarmtui.console.model.exchange import Arrow, event_at, messages
 from swarmtui.console.stories.election_steps import ElectionSummary, summarise_election
 from swarmtui.console.stories.entry_facts import EntryFacts, entry_facts
+from swarmtui.console.stories.entry_values import followed_key
 from swarmtui.console.stories.fault_order import in_order_with_faults
 from swarmtui.console.stories.fault_steps import (
     catch_up_steps,
@@ -101,7 +102,8 @@ def _story(
 
 
 def _story_of_write(kind: Kind, subject: str, steps: Sequence[Step], entry: EntryFacts, reports: Reports) -> Story:
-    return _story(kind, subject, steps, reports, leader=entry.leader, members=entry.member_names)
+    story = _story(kind, subject, steps, reports, leader=entry.leader, members=entry.member_names)
+    return attrs.evolve(story, key=followed_key(entry, reports))
 
 
 def own_story(own: OwnChange, reports: Reports) -> Story:

@@ -10,6 +10,7 @@ import attrs
 from swarmtui.console.drawing.ink import Span
 from swarmtui.console.drawing.log_boxes import EntryState
 from swarmtui.console.model.exchange import Exchange
+from swarmtui.console.model.key_values import KeyValues
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.health.update_progress import Generation
 
@@ -83,6 +84,7 @@ class EntryCopies:
     states: Mapping[str, EntryState]
     rivals: Mapping[str, Copy] = attrs.field(factory=dict)
     begins_term: bool = False
+    applied_by: frozenset[str] = frozenset()
 
     def copy_on(self, name: str) -> Copy:
         return self.rivals.get(name) or Copy(self.states[name], self.term, self.text, self.begins_term)
@@ -183,6 +185,14 @@ class FollowedTask:
 
 
 @attrs.frozen
+class FollowedKey:
+    """The key that a story's entry writes. `committed_index` is that of the entry, or 0 if it is not committed."""
+
+    values: KeyValues
+    committed_index: int
+
+
+@attrs.frozen
 class Story:
     """`leader` is the node that wrote the story's entry. It is "" for a fault or an election.
 
@@ -197,6 +207,7 @@ class Story:
     leader: str = ""
     members: frozenset[str] = frozenset()
     bystanders: frozenset[str] = frozenset()
+    key: FollowedKey | None = None  # set if the cards have chips
 
     @property
     def title(self) -> str:

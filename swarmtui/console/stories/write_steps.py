@@ -61,6 +61,7 @@ class _Narrator:
         self._moment = entry.appended_at
         self._states = dict.fromkeys(self._followers, EntryState.MISSING)
         self._notes: dict[str, Span] = dict.fromkeys([entry.leader, *self._followers], ("", ""))
+        self._applied_by: set[str] = set()
         self._steps: list[Step] = []
 
     def tell(self, replied: Sequence[str]) -> list[Step]:
@@ -112,7 +113,10 @@ class _Narrator:
                     is_committed = rival.is_known_committed(name, self._moment)
                     state = EntryState.COMMITTED if is_committed else EntryState.UNCOMMITTED
                     rivals[name] = Copy(state, rival.term, rival.text, rival.begins_term)
-        copies = EntryCopies(entry.index, entry.term, entry.text, dict(self._states), rivals, entry.begins_term)
+        applied_by = frozenset(self._applied_by)
+        copies = EntryCopies(
+            entry.index, entry.term, entry.text, dict(self._states), rivals, entry.begins_term, applied_by
+        )
         return Scene(dict(self._notes), copies)
 
     def _has_rival(self, name: str, rival: EntryFacts) -> bool:
@@ -130,6 +134,10 @@ class _Narrator:
         for name in names:
             self._states[name] = state
             self._notes[name] = note, ink
+
+    def _mark_applied(self, names: Iterable[str]) -> None:
+        """Change the chips of those managers that are known to have applied the entry."""
+        self._applied_by.update(name for name in names if name in self._entry.applied_by)
 
     def _absent_followers(self) -> dict[str, str]:
         """Return the followers that a fault keeps from the leader at this point.
@@ -271,6 +279,7 @@ class _Narrator:
         if self._leader in entry.applied_by:
             outcome = outcome_of(entry, [self._leader])
             self._mark([self._leader], EntryState.COMMITTED, outcome.note, outcome.ink)
+            self._mark_applied([self._leader])
             applied = event_at(self._leader, outcome.note, outcome.ink, glyph=outcome.glyph)
             self._add(Phase.APPLY, outcome.text, outcome.why, applied)
         absent = self._absent_followers()
@@ -306,6 +315,7 @@ class _Narrator:
         self._mark(followers, EntryState.COMMITTED, "committed", "good")
         outcome = outcome_of(self._entry, appliers)
         self._mark(appliers, EntryState.COMMITTED, outcome.note, outcome.ink)
+        self._mark_applied(appliers)
         why = f"A later AppendEntries carries that news. {outcome.agreement}"
         news = messages("committed", (Arrow(self._leader, name) for name in followers), "key")
         applied = Exchange(outcome.note, ink=outcome.ink, nodes=appliers, glyph=outcome.glyph)
@@ -321,6 +331,7 @@ class _Narrator:
         self._mark_others(absent, EntryState.UNKNOWN)
         self._mark(copies, EntryState.UNCOMMITTED, STORED)
         self._mark(aware, EntryState.COMMITTED, "committed", "good")
+        self._mark_applied(aware)
         text = f"entry {entry.index} was committed, so a majority had stored it"
         why = "Which majority is not known: a leader keeps that only in memory."
         receivers = [name for name in entry.receivers if name not in absent]
@@ -333,6 +344,7 @@ class _Narrator:
             self._moment = max(self._moment, win.time)
         self._mark(entry.counted, EntryState.UNCOMMITTED, STORED)
         self._mark([entry.committer], EntryState.COMMITTED, "committed", "good")
+        self._mark_applied([entry.committer])
         text = f"{entry.committer} committed it as the leader of term {entry.counted_term}"
         why = f"It did so with an entry of its own term, once {join_names(entry.counted)} had both."
         committed = event_at(entry.committer, "committed", "leader", glyph="◆")
