@@ -1,6 +1,6 @@
 """Runs tasks as containers.
 
-executor             pulls the image and prepares a task
+executor, images     prepare a task, and pull its images
 request, options     build and send the engine's `containers/create` request
 lifecycle            starts, watches, stops and removes the container
 state, streams       read its state, and carry its output and signals
