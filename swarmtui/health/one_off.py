@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 from swarmtui.health.notes import HealthNote
 from swarmtui.objects.counting import down_nodes
-from swarmtui.objects.one_off import leftover_advice, own_exit_code
+from swarmtui.objects.one_off import LOST_CONTAINER_CODE, leftover_advice, own_exit_code
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.states import TaskState
 
@@ -25,4 +25,6 @@ def _describe_end(task: Task) -> str:
     if not task.status.state.is_terminal:
         return "whose node is down"
     exit_code = own_exit_code(task.status)
+    if exit_code == LOST_CONTAINER_CODE:
+        return f"that exited with {exit_code}, or whose node has restarted"
     return "that did not finish" if exit_code is None else f"that exited with {exit_code}"

@@ -8,6 +8,7 @@ from swarmtui.objects.states import TaskState
 ONE_OFF_LABEL = "swarmtui.run"  # its value is the name of the service that was copied
 # That service's stack. With Docker's own label, `stack deploy --prune` would end the command.
 ONE_OFF_STACK_LABEL = "swarmtui.run.stack"
+LOST_CONTAINER_CODE = 255  # Docker reports this for a container that ran when its engine or machine stopped
 
 
 def is_one_off(service: Service) -> bool:

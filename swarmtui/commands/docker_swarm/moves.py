@@ -10,6 +10,7 @@ import attrs
 from swarmtui.commands.framework.docker_text import counted
 from swarmtui.commands.framework.effects import TargetView
 from swarmtui.objects.constraints import meets_placement, node_attribute
+from swarmtui.objects.one_off import is_one_off
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.slots.lifecycle import has_ended, is_runnable
 from swarmtui.objects.specs import ReplicatedMode, TaskSpec
@@ -94,7 +95,7 @@ def node_change_warnings(changed: Collection[Node], view: TargetView) -> Iterato
             yield f"this stops the tasks of {service.name} on {_join(unfit)}, because of its placement constraints"
         drained = [node.name for node in used_nodes if node.spec.availability is Availability.DRAIN]
         vacated = {*unfit, *drained}
-        if volumes and vacated:
+        if volumes and vacated and not is_one_off(service):
             yield f"{service.name} must leave {_join(vacated)}; {_describe_volumes(volumes)}"
 
 
@@ -132,7 +133,8 @@ def no_room_warnings(drained: Collection[str], view: TargetView, already_named: 
         (node for node in view.nodes if node.name not in drained and is_available(node)), view.tasks
     )
     drained_ids = {node.id for node in view.nodes if node.name in drained}
-    replicated_ids = {service.id for service in view.services if isinstance(service.mode, ReplicatedMode)}
+    replaced = (service for service in view.services if not is_one_off(service))
+    replicated_ids = {service.id for service in replaced if isinstance(service.mode, ReplicatedMode)}
     reasons: dict[str, list[str]] = defaultdict(list)
     for task in view.tasks:
         if task.node_id not in drained_ids or task.service_id not in replicated_ids or not is_active(task):

@@ -33,6 +33,7 @@ from swarmtui.docker_swarm.redaction import redacted_error
 from swarmtui.engine.registry_login import image_registry
 from swarmtui.health.swarm_advice import migration_warning, rollback_refusal, rollback_warning
 from swarmtui.health.swarm_rollback import judge_rollback
+from swarmtui.objects.one_off import is_one_off
 from swarmtui.objects.records import Service
 
 FORCE_UPDATE = ("TaskTemplate", "ForceUpdate")
@@ -222,6 +223,11 @@ async def _find_named_service(context: Context, arguments: Arguments) -> Service
 
 
 async def _begin_change(context: Context, service: Service) -> SwarmChange:
+    if is_one_off(service):
+        raise CommandFailed(
+            f"{service.name} is a one-off command, which a change could run again; "
+            f"remove it with: swarmtui service rm {service.name}"
+        )
     return await begin_change(context.swarm, Service.TABLE, service.id, service.name)
 
 

@@ -7,6 +7,7 @@ from collections import Counter
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.docker_text import counted
 from swarmtui.commands.query.views import fetch
+from swarmtui.objects.one_off import is_one_off
 from swarmtui.objects.specs import ReplicatedMode
 from swarmtui.objects.states import RestartCondition, TaskState
 from swarmtui.util.errors import ErrorWithAdvice
@@ -21,10 +22,16 @@ async def drain_warnings(context: Context, node_id: str) -> list[ErrorWithAdvice
     lost_counts = Counter(
         task.service_name for task in live_tasks if task.spec.restart_policy.condition is RestartCondition.NONE
     )
-    return [
-        ErrorWithAdvice(
-            f"{name} loses {counted(count, 'task')} because it is set not to restart",
-            advice=f"start it again with: swarmtui restart {name}",
+    one_offs = {service.name for service in tables.services if is_one_off(service)}
+    return [_describe_loss(name, count, name in one_offs) for name, count in sorted(lost_counts.items())]
+
+
+def _describe_loss(name: str, count: int, is_one_off_command: bool) -> ErrorWithAdvice:
+    if is_one_off_command:
+        return ErrorWithAdvice(
+            f"this stops the one-off command {name}", advice="check what it has done before you run it again"
         )
-        for name, count in sorted(lost_counts.items())
-    ]
+    return ErrorWithAdvice(
+        f"{name} loses {counted(count, 'task')} because it is set not to restart",
+        advice=f"start it again with: swarmtui restart {name}",
+    )

@@ -242,7 +242,7 @@ def _one_off_row(row: ServiceRow, tasks: Sequence[Task]) -> ServiceRow:
     row = attrs.evolve(row, is_job=True)
     if row.running or not any(task.desired_state > TaskState.RUNNING for task in tasks):
         return row
-    return attrs.evolve(row, state=ServiceState.COMPLETE if row.completed else ServiceState.STOPPED, text="")
+    return attrs.evolve(row, state=ServiceState.COMPLETE if row.completed else ServiceState.EMPTY, text="")
 
 
 def _add_trouble_to_row(row: ServiceRow, verdict: ServiceVerdict, trouble: Trouble | None, now: float) -> ServiceRow:

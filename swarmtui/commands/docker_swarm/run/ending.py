@@ -7,7 +7,6 @@ from swarmtui.objects.records import TaskStatus
 from swarmtui.objects.states import TaskCause, TaskState
 
 CANNOT_EXECUTE_CODES = (126, 127)  # as in a shell
-LOST_CONTAINER_CODE = 255  # Docker reports this for a container that ran when its engine or machine stopped
 
 
 def raise_if_not_started(status: TaskStatus, node: str) -> None:

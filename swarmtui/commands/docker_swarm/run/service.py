@@ -9,7 +9,7 @@ from typing import Any
 
 import trio
 
-from swarmtui.commands.docker_swarm.run.ending import LOST_CONTAINER_CODE, raise_if_not_started
+from swarmtui.commands.docker_swarm.run.ending import raise_if_not_started
 from swarmtui.commands.docker_swarm.run.output import LogIncomplete, OutputCopier
 from swarmtui.commands.docker_swarm.waiting import retry_through_outages
 from swarmtui.commands.framework.command import Context
@@ -20,7 +20,7 @@ from swarmtui.docker_swarm.errors import ChangeUnconfirmed, SwarmError, SwarmRef
 from swarmtui.docker_swarm.fields import JsonFields
 from swarmtui.docker_swarm.records import read_task
 from swarmtui.docker_swarm.snapshot import SnapshotBuilder
-from swarmtui.objects.one_off import leftover_advice, own_exit_code
+from swarmtui.objects.one_off import LOST_CONTAINER_CODE, leftover_advice, own_exit_code
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.states import NodeState, TaskState

@@ -120,6 +120,18 @@ def test_the_service_is_kept_if_its_node_dies(shell, one_offs, fake_swarm):
     assert f"remove it with: swarmtui --docker prod --write service rm {name}" in said
 
 
+def test_a_drain_says_that_it_stops_the_command_and_advises_no_restart(shell, one_offs, fake_swarm):
+    add_volume(fake_swarm, "solo")
+    one_offs.steps = [lambda _: fake_swarm.find("nodes", "n1")["Status"].update(State="down")]
+    shell("--write run solo work", expect=3)
+    fake_swarm.find("nodes", "n1")["Status"]["State"] = "ready"
+    (name,) = one_offs.left
+    said = shell("--write drain n1").err
+    assert f"this stops the one-off command {name}" in said
+    assert f"restart {name}" not in said
+    assert f"{name} must leave" not in said
+
+
 def test_a_service_that_someone_removes_has_no_result(shell, one_offs, fake_swarm):
     one_offs.steps = [lambda task: fake_swarm.remove_service(task["ServiceID"])]
     assert "was removed, which stops the command" in shell("--write run solo work", expect=3).err
@@ -248,5 +260,7 @@ def test_a_failed_leftover_is_only_a_note_and_goes_with_its_stack(shell, one_off
         await screen.shows("HEALTHY", "a one-off command that exited with 7")
 
     run_scene(scene, fake_swarm.context)
+    for change in (f"restart {name}", f"service update --force {name}", f"scale {name}=2"):
+        assert f"service rm {name}" in shell(f"--write {change}", expect=1).err
     shell("--write stack rm shop")
     assert not one_offs.left
