@@ -35,8 +35,9 @@ ROOT = Path(__file__).parents[3]
 RECORDING = ROOT / "tests/data/recording-0.18.0-swarm.rec"
 AVAILABLE = {command.words: command for command in REGISTRY.values() if command.on_docker is not None}
 UNAVAILABLE = [command for command in REGISTRY.values() if command.on_docker is None]
-NAMES_A_WAY = re.compile(r"(use|with|see): (swarmtui|docker) |run docker |leave out --docker|stop Docker on")
+NAMES_A_WAY = re.compile(r"(use|with|see): (swarmtui|docker) |run docker |leave out --docker|stop Docker on|omit it")
 AGE_S = 10 * 3600  # of all objects, so that their ages in a listing do not change during a test
+ONE_OFF_SUFFIX = re.compile(r"-run-[0-9a-f]{6}")
 CHANGING_TEXT = re.compile(r"\d+\.\d+ ?s\b|\d\d:\d\d:\d\d|/tmp/\S+")
 
 LINES = {
@@ -51,6 +52,7 @@ LINES = {
     "record": "{} new.rec",
     "replay": f"{{}} {RECORDING}",
     "restart": "{} shop_web",
+    "run": "{} shop_web env",
     "scale": "{} shop_web=2",
     "service inspect": "{} shop_web",
     "service logs": "{} shop_web",
@@ -95,6 +97,8 @@ VALUES = {
     "drain --detach": "=false",
     "node demote --timeout": "=0s",
     "node promote --timeout": "=0s",
+    "run --pull": "=never",
+    "run --volume": "=./a:/a",
     "stats --no-stream": "=false",
     "--availability": "=pause",
     "--compose-file": "=waiting.yaml",
@@ -134,6 +138,7 @@ UPDATE_OPTIONS = (
     *("--replicas", "--force", "--rollback", "--with-registry-auth", "--detach", "--quiet", "--yes", "--format"),
 )
 """The options of `service update` that are accepted. The others have always been refused."""
+RUN_OPTIONS = ("--env", "--user", "--workdir", "--entrypoint", "--rm", "--no-deps", "--no-TTY")
 REFUSED = ("drain --order", "node update --address", "status --wait", "status --wait-timeout")
 
 
@@ -199,6 +204,8 @@ def swarm(fake_swarm, monkeypatch, tmp_path):
 
 
 def accept_write(request):
+    if request.path == "/services/create" and ONE_OFF_SUFFIX.search(request.body["Name"]):
+        return 400, {"message": "no room"}  # its command would never end
     return None if request.method in ("GET", "HEAD") else (200, {})
 
 
@@ -242,7 +249,8 @@ def run(swarm, monkeypatch):
 
 def describe_request(request) -> str:
     query = {name: value for name, value in request.query.items() if name not in ("since", "until")}
-    return f"{request.method} {request.path} {query} {json.dumps(request.body, sort_keys=True)}"
+    body = ONE_OFF_SUFFIX.sub("", json.dumps(request.body, sort_keys=True))
+    return f"{request.method} {request.path} {query} {body}"
 
 
 def options_of(command: Command) -> list[Parameter | IndexedParameter]:
@@ -264,6 +272,8 @@ def with_value(command: Command, option: Parameter | IndexedParameter) -> str:
 def is_refused(command: Command, flag: str) -> bool:
     if command.words == "service update":
         return flag not in UPDATE_OPTIONS
+    if command.words == "run":
+        return flag not in RUN_OPTIONS
     return f"{command.words} {flag}" in REFUSED
 
 
