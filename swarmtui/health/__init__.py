@@ -23,6 +23,7 @@ Callers bring the facts, which they get by polling, from event streams or from a
     unconfirmed    which tasks may have died with their node, although they are recorded as running
     verdict        a service's convergence and troubles together, with dead nodes and frozen tasks
     readiness      which verdicts end the wait of each command (`swarm_deploy`: of a deploy to a Docker swarm)
+    working        whether a service works now, for `status --wait`
     faults         the injected faults that are in force
     partitions     which managers can reach each other, now or after a partition
     connectivity   whether writes go on, and how many failures they survive, while links are cut
