@@ -104,7 +104,7 @@ def test_the_commands_of_the_block_tell_broken_edits_from_working_ones(agents: t
     assert "web is unhealthy" in said
     assert "api is unhealthy" in said
     assert "last output of web.1" in said
-    assert "NameError: name 'misspelt'" in agent.run("logs --tail 50 web").stdout
+    assert "NameError: name 'misspelt'" in agent.run("logs --latest --tail 50 web").stdout
     agent.edit("app.py", '"ok"', '"ok" + ""')
     agent.edit("api/api.py")
     agent.wait_until_working()
