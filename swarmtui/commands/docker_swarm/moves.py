@@ -12,11 +12,11 @@ from swarmtui.commands.framework.effects import TargetView
 from swarmtui.objects.constraints import meets_placement, node_attribute
 from swarmtui.objects.one_off import is_one_off
 from swarmtui.objects.records import Node, Service, Task
-from swarmtui.objects.slots.lifecycle import has_ended, is_runnable
+from swarmtui.objects.slots.lifecycle import is_runnable
 from swarmtui.objects.specs import ReplicatedMode, TaskSpec
 from swarmtui.objects.states import Availability, MountType, NodeState, TaskState
 from swarmtui.placement.filters import explain, first_failed_filter, is_available
-from swarmtui.placement.node_usage import cluster_usage, is_active
+from swarmtui.placement.node_usage import cluster_usage, holds_reservations, is_active
 
 
 def constraint_change_warnings(
@@ -121,7 +121,7 @@ def without_jobs_on(drained: Collection[str], view: TargetView) -> TargetView:
 def _job_tasks_on(node_names: Collection[str], view: TargetView) -> list[Task]:
     node_ids = {node.id for node in view.nodes if node.name in node_names}
     on_nodes = (task for task in view.tasks if task.node_id in node_ids)
-    return [task for task in on_nodes if task.job_iteration and is_runnable(task) and not has_ended(task)]
+    return [task for task in on_nodes if task.job_iteration and is_runnable(task) and holds_reservations(task)]
 
 
 def no_room_warnings(drained: Collection[str], view: TargetView, already_named: Collection[str]) -> Iterator[str]:

@@ -25,8 +25,9 @@ from swarmtui.health.slot_progress import SlotMark, SlotProgress
 from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Task
-from swarmtui.objects.slots.lifecycle import creation_order, has_ended, is_runnable
+from swarmtui.objects.slots.lifecycle import creation_order, is_runnable
 from swarmtui.objects.states import Availability
+from swarmtui.placement.node_usage import holds_reservations
 
 EXIT_UNKNOWN = 3  # the exit code for an operation whose outcome is not known yet
 PLACEMENT_LIMIT_S = 3.0  # how long to wait for the scheduler's decision on a replacement, once the nodes are empty
@@ -93,7 +94,7 @@ class EmptyingNodes:
         return WaitProgress(self.title, slots, len(slots) - len(self._left), len(slots), done=done, word="stopped")
 
     def describe_left(self) -> str:
-        return ", ".join(f"{self._task_name(task)} {self._describe_state(task)}" for task in self.left)
+        return "; ".join(f"{self._task_name(task)} {self._describe_state(task)}" for task in self.left)
 
     def unplaced_replacements(self, tables: TableSnapshot) -> list[Task]:
         """Return the tasks without a node whose slot last had a task on one of the drained nodes."""
@@ -106,7 +107,8 @@ class EmptyingNodes:
 
     def _find_left(self, tables: TableSnapshot) -> dict[str, Task]:
         on_nodes = (task for task in tables.tasks if task.node_id in self._awaited_names)
-        return {task.id: task for task in on_nodes if not has_ended(task)}
+        # A global task names its node even while it is pending, but is not there yet.
+        return {task.id: task for task in on_nodes if holds_reservations(task)}
 
     def _check_nodes(self, tables: TableSnapshot) -> None:
         """This uses the last poll's tasks, because the managers may give up those of a node that has gone down."""

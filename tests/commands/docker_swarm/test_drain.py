@@ -72,3 +72,12 @@ def test_a_replacement_that_fits_nowhere_is_named(shell, fake_swarm):
     del replacement["NodeID"]
     fake_swarm.set_task(replacement, "pending", "no suitable node (insufficient resources on 3 nodes)")
     assert "1 replacement of shop_web fits on no node: no suitable node (insufficient" in shell(f"{WAIT} n4").err
+
+
+def test_a_global_jobs_task_that_was_never_assigned_is_not_on_the_node(shell, fake_swarm):
+    """It has the node's ID from the start, and stays pending while the node is drained."""
+    fake_swarm.add_service("backup", mode="global-job")
+    fake_swarm.set_task(fake_swarm.tasks_of("backup")[-1], "pending", "1 node not available for new tasks")
+    said = shell(f"{WAIT} --timeout 0.1s n4").err
+    assert "keeps running" not in said
+    assert said.endswith("no tasks are left on n4\n")
