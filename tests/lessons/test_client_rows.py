@@ -75,3 +75,15 @@ def test_a_result_of_an_earlier_step_is_dim_but_its_repetition_is_not(is_tall):
     assert [ink for text, ink in spans(requests[:1]) if "alpha" in text] == ["quiet", "strong"]
     assert not any("earlier step" in text for text, _ in spans(requests[:1]))
     assert any("earlier step" in text for text, _ in spans(requests))
+
+
+@pytest.mark.parametrize(
+    ("error", "reason"),
+    [(NoQuorum(1, 2, 3), "refused  writes had stopped at that time"), (Unknown("late"), "unknown  late")],
+)
+def test_a_refusal_no_longer_says_no_quorum_once_the_quorum_is_back(error, reason):
+    log = RequestLog()
+    with pytest.raises(type(error)), log.track("put", "a", b"1"):
+        raise error
+    (row,) = client_rows(list(log.requests), 80, is_tall=True, has_recovered=True)
+    assert "".join(text for text, _ in row).endswith(reason)

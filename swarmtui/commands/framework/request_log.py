@@ -39,6 +39,7 @@ class LoggedRequest(Struct):
     reason: str = ""  # why it was refused, or why its outcome is unknown
     value_read: str = ""
     value_written: str = ""
+    lacked_leader: bool = False  # whether it was refused because the managers had no leader or no quorum
 
     @property
     def outcome(self) -> str:
@@ -80,6 +81,7 @@ class RequestLog:
             is_refused = isinstance(error, Refused | NoQuorum | NoLeader | NotReached)
             request.state = RequestState.REFUSED if is_refused else RequestState.UNKNOWN
             request.reason = str(error) if isinstance(error, Exception) else "the client stopped waiting"
+            request.lacked_leader = isinstance(error, NoQuorum | NoLeader)
             raise
         request.state = RequestState.ACKNOWLEDGED
 

@@ -9,6 +9,7 @@ from swarmtui.console.drawing.caption import client_row, start_labelled_line
 from swarmtui.console.drawing.ink import Line, Pen, one_line
 
 TALL_ROWS = 3
+PAST_OUTAGE = "writes had stopped at that time"  # the error's own words would contradict the header by now
 STATE_INKS = {
     RequestState.PENDING: "warn",
     RequestState.ACKNOWLEDGED: "good",
@@ -18,11 +19,17 @@ STATE_INKS = {
 
 
 def client_rows(
-    requests: Sequence[LoggedRequest], width: int, *, is_tall: bool, old: Sequence[LoggedRequest] = ()
+    requests: Sequence[LoggedRequest],
+    width: int,
+    *,
+    is_tall: bool,
+    old: Sequence[LoggedRequest] = (),
+    has_recovered: bool = False,
 ) -> list[Line]:
     """Draw the client. On a tall screen each request has its own row, with the reason for a failure.
 
     The requests in `old` had ended before the lesson's latest step, and are dim. Nothing is drawn until a key is used.
+    `has_recovered` means that every running manager can write now.
     """
     if latest_for_a_key(requests) is None:
         return []
@@ -33,17 +40,18 @@ def client_rows(
         if id(request) in old_ids:
             line = tuple((text, "quiet") for text, _ in line)
         lines.append(line)
-    rows = _tall_rows(requests, lines, width) if is_tall else [client_row(lines, width)]
+    rows = _tall_rows(requests, lines, width, has_recovered) if is_tall else [client_row(lines, width)]
     if all(id(request) in old_ids for request in requests):
         rows[-1] = Pen(width).write_spans(rows[-1]).write_right([("(from an earlier step) ", "quiet")]).line()
     return rows
 
 
-def _tall_rows(requests: Sequence[LoggedRequest], lines: Sequence[Line], width: int) -> list[Line]:
+def _tall_rows(requests: Sequence[LoggedRequest], lines: Sequence[Line], width: int, has_recovered: bool) -> list[Line]:
     rows = []
     for position, (request, line) in enumerate(zip(requests[-TALL_ROWS:], lines[-TALL_ROWS:], strict=True)):
         pen = start_labelled_line("" if position else "client", width).write_spans(line)
-        rows.append(pen.skip(2).write(one_line(request.reason), "quiet").line())
+        reason = PAST_OUTAGE if has_recovered and request.lacked_leader else one_line(request.reason)
+        rows.append(pen.skip(2).write(reason, "quiet").line())
     return rows
 
 

@@ -159,7 +159,8 @@ class LessonPanel(Vertical):
         """Draw the page, the client and the keys, which act on `target`."""
         if width := self.size.width:
             is_tall = self.app.size.height >= TALL
-            client = client_rows(picture.requests, width, is_tall=is_tall, old=picture.old)
+            has_recovered = view.snapshot.quorum.health.takes_writes and not view.snapshot.connectivity.has_cuts
+            client = client_rows(picture.requests, width, is_tall=is_tall, old=picture.old, has_recovered=has_recovered)
             caption = self._caption(width)
             self.styles.height = len(caption)
             last_text_row = len(caption) - 2  # the one above the frame's bottom edge

@@ -155,7 +155,7 @@ def lesson_app(name: str) -> Iterator[LessonApp]:
 
 
 async def draw_exercise(app: LessonApp) -> None:
-    """Draw an exercise whose test has failed, because the student has changed nothing yet."""
+    """Draw an exercise's task after a test that has failed, because the student has changed nothing yet."""
     async with app.run_test(size=(112, 32)) as pilot:
         console = Console(app, pilot)
         await console.whole()
@@ -163,6 +163,8 @@ async def draw_exercise(app: LessonApp) -> None:
             await pilot.press("pagedown")
             await console.until(text, lambda _, text=text: text in screen_text(app))
         await console.whole()
+        await pilot.press("escape")
+        await console.until("the task", lambda _: "Make writes survive" in screen_text(app))
         await pilot.pause(2)
         screenshot(app).save(IMAGES / "exercise.png", optimize=True)
 
