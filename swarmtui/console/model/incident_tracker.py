@@ -211,8 +211,8 @@ class IncidentTracker:
             opened = last.merge_later(opened)
             self._remove_last_row()
         else:
-            if (outage_cause := self.outages.cause_repaired_at(opened.began)) is not None:
-                opened = attrs.evolve(opened, outage_began=outage_cause.began)
+            if (outage_began := self.outages.start_before_repair(opened.began)) is not None:
+                opened = attrs.evolve(opened, outage_began=outage_began)
             else:
                 opened = attrs.evolve(opened, had_leader=state.assessment.leader is not None)
             self._keep_last_row()

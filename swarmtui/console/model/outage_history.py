@@ -22,7 +22,7 @@ class OutageHistory:
         self.end_by_start: dict[float, float | None] = {}  # None while the outage lasts
         self.no_quorum_at = 0.0  # when the cluster last lacked a quorum
         self._cause: Incident | None = None  # the incident that stopped writes, until they resume
-        self._last_lost_majority: tuple[Incident, float] | None = None  # its cause, and when it was last seen
+        self._lacked_majority_at = 0.0  # when an incident last left too few voters for an election
         self._leaderships = leaderships
 
     def blame(self, incident: Incident | None) -> None:
@@ -37,12 +37,14 @@ class OutageHistory:
         have_writes_resumed = any(span.wrote_at is not None and span.wrote_at <= moment for span in spans)
         return None if have_writes_resumed else self._cause
 
-    def cause_repaired_at(self, moment: float) -> Incident | None:
-        """Return the incident whose outage a repair may end. The host can report that just after its effect."""
-        if (cause := self.cause_at(moment)) is not None or self._last_lost_majority is None:
-            return cause
-        cause, seen_at = self._last_lost_majority
-        return cause if cause.began <= moment < seen_at + SAME_STEP_S else None
+    def start_before_repair(self, moment: float) -> float | None:
+        """Return when the outage began that a repair at `moment` may end, or None if writes had not stopped."""
+        if (cause := self.cause_at(moment)) is not None:
+            return cause.began
+        # A leader may have committed between two faults, or the host may report the repair just after its effect.
+        if moment < self._lacked_majority_at + SAME_STEP_S:
+            return max((start for start in self.end_by_start if start <= moment), default=None)
+        return None
 
     def update(self, assessment: ClusterAssessment, open_incident: Incident | None) -> None:
         """End the open outage if there is a quorum again, or begin one if writes have stopped."""
@@ -55,7 +57,7 @@ class OutageHistory:
         if open_incident is not None and not open_incident.kept_leader:
             self._cause = open_incident
         if self._cause is not None and assessment.quorum.health is QuorumHealth.NO_QUORUM:
-            self._last_lost_majority = self._cause, now
+            self._lacked_majority_at = now
         is_outage_open = None in self.end_by_start.values()
         if assessment.quorum.health.stops_writes and not is_outage_open:
             self._begin_outage(assessment)

@@ -45,6 +45,7 @@ class Recovery:
     outage_s: float | None = None
     back_after_s: dict[str, float] = attrs.field(factory=dict)
     kept_leader: tuple[str, int] | None = None  # the leader and term, if they have outlasted the outage
+    quorum_at: float | None = None  # when that leader had a majority again
     leader_after: str = ""
     term_after: int = 0
     leader_after_s: float | None = None
@@ -106,10 +107,18 @@ class Recovery:
         if spans := leaderships.started_since(max(self.began - SAME_STEP_S, self.outage_began or self.began)):
             self._record_election(next((span for span in spans if span.wrote_at is not None), spans[-1]))
         elif self.outage_began is not None and self.kept_leader is None:
-            leader = assessment.leader
-            if leader is not None and leader.mark is not None and leader.mark.time >= self.began:
-                self.kept_leader = leader.name, leader.term
-                self.outage_s = leader.mark.time - self.outage_began
+            self._record_kept_leader(assessment, self.outage_began)
+
+    def _record_kept_leader(self, assessment: ClusterAssessment, outage_began: float) -> None:
+        """End the outage once the old leader has a majority again, and its next status update confirms that."""
+        leader = assessment.leader
+        if leader is None or leader.mark is None:
+            self.quorum_at = None
+            return
+        self.quorum_at = self.quorum_at or assessment.now
+        if leader.mark.time >= self.began:
+            self.kept_leader = leader.name, leader.term
+            self.outage_s = self.quorum_at - outage_began
 
     def _record_election(self, span: LeadershipSpan) -> None:
         self.kept_leader = None

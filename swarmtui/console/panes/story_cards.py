@@ -35,7 +35,6 @@ from swarmtui.objects.states import TaskState
 
 FRAMED_ENTRY_ROWS = 3
 UPDATE_TASK_ROWS = 2  # the old and the new task may be on one node
-UPDATE_CARD_WIDTH_MIN = 13  # for a name such as `◎old web.1`
 TITLE_STROKES = 3  # before, between and after the two titles of a frame
 BRACKETS = {EntryState.COMMITTED: "[{}]", EntryState.UNCOMMITTED: "({})", EntryState.CONFLICTING: "!{}!"}
 STATE_WORDS = {

@@ -44,5 +44,5 @@ def told_state(frame: StoryFrame, snapshot: ClusterSnapshot) -> ToldState | None
 
 
 def _is_ahead_of_counts(frame: StoryFrame) -> bool:
-    """Whether the step shows a new task or a restored contact, which the nodes report only a moment later."""
-    return bool(frame.scene.tasks or frame.scene.returned) or frame.step.phase in (Phase.HEAL, Phase.REPAIR)
+    """Whether the step shows a win, a new task or a restored contact, whose effects follow a moment later."""
+    return bool(frame.scene.tasks or frame.scene.returned) or frame.step.phase in (Phase.WIN, Phase.HEAL, Phase.REPAIR)

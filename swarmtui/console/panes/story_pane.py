@@ -25,7 +25,6 @@ from swarmtui.console.panes.line_widget import LineWidget
 from swarmtui.console.panes.node_chips import chip_band, key_rows
 from swarmtui.console.panes.story_cards import (
     FRAMED_ENTRY_ROWS,
-    UPDATE_CARD_WIDTH_MIN,
     UPDATE_TASK_ROWS,
     entry_rows,
     node_in_frame,
@@ -36,6 +35,7 @@ from swarmtui.console.stories.story import Step, Story, StoryFrame
 from swarmtui.console.view import View
 from swarmtui.util.natural_order import natural_sort_key
 
+TASK_CARD_WIDTH_MIN = 12  # for a name such as `◎old web.1`
 LANE_ROWS_MIN = 4
 CAPTION_ROWS_MAX = 3  # without its frame
 ROOMY_HEIGHT = 26  # above the caption; from here on, the cards have all tasks and the entry has a frame
@@ -86,11 +86,10 @@ def _nodes(frame: StoryFrame, snapshot: ClusterSnapshot, width: int) -> list[Nod
     story = frame.story
     managers = story.members or {node.name for node in snapshot.managers}
     shown = story.participants | managers
-    card_width_min = UPDATE_CARD_WIDTH_MIN if story.task and story.task.is_update else CARD_WIDTH_MIN + 1
     old_nodes = sorted(story.task.old_nodes, key=natural_sort_key) if story.task else []
     for further in (*({name} for name in old_nodes), story.bystanders):
         card_width, _ = place_cards([len(shown | further)], width)
-        if card_width >= card_width_min:
+        if card_width >= TASK_CARD_WIDTH_MIN:
             shown |= further
     nodes = (node_in_frame(node, frame) for node in snapshot.nodes if node.name in shown)
     return sorted(nodes, key=lambda node: (node.name not in managers, natural_sort_key(node.name)))

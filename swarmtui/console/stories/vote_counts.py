@@ -6,7 +6,8 @@ from collections.abc import Sequence
 
 import attrs
 
-from swarmtui.console.stories.story import Step
+from swarmtui.console.model.node_condition import NodeCondition
+from swarmtui.console.stories.story import Role, Step
 from swarmtui.explain.elections import votes_for_winner
 from swarmtui.explain.event_fields import recipient, voters_at_win, winning_votes
 from swarmtui.explain.explanation import join_names
@@ -49,7 +50,8 @@ def with_late_votes(won: Step, win: Event, events: Sequence[Event]) -> Step:
         return won
     notes = {**won.scene.notes, **dict.fromkeys(late, ("late vote", "quiet"))}
     text = f"{won.text}; {join_names(late)} voted too late"
-    return attrs.evolve(won, text=text, scene=attrs.evolve(won.scene, notes=notes))
+    roles = {**won.roles, **dict.fromkeys(late, Role(NodeCondition.FOLLOWER, win.term))}
+    return attrs.evolve(won, text=text, scene=attrs.evolve(won.scene, notes=notes), roles=roles)
 
 
 def _lacks_pre_votes(told: Sequence[Event], win: Event) -> bool:

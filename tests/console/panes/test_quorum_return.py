@@ -79,17 +79,32 @@ async def test_a_manager_that_starts_a_moment_after_the_election_joins_that_row(
 
 
 @simulated
+async def test_the_outage_counts_from_the_last_write_of_a_leader_that_won_between_the_faults(world: World):
+    await start(world)
+    async with watching(world) as console:
+        await world.must("kill --yes n1")
+        await console.until("the next leader", lambda snapshot: snapshot.leadership.name not in ("", "n1"))
+        await world.must("kv put a 1")
+        await world.must("kill --yes n2 n3")
+        await trio.sleep(8)
+        await world.must("heal")
+        await trio.sleep(5)
+        check_return(console.snapshot, console, stopped_s=8, within_s=1.5)
+
+
+@simulated
 async def test_a_leader_that_has_outlasted_the_outage_is_named(world: World):
     await start(world)
     async with watching(world) as console:
         await world.must("pace stop")
         await world.must("pause --yes n2 n3 n4")
         await trio.sleep(2)
-        paused_s = time.time() - console.snapshot.banner.since
         await world.must("resume n2 n3 n4")
         await trio.sleep(2)
         assert console.snapshot.leadership.name == "n1"
-        check_return(console.snapshot, console, stopped_s=paused_s - 0.1, within_s=0.5)
+        times = {event.text: event.time for event in world.events}
+        paused_s = times["healed pause n2"] - times["pause n2"]
+        check_return(console.snapshot, console, stopped_s=paused_s - 0.1, within_s=0.2)
 
 
 @simulated

@@ -181,7 +181,7 @@ async def test_an_update_has_a_card_for_each_node_with_an_old_task_as_far_as_the
         assert {task.node for task in console.reports.snapshot.tasks if not task.past} == {"n1", "n2", "n3"}
         first = StoryFrame(story, 0)
         snapshot = console.timeline.state_at(first.moment)[0].snapshot(first.moment)
-        for width, count in ((118, 5), (78, 5), (56, 4)):
+        for width, count in ((118, 5), (64, 5), (56, 4)):
             cards = "\n".join(texts(story_rows(first, snapshot, width, 20))[:6])
             assert len(set(re.findall(r"old web\.\d", cards))) == count, cards
 

@@ -31,6 +31,7 @@ SENTENCES = {
     rf"^{NAMES} voted for (?P<candidate>n\d)": (FOLLOWER,),
     rf"^{NAMES} noticed that the leader's port": (FOLLOWER,),
     rf"{NAMES} won term (?P<term>\d+)": (LEADER,),
+    rf"won term (?P<term>\d+).*; {NAMES} voted too late": (FOLLOWER,),
     rf"^{NAMES} leads term (?P<term>\d+)": (LEADER, DOUBTED),
     rf"{NAMES} committed (the first entry|it as the leader) of term (?P<term>\d+)": (LEADER,),
     rf"^the leader {NAMES} committed": (LEADER,),
