@@ -15,12 +15,12 @@ import trio
 from msgspec import Struct
 
 from swarmtui.agent.containers.usage import read_usage
-from swarmtui.agent.processes.usage import Usage
 from swarmtui.docker_swarm.client import DockerSwarm
 from swarmtui.docker_swarm.engine import STATS_CONNECTIONS_MAX, SwarmEngine
 from swarmtui.docker_swarm.errors import NoSwarmLeader, NotAManager, SwarmError, SwarmRefused, SwarmUnreachable
 from swarmtui.docker_swarm.fields import JsonFields
 from swarmtui.docker_swarm.usage_gap import UsageGap
+from swarmtui.inspection.usage import Usage
 from swarmtui.objects.records import Node, Task
 from swarmtui.objects.states import NodeState, TaskState
 from swarmtui.util.exception_groups import open_unwrapping_nursery

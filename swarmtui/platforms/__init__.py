@@ -3,6 +3,7 @@
    processes      the process table (`process_table`), read from /proc (`procfs`) or with psutil (`portable`)
    psutil_errors  what psutil raises for a process that it cannot read
    parenthood     adopting orphans, and noticing that a parent or a child has exited
+   task_labels    which task a process belongs to
    files          durable writes, and the path of an open file
    birth_time     when a directory was created
    file_events    the cost of watching directories
@@ -18,7 +19,7 @@
    send_queue     whether a connection's data has been delivered
    linux_calls    system calls for the optimizations that only Linux has
 
-The launcher imports `processes` and `parenthood`, so on Linux they must need only the standard library.
+The launcher imports `processes`, `parenthood` and `task_labels`, so on Linux they must need only the standard library.
 """
 
 import sys

@@ -27,7 +27,7 @@ from pathlib import Path
 
 import psutil
 
-from swarmtui.agent.launcher.trees import MARK
+from swarmtui.platforms.task_labels import MARK
 from tests.bench.bench_commands import run_ms
 from tests.support.ports import free_port
 from tests.support.real_engine.container_engine import IMAGE, own_engine

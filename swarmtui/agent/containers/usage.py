@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from swarmtui.agent.processes.usage import Usage
+from swarmtui.inspection.usage import Usage
 
 
 def read_usage(stats: Mapping[str, Any], at: float) -> Usage:

@@ -8,7 +8,7 @@ they import only the standard library, each other, and a few modules of `platfor
     main                     the event loop and the request handlers
     spawn, streams           start a task's process with its standard streams
     tasks                    tracks each task until its last process exits
-    trees, task_labels       find, signal and kill all processes of a task
+    trees                    find, signal and kill all processes of a task
     output, attach           store a task's output, and stream it to attached clients
     limits, cgroups          enforce resource limits
     shortage                 detects a task that exhausts the system's processes

@@ -26,10 +26,10 @@ from swarmtui.agent.launcher.limits import Limiter
 from swarmtui.agent.launcher.output import OutputRecorder
 from swarmtui.agent.launcher.spawn import SpawnFailed, spawn
 from swarmtui.agent.launcher.streams import Streams
-from swarmtui.agent.launcher.task_labels import label_for
 from swarmtui.agent.launcher.tasks import LauncherTasks, RunningTask
 from swarmtui.platforms.parenthood import become_subreaper, signal_on_parent_exit
 from swarmtui.platforms.processes import read_process
+from swarmtui.platforms.task_labels import MARK, label_for
 from swarmtui.util.descriptors import nonblocking_pipe, raise_limit
 
 TASKS_MAX = 2000
@@ -333,7 +333,7 @@ class Launcher:
         argv = request.argv
         env = request.environment
         texts = [*argv, *env, *env.values()]
-        mark = env.get(trees.MARK, "")
+        mark = env.get(MARK, "")
         if task_id in self._tasks.by_task_id:
             raise BadRequest(f"task {task_id} is already running")
         if len(self._tasks.by_task_id) >= TASKS_MAX:

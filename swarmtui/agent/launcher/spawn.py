@@ -16,7 +16,7 @@ import signal
 import termios
 from collections.abc import Callable
 
-from swarmtui.agent.launcher import task_labels
+from swarmtui.platforms import task_labels
 from swarmtui.platforms.parenthood import signal_on_parent_exit
 from swarmtui.util import descriptors
 

@@ -24,12 +24,11 @@ import signal
 import time
 from collections.abc import Callable, Container, Sequence
 
-from swarmtui.agent.launcher.task_labels import label_for, read_label
 from swarmtui.platforms.parenthood import ADOPTS_ORPHANS
 from swarmtui.platforms.process_table import TICKS, Process, ProcessTable, with_descendants
-from swarmtui.platforms.processes import child_pids, pids, read_process, read_variable, scan, thread_start_times
+from swarmtui.platforms.processes import child_pids, pids, read_process, scan, thread_start_times
+from swarmtui.platforms.task_labels import label_for, read_label, read_mark
 
-MARK = "SWARMTUI_TASK"
 FREEZE_PASSES_MAX = 20  # scans for processes that were forked while the others were being stopped
 INSPECTED_THREADS_MIN = 50  # an old process needs this many threads before their start times are read
 KILL_ALL_PAUSE_MIN_S = 0.0005  # the first pause between the scans of `kill_all`, which then doubles
@@ -39,11 +38,6 @@ STUCK_PAUSE_S = 1.0  # between scans, after STUCK_AFTER_S
 KILL_CHILDREN_S = 0.05  # time limit for the fast path of `kill_all`
 KILL_CHILDREN_PAUSE_S = 0.001
 EMPTY_SCANS_MAX = 20  # a scan can miss a process, so up to this many must find nothing
-
-
-def read_mark(pid: int) -> str:
-    """Return a process's SWARMTUI_TASK, or "" if it has none or its environment is unreadable."""
-    return read_variable(pid, MARK)
 
 
 class RootProcess:

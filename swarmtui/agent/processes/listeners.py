@@ -15,14 +15,14 @@ from typing import TypeVar
 import psutil
 from msgspec import Struct
 
-from swarmtui.agent.launcher.task_labels import read_label
-from swarmtui.agent.launcher.trees import RootProcess, read_mark
+from swarmtui.agent.launcher.trees import RootProcess
 from swarmtui.platforms.ip_addresses import unmap_ipv4
 from swarmtui.platforms.listeners import bound_addresses, linux_socket_inodes
 from swarmtui.platforms.process_table import Process, with_descendants
 from swarmtui.platforms.processes import scan
 from swarmtui.platforms.psutil_errors import UNREADABLE
 from swarmtui.platforms.sock_diag import TCP_ESTABLISHED, TCP_LISTEN, Socket
+from swarmtui.platforms.task_labels import read_label, read_mark
 from swarmtui.util import loopback
 
 ENGINE_CLIENTS = frozenset({"docker", "docker-compose", "com.docker.cli", "podman", "podman-remote", "nerdctl"})

@@ -7,12 +7,12 @@ from pathlib import Path
 
 import psutil
 
-from swarmtui.agent.launcher.trees import read_mark
 from swarmtui.agent.processes.listeners import TaskListeners
 from swarmtui.datadir.host_info import parse_host_directory
 from swarmtui.platforms import IS_MACOS
 from swarmtui.platforms.listeners import find_listener
 from swarmtui.platforms.psutil_errors import UNREADABLE
+from swarmtui.platforms.task_labels import read_mark
 
 AIRPLAY_PORTS = (5000, 7000)  # used by macOS; 5000 is also the first port of a Procfile
 AIRPLAY = "AirPlay Receiver; turn it off in System Settings or use another port (for a Procfile, set PORT)"

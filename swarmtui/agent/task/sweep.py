@@ -15,12 +15,11 @@ from collections.abc import Iterable
 import psutil
 
 from swarmtui.agent.launcher import cgroups
-from swarmtui.agent.launcher.task_labels import label_belongs_to, label_for, read_label
-from swarmtui.agent.launcher.trees import MARK, read_mark
 from swarmtui.platforms.process_table import Process as ProcessRow
 from swarmtui.platforms.process_table import ProcessTable, with_descendants
 from swarmtui.platforms.processes import is_same_user, read_process, scan
 from swarmtui.platforms.psutil_errors import UNREADABLE
+from swarmtui.platforms.task_labels import MARK, label_belongs_to, label_for, read_label, read_mark
 from swarmtui.util.threads import run_in_thread
 
 SWEEP_LIMIT_S = 5.0

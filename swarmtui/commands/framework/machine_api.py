@@ -11,7 +11,6 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Protocol
 
 if TYPE_CHECKING:
-    from swarmtui.agent.processes.usage import Usage
     from swarmtui.client.cluster import Cluster
     from swarmtui.client.discovery import FoundCluster
     from swarmtui.commands.interactive.one_off import Program, Project
@@ -19,6 +18,7 @@ if TYPE_CHECKING:
     from swarmtui.host.provision.recovery import Epoch
     from swarmtui.host.provision.restore import Backup
     from swarmtui.host.provision.survey import ManagerSurvey
+    from swarmtui.inspection.usage import Usage
     from swarmtui.objects.manifest import Manifest
     from swarmtui.objects.specs import ServiceSpec
     from swarmtui.project.cluster_file import ClusterFile

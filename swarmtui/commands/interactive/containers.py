@@ -15,7 +15,6 @@ import attrs
 import trio
 
 from swarmtui.agent.containers.usage import read_usage
-from swarmtui.agent.processes.usage import Usage
 from swarmtui.commands.interactive.attach import TaskUnreachable, relay_terminal
 from swarmtui.commands.interactive.unread_output import UnreadOutput
 from swarmtui.engine.address import unreachable_text
@@ -23,6 +22,7 @@ from swarmtui.engine.api import Attachment, Engine, EngineAway, EngineRefused
 from swarmtui.engine.hosts_file import BRIDGE_NAME, stack_file_path
 from swarmtui.engine.labels import network_labels
 from swarmtui.engine.leftovers import node_engines
+from swarmtui.inspection.usage import Usage
 from swarmtui.util.exception_groups import open_unwrapping_nursery
 
 USAGE_TIMEOUT_S = 5.0

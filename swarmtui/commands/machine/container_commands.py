@@ -6,7 +6,6 @@ from collections.abc import Mapping, Sequence
 
 import trio
 
-from swarmtui.agent.processes.usage import Usage
 from swarmtui.client.cluster import Cluster
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed, FailedWith
@@ -16,6 +15,7 @@ from swarmtui.commands.interactive.attach import Incomplete, TaskUnreachable
 from swarmtui.commands.interactive.one_off import CannotRun, Project
 from swarmtui.commands.interactive.one_off_container import RunOverrides, create_one_off_container
 from swarmtui.commands.machine.foreground_container import run_in_foreground
+from swarmtui.inspection.usage import Usage
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import ServiceSpec

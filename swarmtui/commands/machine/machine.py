@@ -36,13 +36,13 @@ from swarmtui.util import loopback
 from swarmtui.util.threads import run_in_thread
 
 if TYPE_CHECKING:
-    from swarmtui.agent.processes.usage import Usage
     from swarmtui.client.cluster import Cluster
     from swarmtui.commands.interactive.one_off import Program, Project
     from swarmtui.datadir.cluster_records import ClusterRecord
     from swarmtui.host.provision.recovery import Epoch
     from swarmtui.host.provision.restore import Backup
     from swarmtui.host.provision.survey import ManagerSurvey
+    from swarmtui.inspection.usage import Usage
     from swarmtui.project.cluster_file import ClusterFile
 
 __all__ = ["CLUSTER_DIRECTORY", "CLUSTER_FILE", "ThisMachine"]
@@ -251,12 +251,12 @@ class ThisMachine:
         await wait_for_pid(pid)
 
     async def measure_usage(self, pids: Iterable[int]) -> Mapping[int, Usage]:
-        from swarmtui.agent.processes.usage import measure_usage
+        from swarmtui.inspection.usage import measure_usage
 
         return await run_in_thread(measure_usage, pids)
 
     def memory_bytes(self) -> int:
-        from swarmtui.agent.processes.usage import memory_bytes_of_machine
+        from swarmtui.inspection.usage import memory_bytes_of_machine
 
         return memory_bytes_of_machine()
 

@@ -7,8 +7,8 @@ from contextlib import suppress
 from pathlib import Path
 
 from swarmtui.agent.processes.port_holders import cluster_of_process
-from swarmtui.agent.processes.usage import pids_of_task
 from swarmtui.datadir.host_info import parse_host_directory
+from swarmtui.inspection.usage import pids_of_task
 from swarmtui.platforms.listeners import find_listener
 from swarmtui.platforms.psutil_errors import UNREADABLE
 

@@ -14,8 +14,8 @@ from swarmtui.objects.states import TaskState
 from swarmtui.util.natural_order import natural_sort_key
 
 if TYPE_CHECKING:
-    from swarmtui.agent.processes.usage import Usage
     from swarmtui.commands.framework.effects import TargetView
+    from swarmtui.inspection.usage import Usage
 
 SAMPLE_INTERVAL_S = 1.0  # between the two samples from which CPU usage is computed
 NO_FIGURE = "–"

@@ -17,7 +17,7 @@ from swarmtui.datadir.port_watchers import PortWatcher, run_watcher_name
 from swarmtui.health.wrong_server import describe_wrong_connection
 from swarmtui.host.ports.holder_cache import HolderCache
 from swarmtui.host.ports.wrong_server.lost_ports import LostPort
-from swarmtui.host.ports.wrong_server.scan import ConnectionScan
+from swarmtui.inspection.connection_scan import ConnectionScan
 from swarmtui.objects.addresses import LOOPBACK
 from swarmtui.platforms import sock_diag
 from swarmtui.platforms.processes import pid_and_ancestors

@@ -16,9 +16,9 @@ from swarmtui.commands.query.views import fetch, fetch_view, paused_nodes
 from swarmtui.objects.records import Task
 
 if TYPE_CHECKING:
-    from swarmtui.agent.processes.usage import Usage
     from swarmtui.client.cluster import Cluster
     from swarmtui.commands.framework.machine_api import Machine
+    from swarmtui.inspection.usage import Usage
 
 
 async def run_stats(context: Context, arguments: Arguments) -> None:

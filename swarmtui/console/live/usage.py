@@ -16,8 +16,8 @@ from swarmtui.objects.records import Node, Task
 from swarmtui.objects.states import TaskState
 
 if TYPE_CHECKING:
-    from swarmtui.agent.processes.usage import Usage
     from swarmtui.commands.framework.machine_api import Machine
+    from swarmtui.inspection.usage import Usage
 
 FIRST_PAUSE_S = 0.5
 PAUSE_S = 2.0

@@ -22,8 +22,6 @@ import attrs
 import trio
 from msgspec import Struct
 
-from swarmtui.agent.launcher.task_labels import label_belongs_to, label_for, read_label
-from swarmtui.agent.launcher.trees import read_mark
 from swarmtui.datadir.host_info import running_host
 from swarmtui.datadir.old_port_uses import record_use
 from swarmtui.datadir.port_watchers import (
@@ -47,6 +45,7 @@ from swarmtui.objects.events.data import PortNotice
 from swarmtui.platforms.connections import HIDDEN, Ends, find_socket_owners
 from swarmtui.platforms.containers import container_of_process
 from swarmtui.platforms.processes import pid_and_ancestors, read_process
+from swarmtui.platforms.task_labels import label_belongs_to, label_for, read_label, read_mark
 from swarmtui.util.threads import run_in_thread
 
 REPORT_INTERVAL_S = 60.0  # between events about the same port and cluster, because a refused client keeps retrying

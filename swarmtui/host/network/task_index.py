@@ -1,7 +1,7 @@
 """Finds the task that a process belongs to, using a snapshot of the tasks. Safe to use from any thread.
 
 A process is matched by its session, its SWARMTUI_TASK variable (its "mark"), or its label, a number that encodes the
-same IDs (see `agent.launcher.task_labels`). A process with none of these belongs to the same task as its parent.
+same IDs (see `platforms.task_labels`). A process with none of these belongs to the same task as its parent.
 """
 
 from __future__ import annotations
@@ -9,14 +9,13 @@ from __future__ import annotations
 import enum
 from collections.abc import Collection
 
-from swarmtui.agent.launcher.task_labels import label_belongs_to, label_for, read_label
-from swarmtui.agent.launcher.trees import read_mark
 from swarmtui.agent.task.sweep import mark_for
 from swarmtui.host.feed import ManagerView
 from swarmtui.objects.records import Task
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.traffic import TaskPlace
 from swarmtui.platforms.processes import ANCESTORS_MAX, read_process
+from swarmtui.platforms.task_labels import label_belongs_to, label_for, read_label, read_mark
 
 
 class NoTask(enum.Enum):

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from contextlib import suppress
 
-from swarmtui.agent.processes.usage import pids_of_task
 from swarmtui.host.feed import ManagerView
+from swarmtui.inspection.usage import pids_of_task
 from swarmtui.objects.fixed_ports import is_bound_directly
 from swarmtui.objects.matching import matches_spec
 from swarmtui.objects.records import Task

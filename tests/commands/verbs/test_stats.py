@@ -5,10 +5,10 @@ from __future__ import annotations
 import pytest
 import trio
 
-from swarmtui.agent.processes.usage import Usage
 from swarmtui.commands.framework.docker_text import human_bytes
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Listing
+from swarmtui.inspection.usage import Usage
 from tests.commands.fakes import FakeCluster
 
 MIB = 1024 * 1024

@@ -15,7 +15,6 @@ import psutil
 import pytest
 import trio
 
-from swarmtui.agent.launcher.task_labels import label_for, set_label
 from swarmtui.agent.task.sweep import MARK, mark_for
 from swarmtui.host.faults import FaultTable
 from swarmtui.objects.records import Service, Task, TaskStatus
@@ -23,6 +22,7 @@ from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.traffic import TrafficRule
 from swarmtui.platforms import sock_diag
+from swarmtui.platforms.task_labels import label_for, set_label
 from swarmtui.wire.host_calls import FaultReport
 from tests.host.published import CLUSTER_ID, PublishedService, published_service
 from tests.objects.traffic_samples import sides

@@ -20,10 +20,10 @@ import psutil
 import trio
 
 import swarmtui
-from swarmtui.agent.launcher.trees import MARK
 from swarmtui.client.errors import ClientError
 from swarmtui.objects.records import KeyValue, Task
 from swarmtui.objects.states import TaskState
+from swarmtui.platforms.task_labels import MARK
 from swarmtui.sim.checkers import bank
 from swarmtui.sim.checkers.explanation import explain
 from swarmtui.sim.checkers.history import Operation, OperationEnding, OperationKind

@@ -24,7 +24,7 @@ from swarmtui.host.poller import RECENT_S, Poller
 from swarmtui.host.ports.holder_cache import HolderCache
 from swarmtui.host.ports.listening.watch import POLL_INTERVAL_S, PORTABLE_POLL_INTERVAL_S, TASK_BATCH_S
 from swarmtui.host.ports.wrong_server.lost_ports import LostPort, find_lost_ports, is_given_up, ports_of_failed_tasks
-from swarmtui.host.ports.wrong_server.scan import ConnectionScan
+from swarmtui.inspection.connection_scan import ConnectionScan
 from swarmtui.objects.addresses import LOOPBACK
 from swarmtui.objects.events import EventKind
 from swarmtui.objects.events.data import PortNotice

@@ -22,8 +22,9 @@ from swarmtui.datadir.markers.no_deps import record_start
 from swarmtui.datadir.port_watchers import find_watchers, watchers_root
 from swarmtui.host.events import EventRing
 from swarmtui.host.feed import ManagerView
-from swarmtui.host.ports.wrong_server import scan, watch
+from swarmtui.host.ports.wrong_server import watch
 from swarmtui.host.ports.wrong_server.watch import WrongServerWatch
+from swarmtui.inspection import connection_scan as scan
 from swarmtui.objects.file_labels import FILE_LABEL
 from swarmtui.objects.moved_ports.table import PortChange, PortTable
 from swarmtui.objects.records import Service, Task, TaskStatus

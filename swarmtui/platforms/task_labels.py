@@ -1,6 +1,6 @@
-"""Labels a task's processes in a way that programs do not overwrite. Linux only.
+"""Tells which task a process belongs to: by its *mark*, the variable SWARMTUI_TASK, and on Linux by its *label*.
 
-The SWARMTUI_TASK variable can get lost: nginx, PostgreSQL and other callers of setproctitle overwrite their
+The mark can get lost: nginx, PostgreSQL and other callers of setproctitle overwrite their
 environment, and `env -i` clears it. Resource limits, however, are inherited by every descendant. So each task starts
 with an unreachably high RLIMIT_RTTIME (over 146,000 years) whose low bits encode its cluster, node and task.
 """
@@ -9,11 +9,19 @@ from __future__ import annotations
 
 import resource
 
+from swarmtui.platforms.processes import read_variable
+
+MARK = "SWARMTUI_TASK"
 IS_LABEL = 1 << 62  # the highest bit of every label
 SIZES = (16_777_213, 262_139, 1_048_573)  # cluster, node, task: the largest primes of 24, 18 and 20 bits
 BITS = (24, 18, 20)
 
 _LIMIT = getattr(resource, "RLIMIT_RTTIME", None)
+
+
+def read_mark(pid: int) -> str:
+    """Return a process's SWARMTUI_TASK, or "" if it has none or its environment is unreadable."""
+    return read_variable(pid, MARK)
 
 
 def label_for(mark: str) -> int:

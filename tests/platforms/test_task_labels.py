@@ -2,7 +2,7 @@
 
 import subprocess
 
-from swarmtui.agent.launcher.task_labels import label_for, read_label, set_label
+from swarmtui.platforms.task_labels import label_for, read_label, set_label
 from tests.support.tiers import linux_only
 
 

@@ -7,7 +7,7 @@ import sys
 
 import pytest
 
-from swarmtui.agent.processes.usage import measure_usage
+from swarmtui.inspection.usage import measure_usage
 from tests.support.tiers import linux_only
 
 pytestmark = [pytest.mark.slow, pytest.mark.any_user]

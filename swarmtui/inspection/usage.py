@@ -13,11 +13,10 @@ from collections.abc import Iterable, Mapping
 import attrs
 import psutil
 
-from swarmtui.agent.launcher.task_labels import label_for, read_label
-from swarmtui.agent.launcher.trees import read_mark
 from swarmtui.platforms.parenthood import ADOPTS_ORPHANS
 from swarmtui.platforms.process_table import Process, with_descendants
 from swarmtui.platforms.processes import disk_bytes, pss_memory_bytes, scan
+from swarmtui.platforms.task_labels import label_for, read_label, read_mark
 
 
 @attrs.frozen
