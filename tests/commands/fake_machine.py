@@ -12,6 +12,7 @@ import attrs
 from swarmtui.client.discovery import FoundCluster
 from swarmtui.client.errors import NoCluster
 from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.inspection.port_holder import UNKNOWN_HOLDER, PortHolder
 from swarmtui.objects.manifest import Manifest
 from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.version import __version__
@@ -40,7 +41,7 @@ class FakeMachine:
         self.removed: list[Path] = []
         self.left_over: Sequence[str] = ()  # processes that outlived their host
         self.silent_ports: set[int] = set()  # ports on which nothing listens
-        self.holders: dict[int, str] = {}  # the listening process, by port
+        self.holders: dict[int, PortHolder] = {}
         self.unregistered = ""  # the reason why `register` fails
         self.after_connect: Callable[[FakeCluster], None] = lambda cluster: None
 
@@ -134,11 +135,8 @@ class FakeMachine:
     def is_port_taken(self, port: int) -> bool:
         return port in self.holders
 
-    def cluster_at_port(self, port: int, host: str = "") -> Path | None:
-        return None
-
-    def describe_port_holder(self, port: int, host: str = "") -> str:
-        return self.holders.get(port, "")
+    def find_port_holder(self, port: int, host: str = "") -> PortHolder:
+        return self.holders.get(port, UNKNOWN_HOLDER)
 
     def connect(self, directory: Path) -> AbstractAsyncContextManager[FakeCluster]:
         return self._connected()

@@ -11,7 +11,7 @@ from urllib.request import ProxyHandler, build_opener
 import psutil
 import pytest
 
-from swarmtui.commands.machine.port_holders import cluster_at_port
+from swarmtui.inspection.port_lookup import find_port_holder
 from swarmtui.platforms import IS_MACOS
 from tests.console.support.real_terminal import on_terminal
 from tests.platforms.as_macos import ROOT, can_isolate, run_pytest
@@ -84,7 +84,7 @@ def test_day(clusters: list[RealCluster]) -> None:
         terminal.type("", "5 of 5 managers up")
     wait_for(lambda: is_whole(demo), "a whole cluster")
 
-    assert cluster_at_port(8080) == demo.data
+    assert find_port_holder(8080).cluster == demo.data
     assert "ticker.1@" in demo.run("logs", "ticker").stdout
     assert demo.run("exec", "web.1", "sh", "-c", "echo $SWARMTUI_SERVICE; exit 3", expect=3).stdout == "web\n"
     demo.run("pause", "n7")

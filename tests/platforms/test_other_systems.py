@@ -15,12 +15,11 @@ import pytest
 import trio
 
 from swarmtui.agent.processes.listeners import TaskListeners
-from swarmtui.agent.processes.port_holders import describe_port_holder
 from swarmtui.agent.task import sweep
 from swarmtui.commands.interactive import local_terminal
-from swarmtui.commands.machine import port_holders
 from swarmtui.datadir.process_identity import ProcessName
 from swarmtui.host import processes
+from swarmtui.inspection.port_lookup import find_port_holder
 from swarmtui.paths import PACKAGE_PARENT
 from swarmtui.platforms import portable
 
@@ -45,7 +44,8 @@ def test_a_process_that_psutil_cannot_read_is_passed_over(error: type[Exception]
     sweep._kill([process])
     with socket.create_server(("127.0.0.1", 0)) as server:
         port = server.getsockname()[1]
-        assert (describe_port_holder(port), port_holders.cluster_at_port(port)) == ("", None)
+        holder = find_port_holder(port)
+        assert (holder.pid, holder.cluster) == (0, None)
         assert TaskListeners(process.pid, "").find(port), "a task that cannot be examined is assumed to listen"
 
 

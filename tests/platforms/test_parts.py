@@ -16,7 +16,7 @@ import psutil
 import pytest
 
 from swarmtui.agent.launcher import trees as launcher_trees
-from swarmtui.agent.processes import port_holders
+from swarmtui.inspection import port_lookup
 from swarmtui.platforms import files, portable, ports, procfs
 from swarmtui.platforms.process_table import Process, ProcessTable
 from tests.support.ports import free_port
@@ -84,13 +84,13 @@ def test_macos_finds_a_listener_without_binding(server: socket.socket, monkeypat
 @pytest.mark.slow
 def test_a_ports_holder_is_named_without_root(server: socket.socket, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(psutil, "net_connections", Mock(side_effect=psutil.AccessDenied))
-    assert f"process {os.getpid()}," in port_holders.describe_port_holder(server.getsockname()[1])
+    assert f"process {os.getpid()}," in port_lookup.find_port_holder(server.getsockname()[1]).describe()
 
 
 def test_the_port_of_airplay_gets_a_hint(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(port_holders, "IS_MACOS", True)
-    monkeypatch.setattr(port_holders, "find_listener", lambda *_: SimpleNamespace(name=lambda: "ControlCenter"))
-    assert "AirPlay Receiver" in port_holders.describe_port_holder(5000)
+    monkeypatch.setattr(port_lookup, "IS_MACOS", True)
+    monkeypatch.setattr(port_lookup, "find_listener", lambda *_: SimpleNamespace(pid=7, name=lambda: "ControlCenter"))
+    assert "AirPlay Receiver" in port_lookup.find_port_holder(5000).describe()
 
 
 def test_fsync_is_used_only_where_a_full_sync_is_unsupported(monkeypatch: pytest.MonkeyPatch) -> None:

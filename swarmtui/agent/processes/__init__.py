@@ -2,5 +2,5 @@
 
 executor     prepares a task, and starts and stops it through the launcher
 probes       runs health checks
-listeners    finds the ports on which a task's own processes listen (`port_holders`: or who else does)
+listeners    finds the ports on which a task's own processes listen
 """

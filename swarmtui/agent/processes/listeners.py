@@ -16,6 +16,7 @@ import psutil
 from msgspec import Struct
 
 from swarmtui.agent.launcher.trees import RootProcess
+from swarmtui.inspection.port_lookup import cluster_of_process, find_port_holder
 from swarmtui.platforms.ip_addresses import unmap_ipv4
 from swarmtui.platforms.listeners import bound_addresses, linux_socket_inodes
 from swarmtui.platforms.process_table import Process, with_descendants
@@ -159,3 +160,16 @@ def _find_members(roots: Sequence[RootProcess]) -> dict[int, list[int]]:
             members[root.pid].append(process)
     trees = {pid: with_descendants(processes, table) for pid, processes in members.items()}
     return {pid: [process.pid for process in tree if not process.zombie] for pid, tree in trees.items()}
+
+
+def describe_other_holder(port: int, task_pid: int) -> str:
+    """Describe the port's holder, or return "" if that may belong to the task with this main process."""
+    listeners = TaskListeners(task_pid, read_mark(task_pid))
+    if listeners.find(port):
+        return ""
+    holder = find_port_holder(port)
+    if not holder.pid:  # a hidden one may be the task's, as with `sudo` or `docker run -p`
+        return ""
+    if listeners.search(port):  # the task's daemon, or the task has begun to listen meanwhile
+        return ""
+    return holder.describe(own_cluster=cluster_of_process(task_pid))

@@ -16,7 +16,8 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.images.newer_images import newer_images
 from swarmtui.commands.ports.foreign_ports import cluster_checks_ports, find_foreign_ports
 from swarmtui.commands.ports.ranges import plan_ports
-from swarmtui.commands.ports.taken_ports import dependencies_among, find_taken_ports
+from swarmtui.commands.ports.taken_port import dependencies_among
+from swarmtui.commands.ports.taken_ports import find_taken_by_clusters
 from swarmtui.commands.query.targets import has_process
 from swarmtui.commands.query.views import TableSnapshot, fetch
 from swarmtui.commands.resources.secrets import collect_rejection, non_external_sources, plan_value
@@ -57,7 +58,7 @@ async def _with_held_ports(context: Context, request: ApplyRequest, facts: Apply
     if dependencies and request.was_running:  # otherwise `up` has looked for other clusters before it started this one
         facts = replace(
             facts,
-            taken_ports=await find_taken_ports(context, dependencies, context.cluster.directory),
+            taken_ports=await find_taken_by_clusters(context, dependencies, context.cluster.directory),
             running_processes=_running_processes(facts.tables),
             checks_ports=cluster_checks_ports(context.cluster.directory),
         )

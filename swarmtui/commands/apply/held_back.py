@@ -20,8 +20,7 @@ from msgspec.structs import replace
 from swarmtui.commands.apply.inputs import ApplyFacts
 from swarmtui.commands.apply.steps import Action, ServiceDecision
 from swarmtui.commands.framework.refusal import CommandRefusal, RefusalReason
-from swarmtui.commands.ports.foreign_ports import ForeignPort
-from swarmtui.commands.ports.taken_ports import TakenPort, dependents_of
+from swarmtui.commands.ports.taken_port import TakenPort, dependents_of
 from swarmtui.health.port_advice import taken_port_choices
 from swarmtui.objects.port_waits import guarded_dependencies, index_by_name
 from swarmtui.objects.records import Service
@@ -82,12 +81,12 @@ def refusal_for_older_cluster(
 
 def _find_waiting(
     decisions: Sequence[ServiceDecision], facts: ApplyFacts, staying_stopped: Collection[str]
-) -> Iterator[tuple[str, ForeignPort | TakenPort]]:
+) -> Iterator[tuple[str, TakenPort]]:
     """Yield the name of each service that gets a task which would have to wait, with the port that is the cause.
 
     `staying_stopped` names the services that the user has stopped, and that this command does not start.
     """
-    ports: list[ForeignPort | TakenPort] = [*facts.foreign_ports, *facts.taken_ports]
+    ports: list[TakenPort] = [*facts.foreign_ports, *facts.taken_ports]
     if not ports:
         return
     services = [_service_afterwards(decision, facts, staying_stopped) for decision in decisions]

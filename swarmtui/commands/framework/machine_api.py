@@ -18,6 +18,7 @@ if TYPE_CHECKING:
     from swarmtui.host.provision.recovery import Epoch
     from swarmtui.host.provision.restore import Backup
     from swarmtui.host.provision.survey import ManagerSurvey
+    from swarmtui.inspection.port_holder import PortHolder
     from swarmtui.inspection.usage import Usage
     from swarmtui.objects.manifest import Manifest
     from swarmtui.objects.specs import ServiceSpec
@@ -118,15 +119,8 @@ class Machine(Protocol):
         """Whether a host could not listen on this port, because a program does so at the same address."""
         ...
 
-    def describe_port_holder(self, port: int, host: str = "") -> str:
-        """Describe the process that listens on this port, or return "" if it is unknown.
-
-        With `host`, here and in `cluster_at_port`, only a listener at that IP address counts.
-        """
-        ...
-
-    def cluster_at_port(self, port: int, host: str = "") -> Path | None:
-        """Return the `.swarmtui/` of the cluster whose host or task listens on this port."""
+    def find_port_holder(self, port: int, host: str = "") -> PortHolder:
+        """Return who listens on this port. With `host`, only a listener at that IP address counts."""
         ...
 
     async def run_program(

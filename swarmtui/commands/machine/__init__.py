@@ -1,4 +1,4 @@
-"""Acts directly on this machine: starts and stops the host process, runs child programs and inspects ports.
+"""Acts directly on this machine: starts and stops the host process, and runs child programs.
 
 Commands reach most of this through `machine.ThisMachine`, which tests replace with a fake.
 
@@ -8,5 +8,4 @@ Commands reach most of this through `machine.ThisMachine`, which tests replace w
     docker_logins                             passes DOCKER_AUTH_CONFIG to the docker command
     container_commands, foreground_container  `run`, `attach` and `stats` for containers
     stopped_containers, last_run              what a stopped project has left
-    port_holders                              finds the cluster that holds a port
 """

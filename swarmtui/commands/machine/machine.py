@@ -42,6 +42,7 @@ if TYPE_CHECKING:
     from swarmtui.host.provision.recovery import Epoch
     from swarmtui.host.provision.restore import Backup
     from swarmtui.host.provision.survey import ManagerSurvey
+    from swarmtui.inspection.port_holder import PortHolder
     from swarmtui.inspection.usage import Usage
     from swarmtui.project.cluster_file import ClusterFile
 
@@ -221,15 +222,10 @@ class ThisMachine:
 
         return bind_error(loopback.IPV4, port) == errno.EADDRINUSE
 
-    def cluster_at_port(self, port: int, host: str = "") -> Path | None:
-        from swarmtui.commands.machine.port_holders import cluster_at_port
+    def find_port_holder(self, port: int, host: str = "") -> PortHolder:
+        from swarmtui.inspection.port_lookup import find_port_holder
 
-        return cluster_at_port(port, host)
-
-    def describe_port_holder(self, port: int, host: str = "") -> str:
-        from swarmtui.agent.processes.port_holders import describe_port_holder
-
-        return describe_port_holder(port, host)
+        return find_port_holder(port, host)
 
     async def run_program(
         self,

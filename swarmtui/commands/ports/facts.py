@@ -11,12 +11,8 @@ from swarmtui.commands.loading.loaded_project import LoadedProject
 from swarmtui.commands.ports.choose import fixed_ports
 from swarmtui.commands.ports.missing_addresses import step_before_move
 from swarmtui.commands.ports.other_checkouts import describe_shared_ports, describe_unmovable_service, find_shared_ports
-from swarmtui.commands.ports.taken_ports import (
-    dependencies_among,
-    dependents_of,
-    find_taken_ports,
-    other_cluster_at,
-)
+from swarmtui.commands.ports.taken_port import dependencies_among, dependents_of
+from swarmtui.commands.ports.taken_ports import find_other_cluster, find_taken_by_clusters, other_cluster_advice
 from swarmtui.objects.fixed_ports import auto_port_hint, fixed_target_port
 from swarmtui.objects.moved_ports.table import settings_with_local_ports, uses_host_network
 from swarmtui.objects.specs import PortConfig, ServiceSpec
@@ -45,10 +41,12 @@ async def read_port_facts(context: Context, project: LoadedProject, *, is_runnin
 async def _describe_taken_dependency(context: Context, project: LoadedProject) -> str:
     """Describe a dependency's published port that another cluster holds, or return ""."""
     services = project.services.values()
-    for taken in await find_taken_ports(context, dependencies_among(project.services, services), project.directory):
-        port = taken.config.published_port
-        advice = taken.advice(is_running=False, first_step=step_before_move(context, project, taken.service, port))
-        return f"{taken}, and {describe_dependents(taken.service, port, services)}; {advice}"
+    for taken in await find_taken_by_clusters(
+        context, dependencies_among(project.services, services), project.directory
+    ):
+        step = step_before_move(context, project, taken.service, taken.port)
+        advice = other_cluster_advice(taken, project.services[taken.service], is_running=False, first_step=step)
+        return f"{taken}, and {describe_dependents(taken.service, taken.port, services)}; {advice}"
     return ""
 
 
@@ -76,11 +74,10 @@ async def _describe_taken_program_port(context: Context, project: LoadedProject,
     for name, spec in project.services.items():
         for config in filter(fixed_target_port, spec.endpoint_spec.ports):
             port = config.target_port
-            if cluster := await other_cluster_at(context, port, project.directory):
-                holder = f"the cluster in {cluster}"
-            elif not is_running and await machine.is_port_open(port):
-                holder = machine.describe_port_holder(port) or "another program"
-            else:
+            holder = await find_other_cluster(context, port, project.directory)
+            if holder is None and not is_running and await machine.is_port_open(port):
+                holder = machine.find_port_holder(port)
+            if holder is None:
                 continue
             return f"{_cannot_move(name, port)}, and it is taken by {holder}; {_how_to_move(project, name, port)}"
     return ""

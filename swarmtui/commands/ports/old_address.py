@@ -17,7 +17,7 @@ from msgspec import Struct
 
 from swarmtui.commands.framework.refusal import CommandRefusal, RefusalReason
 from swarmtui.commands.options.up import UpOptions
-from swarmtui.commands.ports.foreign_ports import ForeignPort
+from swarmtui.commands.ports.taken_port import TakenPort
 from swarmtui.parsing.tables import join_names
 
 PortSettings = Mapping[str, Collection[tuple[int, str]]]
@@ -27,7 +27,7 @@ PortSettings = Mapping[str, Collection[tuple[int, str]]]
 class LeftPort(Struct, frozen=True):
     """The old port of a dependency, and the settings of the processes that require it."""
 
-    old: ForeignPort
+    old: TakenPort
     new_ports: Collection[int]
     in_file: PortSettings
     unselected: PortSettings  # the stored settings of those that the command does not update

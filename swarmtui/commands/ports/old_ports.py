@@ -63,7 +63,7 @@ async def _describe_holders(context: Context, project: LoadedProject, services: 
     changes_by_holder: dict[str, list[PortChange]] = {}
     for change in project.ports.table.tcp_changes:
         if change.new in project.ports.new_numbers and await context.machine.is_port_open(change.old):
-            holder = context.machine.describe_port_holder(change.old) or "another program"
+            holder = context.machine.find_port_holder(change.old).describe()
             changes_by_holder.setdefault(holder, []).append(change)
     warnings = []
     for holder, changes in changes_by_holder.items():

@@ -27,7 +27,7 @@ from swarmtui.util.git import place_in_repository
 ANSWER_TIMEOUT_S = 2.0  # for the other cluster, which may be suspended
 
 
-class PortHolder(Struct, frozen=True):
+class OtherCheckout(Struct, frozen=True):
     """Another checkout that holds a port."""
 
     checkout: Path
@@ -40,7 +40,7 @@ class SharedPort(Struct, frozen=True):
     service: str
     setting: str
     port: int
-    holder: PortHolder
+    holder: OtherCheckout
 
 
 async def find_shared_ports(
@@ -103,10 +103,10 @@ def describe_unmovable_service(shared_ports: Iterable[SharedPort], services: Col
 
 async def _find_holders(
     context: Context, base: Path, others: Sequence[Path], ports: Collection[int]
-) -> Mapping[int, PortHolder]:
+) -> Mapping[int, OtherCheckout]:
     """Return the ports that a checkout of the project in `base` holds. `others` are the running `.swarmtui/`."""
     machine = context.machine
-    clusters_at = {port: machine.cluster_at_port(port) for port in ports if await machine.is_port_open(port)}
+    clusters_at = {port: machine.find_port_holder(port).cluster for port in ports if await machine.is_port_open(port)}
     place = place_in_repository(base) if clusters_at else ""
     if not place:
         return {}
@@ -118,9 +118,9 @@ async def _find_holders(
             continue
         tasks = await _running_tasks(context, directory)
         for port in held_ports:
-            holders[port] = PortHolder(directory.parent, _service_that_binds(port, tasks))
+            holders[port] = OtherCheckout(directory.parent, _service_that_binds(port, tasks))
         for port in _published_by_engine(tasks).intersection(unknown_ports):
-            holders[port] = PortHolder(directory.parent)
+            holders[port] = OtherCheckout(directory.parent)
     return holders
 
 
@@ -132,10 +132,10 @@ async def _running_tasks(context: Context, directory: Path) -> list[Task]:
 
 
 def _service_that_binds(port: int, tasks: Sequence[Task]) -> str:
-    from swarmtui.commands.machine.port_holders import task_process_at_port  # slow to import
+    from swarmtui.inspection.port_lookup import find_holding_task  # slow to import
 
     processes = {task.status.pid: task.service_name for task in tasks if not task.spec.is_container}
-    return processes.get(task_process_at_port(port, processes), "")
+    return processes.get(find_holding_task(port, processes), "")
 
 
 def _published_by_engine(tasks: Sequence[Task]) -> set[int]:

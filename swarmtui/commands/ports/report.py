@@ -10,7 +10,13 @@ from swarmtui.commands.loading.loaded_project import LoadedProject
 from swarmtui.commands.ports.choose import declared_ports
 from swarmtui.commands.ports.foreign_ports import find_foreign_bound_ports
 from swarmtui.commands.ports.missing_addresses import step_before_move
-from swarmtui.commands.ports.taken_ports import dependents_of, find_taken_ports, free_ports_advice, other_cluster_at
+from swarmtui.commands.ports.taken_port import dependents_of
+from swarmtui.commands.ports.taken_ports import (
+    find_other_cluster,
+    find_taken_by_clusters,
+    free_ports_advice,
+    other_cluster_advice,
+)
 from swarmtui.commands.query.listings import format_number_range
 from swarmtui.commands.query.targets import has_process
 from swarmtui.commands.query.views import TableSnapshot, fetch
@@ -66,12 +72,15 @@ async def explain_taken_ports(
 async def taken_port_advice(context: Context, project: LoadedProject, services: Collection[ServiceSpec]) -> str:
     """Return the advice for a port of these services that another cluster holds, or "" if there is none."""
     is_running = context.machine.is_running(project.directory)
-    for taken in await find_taken_ports(context, services, project.directory):
-        step = step_before_move(context, project, taken.service, taken.config.published_port)
-        return f"to run beside the cluster in {taken.holder}, {taken.advice(is_running=is_running, first_step=step)}"
+    for taken in await find_taken_by_clusters(context, services, project.directory):
+        step = step_before_move(context, project, taken.service, taken.port)
+        spec = next(spec for spec in services if spec.name == taken.service)
+        return (
+            f"to run beside {taken.holder}, {other_cluster_advice(taken, spec, is_running=is_running, first_step=step)}"
+        )
     for port in declared_ports(spec for spec in services if slot_ports(spec)):
-        if holder := await other_cluster_at(context, port, project.directory):
-            return f"to run beside the cluster in {holder}, {free_ports_advice(is_running=is_running)}"
+        if holder := await find_other_cluster(context, port, project.directory):
+            return f"to run beside {holder}, {free_ports_advice(is_running=is_running)}"
     return ""
 
 

@@ -28,9 +28,8 @@ def describe_ipv6_holders(context: Context, report: HostReport, is_selected: Cal
         if not published.is_held_on_ipv6 or not is_selected(published.service):
             continue
         port = published.port
-        directory = context.machine.cluster_at_port(port, loopback.IPV6)
-        if directory is None or not is_same_directory(directory, context.cluster.directory):
-            holder = context.machine.describe_port_holder(port, loopback.IPV6) or "another program"
+        holder = context.machine.find_port_holder(port, loopback.IPV6)
+        if holder.cluster is None or not is_same_directory(holder.cluster, context.cluster.directory):
             yield (
                 f"warning: port {port} of {published.service} is taken at [::1] by {holder}, so localhost:{port} may "
                 f"lead there; stop that program, or connect to {loopback.IPV4}:{port}"

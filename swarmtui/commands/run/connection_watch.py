@@ -8,16 +8,16 @@ from contextlib import suppress
 
 import trio
 
-from swarmtui.agent.processes.port_holders import cluster_of_process
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.loading.loaded_project import LoadedProject
 from swarmtui.datadir.host_info import is_same_directory
 from swarmtui.datadir.port_watchers import PortWatcher, run_watcher_name
 from swarmtui.health.wrong_server import describe_wrong_connection
-from swarmtui.host.ports.holder_cache import HolderCache
 from swarmtui.host.ports.wrong_server.lost_ports import LostPort
 from swarmtui.inspection.connection_scan import ConnectionScan
+from swarmtui.inspection.holder_cache import HolderCache
+from swarmtui.inspection.port_lookup import cluster_of_process
 from swarmtui.objects.addresses import LOOPBACK
 from swarmtui.platforms import sock_diag
 from swarmtui.platforms.processes import pid_and_ancestors
@@ -62,8 +62,8 @@ class ConnectionWatch:
 
     def _warn(self, address: Address) -> None:
         port = address[1]
-        holder = self._holders.describe(address, self._is_own_listener) if port in self._unreported else ""
-        if not holder:
+        holder = self._holders.find(address, self._is_own_listener) if port in self._unreported else None
+        if holder is None:
             return
         lost = self._unreported.pop(port)
         self._watcher.watch(self._unreported)
@@ -72,7 +72,7 @@ class ConnectionWatch:
             task=CALLER,
             port=port,
             meant_service=lost.service,
-            holder=holder,
+            holder=holder.describe(),
             since=self._context.wall(),
             new_port=lost.new_port,
             can_move=lost.can_move,

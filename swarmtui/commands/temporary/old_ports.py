@@ -11,11 +11,11 @@ from pathlib import Path
 
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.machine.port_holders import cluster_at_port, host_at_port
 from swarmtui.commands.resources.declared_volumes import ask_engine
 from swarmtui.datadir.host_info import is_same_directory, running_host
 from swarmtui.datadir.temporary_clusters import is_test_of, project_directory
 from swarmtui.engine.virtual_machine import has_local_bridge
+from swarmtui.inspection.port_holder import PortHolder
 from swarmtui.platforms.ports import bind_error
 from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.util import loopback
@@ -32,11 +32,12 @@ async def unguarded_listener(context: Context, port: int, file: ClusterFile, pro
     """
     if all(bind_error(address, port) != errno.EADDRINUSE for address in loopback.ADDRESSES):
         return ""
-    if _is_guarded(context, port, project) and await _are_tasks_visible(context, file):
+    holder = context.machine.find_port_holder(port)
+    if _is_guarded(context, holder, project) and await _are_tasks_visible(context, file):
         return ""
-    if _belongs_to_test(context, port):
+    if _belongs_to_test(context, holder):
         return ""
-    return context.machine.describe_port_holder(port) or "another program"
+    return holder.describe()
 
 
 async def _are_tasks_visible(context: Context, file: ClusterFile) -> bool:
@@ -46,18 +47,17 @@ async def _are_tasks_visible(context: Context, file: ClusterFile) -> bool:
     return bool(await ask_engine(context, has_local_bridge))
 
 
-def _belongs_to_test(context: Context, port: int) -> bool:
-    """Whether another temporary cluster listens on the port. It has no data to lose, and tests may run in parallel."""
-    directory = cluster_at_port(port)
+def _belongs_to_test(context: Context, holder: PortHolder) -> bool:
+    """Whether the holder is another temporary cluster. It has no data to lose, and tests may run in parallel."""
     try:
-        return directory is not None and context.machine.manifest(directory).is_temporary
+        return holder.cluster is not None and context.machine.manifest(holder.cluster).is_temporary
     except CommandFailed:
         return False
 
 
-def _is_guarded(context: Context, port: int, project: Path) -> bool:
-    """Whether the port is forwarded by a host that refuses the tasks of this project's temporary clusters."""
-    directory = host_at_port(port)
+def _is_guarded(context: Context, holder: PortHolder, project: Path) -> bool:
+    """Whether the holder is a host that refuses the tasks of this project's temporary clusters."""
+    directory = holder.cluster if holder.is_host else None
     host = running_host(directory) if directory is not None else None
     if directory is None or host is None or rank(host.version) < rank(FIRST_GUARDING_RELEASE):
         return False

@@ -188,7 +188,7 @@ async def _reserve_fixed_ports(
         if not await reservations.reserve_when_free(port, deadline):
             holder = "another temporary cluster"
         elif not await _becomes_free(context, port, file.services[service]):
-            holder = context.machine.describe_port_holder(port) or "another program"
+            holder = context.machine.find_port_holder(port).describe()
         else:
             continue
         raise CommandFailed(f"{service} needs port {port}, which is taken by {holder}; {advice}")

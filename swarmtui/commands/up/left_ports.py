@@ -16,8 +16,9 @@ from swarmtui.commands.loading.cluster_files import read_unselected_services
 from swarmtui.commands.loading.inherited import inherited_variables
 from swarmtui.commands.loading.loaded_project import LoadedProject, SelectedFiles
 from swarmtui.commands.options.up import UpOptions
-from swarmtui.commands.ports.foreign_ports import ForeignPort, find_foreign_port
+from swarmtui.commands.ports.foreign_ports import find_foreign_port
 from swarmtui.commands.ports.old_address import LeftPort, PortSettings, refusal_for_old_address, warning_of_old_address
+from swarmtui.commands.ports.taken_port import TakenPort
 from swarmtui.commands.query.views import TableSnapshot
 from swarmtui.datadir.host_info import host_environment
 from swarmtui.objects.fixed_ports import is_forwarded
@@ -99,7 +100,7 @@ def _port_settings(project: LoadedProject, specs: Iterable[ServiceSpec], shell: 
 
 
 def _read_settings(
-    context: Context, project: LoadedProject, tables: TableSnapshot, foreign: ForeignPort, new_ports: Collection[int]
+    context: Context, project: LoadedProject, tables: TableSnapshot, foreign: TakenPort, new_ports: Collection[int]
 ) -> LeftPort:
     # Processes keep the shell that started the cluster.
     shell = host_environment(project.directory) or context.place.environment

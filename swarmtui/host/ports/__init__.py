@@ -4,7 +4,6 @@ published, state     listening on the published ports, and the state of each
 forwarding           forwarding their connections to tasks (`targets`: which tasks)
 connection_counter   what became of those connections
 holder               whether a port that is taken will soon be free
-holder_cache         which program has such a port
 dependency_check     whether a process may start, by the ports of its dependencies
 missing_addresses    which of those processes could not follow a new port
 unhealthy_callers    connections between tasks that need each other to become healthy

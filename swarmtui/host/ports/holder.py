@@ -2,17 +2,13 @@
 
 from __future__ import annotations
 
-from contextlib import suppress
-
 from swarmtui.host.feed import ManagerView
-from swarmtui.inspection.usage import pids_of_task
+from swarmtui.inspection.port_lookup import find_holding_task
 from swarmtui.objects.fixed_ports import is_bound_directly
 from swarmtui.objects.matching import matches_spec
 from swarmtui.objects.records import Task
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.updates import Phase, phase_of
-from swarmtui.platforms.listeners import find_listener
-from swarmtui.platforms.psutil_errors import UNREADABLE
 from swarmtui.util.threads import run_in_thread
 
 
@@ -23,7 +19,7 @@ async def is_held_by_leaving_task(port: int, view: ManagerView) -> bool:
     if any(config.published_port == port and is_bound_directly(config) for config in configs):
         return True
     pids = [task.status.pid for task in leaving if not task.spec.is_container]
-    return bool(pids) and await run_in_thread(_has_listener, port, pids)
+    return bool(pids) and await run_in_thread(find_holding_task, port, pids) != 0
 
 
 def _is_leaving(task: Task, view: ManagerView) -> bool:
@@ -35,11 +31,3 @@ def _is_leaving(task: Task, view: ManagerView) -> bool:
         return True
     is_updating = phase_of(service) in (Phase.PENDING, Phase.UPDATING, Phase.ROLLING_BACK)
     return is_updating and not matches_spec(task, service, view.nodes.get(task.node_id))
-
-
-def _has_listener(port: int, main_pids: list[int]) -> bool:
-    """Whether a process of one of these tasks listens on the port. Blocks."""
-    with suppress(*UNREADABLE):
-        if listener := find_listener(port):
-            return any(listener.pid in pids_of_task(pid) for pid in main_pids)
-    return False

@@ -9,8 +9,8 @@ import pytest
 
 from swarmtui.commands.apply.steps import Action
 from swarmtui.commands.framework.refusal import CommandRefusal
-from swarmtui.commands.ports.foreign_ports import ForeignPort
-from swarmtui.commands.ports.taken_ports import TakenPort
+from swarmtui.commands.ports.taken_port import TakenPort
+from swarmtui.inspection.port_holder import PortHolder
 from swarmtui.objects.records import Service
 from swarmtui.objects.run_state import RunState
 from swarmtui.objects.specs import ReplicatedMode
@@ -28,7 +28,7 @@ services:
   proxy: {image: x, depends_on: [web]}
   front: {command: x, depends_on: [api]}
 """).services
-TAKEN = TakenPort("db", SERVICES["db"].endpoint_spec.ports[0], Path("/shop"))
+TAKEN = TakenPort("db", 5432, PortHolder(cluster=Path("/shop/.swarmtui")))
 
 
 @pytest.mark.parametrize(
@@ -53,7 +53,7 @@ def test_only_new_processes_and_their_new_dependency_are_held_back(selected, run
     assert [decision.name for decision in decisions if decision.action is Action.REJECT] == held_back.split()
 
 
-FOREIGN = {"foreign_ports": [ForeignPort("db", 5432, "postgres")]}
+FOREIGN = {"foreign_ports": [TakenPort("db", 5432, PortHolder(7, "postgres"))]}
 
 
 def stored_services(**names_by_state: str) -> list[Service]:

@@ -12,9 +12,10 @@ import attrs
 import pytest
 import trio
 
-from swarmtui.agent.processes.port_holders import describe_port_holder
 from swarmtui.commands.framework.errors import CommandFailed, SomeFailed
 from swarmtui.commands.framework.output import Note
+from swarmtui.inspection.port_holder import UNKNOWN_HOLDER, PortHolder
+from swarmtui.inspection.port_lookup import find_port_holder
 from swarmtui.objects.operations import Advance, Create, Remove, Update
 from swarmtui.objects.records import Service, Task, TaskStatus, UpdateStatus
 from swarmtui.objects.states import TaskState, UpdateState
@@ -208,7 +209,7 @@ async def test_up_fails_for_a_port_that_another_program_has(run_command, empty, 
     (tmp_path / "cluster.toml").write_text(FILE + 'ports = ["8080:auto"]\n')
     ports = (PublishedPort(8080, "web", 2, trouble="Address already in use; tried again every second"),)
     empty.after_connect = lambda cluster: setattr(cluster.host, "published", ports)
-    empty.holders[8080] = "python3, process 7, in /shop"
+    empty.holders[8080] = PortHolder(7, "python3", "/shop")
     with pytest.raises(SomeFailed):
         await run_command("up -d")
     assert "port 8080 is taken by python3, process 7, in /shop" in texts(run_command.out)
@@ -221,8 +222,8 @@ async def test_up_fails_for_a_port_that_another_program_has(run_command, empty, 
 def test_the_process_that_listens_on_a_port_is_found():
     with socket.create_server(("127.0.0.1", free_port())) as server:
         port = server.getsockname()[1]
-        assert f"process {os.getpid()}, in {os.getcwd()}" in describe_port_holder(port)
-    assert describe_port_holder(port) == ""
+        assert f"process {os.getpid()}, in {os.getcwd()}" in find_port_holder(port).describe()
+    assert find_port_holder(port) == UNKNOWN_HOLDER
 
 
 async def test_up_waits_for_a_port_that_is_about_to_be_released(run_command, empty, tmp_path, autojump_clock):

@@ -9,6 +9,7 @@ import trio
 from swarmtui.client.task_ports import find_closed_ports
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.health.ports import silent_port_trouble
+from swarmtui.inspection.port_holder import PortHolder
 from swarmtui.objects.records import Task, TaskStatus
 from swarmtui.objects.specs import PortConfig
 from swarmtui.objects.states import TaskState
@@ -52,7 +53,7 @@ async def test_nothing_starts_while_another_cluster_holds_a_dependencys_port(run
     machine.cluster = None
     services = "{db: {command: x, ports: ['5432:auto']}, migrate: {command: x, depends_on: [db]}}"
     (tmp_path / "compose.yaml").write_text(f"services: {services}")
-    machine.cluster_at_port = {5432: tmp_path / "first" / ".swarmtui"}.get
+    machine.holders[5432] = PortHolder(cluster=tmp_path / "first" / ".swarmtui")
     with pytest.raises(CommandFailed, match=r"port 5432 of db is taken by the cluster in .*first, and migrate would"):
         await run_command("up -d")
     assert not machine.created

@@ -28,7 +28,7 @@ from trio._core import _run as trio_run
 
 import swarmtui
 from swarmtui.agent import frozen_tasks
-from swarmtui.agent.processes import listeners, port_holders
+from swarmtui.agent.processes import listeners
 from swarmtui.host import retries
 from swarmtui.host.events import EventRing
 from swarmtui.host.network import bypasses
@@ -160,7 +160,7 @@ def _patch_scans(patch: pytest.MonkeyPatch) -> None:
     _replace(patch, frozen_tasks, "is_stopped", lambda pid, **_: False)
     _replace(patch, sock_diag, "connections", list)
     _replace(patch, listeners, "find_own_sockets", _find_own_sockets)
-    _replace(patch, port_holders, "describe_other_holder", _describe_other_holder)
+    _replace(patch, listeners, "describe_other_holder", _describe_other_holder)
     _replace(patch, listeners, "may_listen_unseen", lambda task_pid: False)
     patch.setattr(psutil, "process_iter", lambda *_: iter(()))
 

@@ -13,8 +13,13 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 
 from msgspec import Struct
 
-from swarmtui.agent.processes.listeners import OwnSockets, find_own_sockets, may_listen_unseen, read_task_sockets
-from swarmtui.agent.processes.port_holders import describe_other_holder
+from swarmtui.agent.processes.listeners import (
+    OwnSockets,
+    describe_other_holder,
+    find_own_sockets,
+    may_listen_unseen,
+    read_task_sockets,
+)
 from swarmtui.health.port_history import PortFacts, TaskFacts, TaskHistory
 from swarmtui.health.ports import is_published, must_listen_somewhere
 from swarmtui.host.ports.listening.port_facts import sum_up_port

@@ -21,10 +21,10 @@ from swarmtui.host.events import EventRing
 from swarmtui.host.feed import ManagerView
 from swarmtui.host.network.task_index import NoTask, TaskIndex, get_place
 from swarmtui.host.poller import RECENT_S, Poller
-from swarmtui.host.ports.holder_cache import HolderCache
 from swarmtui.host.ports.listening.watch import POLL_INTERVAL_S, PORTABLE_POLL_INTERVAL_S, TASK_BATCH_S
 from swarmtui.host.ports.wrong_server.lost_ports import LostPort, find_lost_ports, is_given_up, ports_of_failed_tasks
 from swarmtui.inspection.connection_scan import ConnectionScan
+from swarmtui.inspection.holder_cache import HolderCache
 from swarmtui.objects.addresses import LOOPBACK
 from swarmtui.objects.events import EventKind
 from swarmtui.objects.events.data import PortNotice
@@ -173,10 +173,10 @@ class WrongServerWatch:
     async def _record(self, task_id: str, address: Address, index: TaskIndex) -> None:
         """Record a connection, unless it is a right one. The first of a service to a port gets an event."""
         port = address[1]
-        holder = await run_in_thread(self._holders.describe, address, partial(_is_own_listener, index))
+        holder = await run_in_thread(self._holders.find, address, partial(_is_own_listener, index))
         task = self._view().tasks.get(task_id)
         lost = self._lost_ports.get(port)
-        if not holder or task is None or lost is None or self._is_intended(task, lost):
+        if holder is None or task is None or lost is None or self._is_intended(task, lost):
             return
         earlier = self._sightings.get((task_id, port))
         is_known = earlier is not None or self._has_recent_sighting(task.service_name, port)
@@ -185,7 +185,7 @@ class WrongServerWatch:
             task=str(get_place(task, self._view())),
             port=port,
             meant_service=lost.service,
-            holder=holder,
+            holder=holder.describe(),
             since=earlier.connection.since if earlier else wall_time(),
             new_port=lost.new_port,
             can_move=lost.can_move,
