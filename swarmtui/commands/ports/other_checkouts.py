@@ -15,10 +15,9 @@ from swarmtui.commands.loading.loaded_project import LoadedProject
 from swarmtui.commands.ports.choose import declared_ports
 from swarmtui.commands.ports.taken_ports import free_ports_advice
 from swarmtui.datadir.host_info import is_same_directory
-from swarmtui.objects.fixed_ports import auto_port_hint
-from swarmtui.objects.moved_ports.table import NO_MOVED_PORTS, PortTable, settings_with_local_ports
+from swarmtui.objects.moved_ports.table import NO_MOVED_PORTS, settings_with_local_ports
 from swarmtui.objects.records import Task
-from swarmtui.objects.specs import PortConfig, ServiceSpec
+from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.states import PublishMode, TaskState
 from swarmtui.parsing.tables import join_names
 from swarmtui.util.errors import ExpectedError
@@ -78,27 +77,6 @@ def describe_shared_ports(shared_ports: Sequence[SharedPort], project: LoadedPro
         problem = f"{setting} has a port of the other checkout in {checkout}, so {names} may use that checkout's data"
         warnings.append(f"{problem}; {advice}")
     return warnings
-
-
-def describe_unmovable_service(shared_ports: Iterable[SharedPort], services: Collection[str], table: PortTable) -> str:
-    """Return why --free-ports cannot keep the checkouts apart, or "".
-
-    That is so if a service of both binds a port that no file declares. The second then fails, and its callers reach the
-    first.
-    """
-    for shared in shared_ports:
-        name = shared.holder.bound_by
-        if name not in services:
-            continue
-        problem = (
-            f"{shared.setting} has the port on which {name} of the other checkout in {shared.holder.checkout} "
-            "listens, and a port that a program chooses itself cannot move"
-        )
-        declared = next((change.old for change in table.tcp_changes if change.service == name), 0)
-        if declared:
-            return f"{problem}; have {name} listen on $PORT, and put its port {declared} in {shared.setting}"
-        return f"{problem}; in the ports of {name}, {auto_port_hint(PortConfig(shared.port))}"
-    return ""
 
 
 async def _find_holders(

@@ -1,8 +1,8 @@
-"""Tells the user where the services are after `up --free-ports`, and what to do if a port was taken."""
+"""Explains a failed `up` or `run` whose cause is a taken port: who may have used its holder, and what to do."""
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator
 
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Note
@@ -17,29 +17,13 @@ from swarmtui.commands.ports.taken_ports import (
     free_ports_advice,
     other_cluster_advice,
 )
-from swarmtui.commands.query.listings import format_number_range
 from swarmtui.commands.query.targets import has_process
 from swarmtui.commands.query.views import TableSnapshot, fetch
-from swarmtui.objects.addresses import LOOPBACK, join_address, slot_ports
-from swarmtui.objects.moved_ports.table import PortTable
+from swarmtui.objects.addresses import slot_ports
 from swarmtui.objects.port_waits import guarded_dependencies, index_by_name
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.parsing.tables import join_names
-from swarmtui.wire.host_calls import HostReport
-
-
-def describe_addresses(services: Mapping[str, ServiceSpec], table: PortTable) -> Iterator[str]:
-    """Yield a line for each service that has a port, such as `db is at 127.0.0.1:14231 instead of 5432`."""
-    for name, spec in services.items():
-        old_by_new = {change.new: change.old for change in table.changes if change.service == name}
-        addresses = {}
-        if numbers := slot_ports(spec):
-            addresses[f"{LOOPBACK}:{format_number_range(numbers)}"] = old_by_new.get(numbers[0])
-        for port in spec.endpoint_spec.ports:
-            address = join_address(port.address or LOOPBACK, port.published_port)
-            addresses[address] = old_by_new.get(port.published_port)
-        if texts := [f"{address} instead of {old}" if old else address for address, old in addresses.items()]:
-            yield f"{name} is at {', '.join(texts)}"
+from swarmtui.wire.host_calls import PublishedPort
 
 
 async def explain_taken_ports(
@@ -56,37 +40,50 @@ async def explain_taken_ports(
         return
     tables = await fetch(context, "service", "task")
     report = await context.cluster.host.report()
-    unstarted = {*held_back, *_kept_from_starting(tables, report)}
-    started = (spec for name, spec in project.services.items() if name not in unstarted)
-    processes = [spec for spec in started if not spec.task_template.is_container]
-    for text in _describe_misled_processes(processes, failed, report):
-        context.out.show(Note(text))
-    for foreign in await find_foreign_bound_ports(context, failed):
-        if dependents := dependents_of(foreign.service, processes):
-            names = join_names([spec.name for spec in dependents])
-            context.out.show(Note(f"{foreign}, so {names} may have used that program instead of {foreign.service}"))
+    forwarded = [port for port in report.published if port.is_taken]
+    processes = _started_processes(project, held_back, tables, forwarded)
+
+    # These callers did not wait, because they were running already or their dependency is optional.
+    for port in forwarded:
+        callers = _name_callers(port.service, processes)
+        if callers and any(spec.name == port.service for spec in failed):
+            context.out.show(Note(f"{callers} may have used the program on port {port.port} instead of {port.service}"))
+
+    # Nothing waits for a port that a program binds itself.
+    for taken in await find_foreign_bound_ports(context, failed):
+        if callers := _name_callers(taken.service, processes):
+            context.out.show(Note(f"{taken}, so {callers} may have used that program instead of {taken.service}"))
+
     if with_advice and (advice := await taken_port_advice(context, project, failed)):
         context.out.show(Note(advice))
 
 
-async def taken_port_advice(context: Context, project: LoadedProject, services: Collection[ServiceSpec]) -> str:
-    """Return the advice for a port of these services that another cluster holds, or "" if there is none."""
+async def taken_port_advice(context: Context, project: LoadedProject, services: Collection[ServiceSpec]) -> str | None:
+    """Say how to run beside another cluster that holds a port of these services. Return None if none does."""
     is_running = context.machine.is_running(project.directory)
-    for taken in await find_taken_by_clusters(context, services, project.directory):
-        step = step_before_move(context, project, taken.service, taken.port)
-        spec = next(spec for spec in services if spec.name == taken.service)
-        return (
-            f"to run beside {taken.holder}, {other_cluster_advice(taken, spec, is_running=is_running, first_step=step)}"
-        )
+    for spec in services:
+        for taken in await find_taken_by_clusters(context, [spec], project.directory):
+            step = step_before_move(context, project, taken.service, taken.port)
+            advice = other_cluster_advice(taken, spec, is_running=is_running, first_step=step)
+            return f"to run beside {taken.holder}, {advice}"
     for port in declared_ports(spec for spec in services if slot_ports(spec)):
         if holder := await find_other_cluster(context, port, project.directory):
             return f"to run beside {holder}, {free_ports_advice(is_running=is_running)}"
-    return ""
+    return None
 
 
-def _kept_from_starting(tables: TableSnapshot, report: HostReport) -> Iterator[str]:
-    """Name the services that have no process, and that get none while the ports are taken."""
-    taken_names = {port.service for port in report.published if port.is_taken}
+def _started_processes(
+    project: LoadedProject, held_back: Collection[str], tables: TableSnapshot, taken: Iterable[PublishedPort]
+) -> list[ServiceSpec]:
+    """Return the project's processes, except those that `up` has held back and those that wait for a `taken` port."""
+    waiting = set(_waiting_services(tables, taken))
+    processes = (spec for spec in project.services.values() if not spec.task_template.is_container)
+    return [spec for spec in processes if spec.name not in held_back and spec.name not in waiting]
+
+
+def _waiting_services(tables: TableSnapshot, taken: Iterable[PublishedPort]) -> Iterator[str]:
+    """Name the services that have no process, and that get none while these ports are taken."""
+    taken_names = {port.service for port in taken}
     running_ids = {task.service_id for task in tables.tasks if has_process(task)}
     find = index_by_name(tables.services)
     for service in tables.services:
@@ -95,13 +92,6 @@ def _kept_from_starting(tables: TableSnapshot, report: HostReport) -> Iterator[s
             yield service.name
 
 
-def _describe_misled_processes(
-    processes: Collection[ServiceSpec], failed: Collection[ServiceSpec], report: HostReport
-) -> Iterator[str]:
-    """These did not wait, because they were running already or their dependency is optional."""
-    failed_names = {spec.name for spec in failed}
-    for port in report.published:
-        dependents = dependents_of(port.service, processes)
-        if port.is_taken and port.service in failed_names and dependents:
-            names = join_names([spec.name for spec in dependents])
-            yield f"{names} may have used the program on port {port.port} instead of {port.service}"
+def _name_callers(service: str, processes: Iterable[ServiceSpec]) -> str | None:
+    names = [spec.name for spec in dependents_of(service, processes)]
+    return join_names(names) if names else None

@@ -15,6 +15,7 @@ from msgspec import Struct
 
 from swarmtui.commands.framework.refusal import CommandRefusal, RefusalReason
 from swarmtui.commands.options.up import UpOptions
+from swarmtui.commands.ports.problems import PortProblem
 from swarmtui.commands.selection.identity import Intent, ProjectIdentity, identity_refusal
 from swarmtui.engine.one_writer import DataUse, refusal_text
 from swarmtui.version import __version__, rank
@@ -57,7 +58,7 @@ class UpFacts(Struct, frozen=True, kw_only=True):
     needs_images: bool = False  # some are built, or have a pull policy
     host_version: str | None = None  # None if no host has answered
     permission_problem: str = ""  # why `.swarmtui/` cannot be written
-    port_problem: str = ""  # why a service would reach another cluster or program instead of its own
+    port_problem: PortProblem | None = None
 
 
 class Prepare(enum.Enum):
@@ -128,7 +129,7 @@ def _start_refusal(facts: UpFacts) -> CommandRefusal | None:
         return CommandRefusal(RefusalReason.NOT_WRITABLE, facts.permission_problem)
     # If another cluster holds a dependency's port, this project's services would connect to that cluster. A second
     # checkout would then migrate the first one's database.
-    return CommandRefusal(RefusalReason.PORT_TAKEN, facts.port_problem) if facts.port_problem else None
+    return CommandRefusal(RefusalReason.PORT_TAKEN, str(facts.port_problem)) if facts.port_problem else None
 
 
 def version_refusal(name: str, host_version: str | None) -> CommandRefusal | None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from swarmtui.commands.ports.facts import describe_dependents
+from swarmtui.commands.ports.problems import describe_dependents
 from swarmtui.objects.health import CheckKind
 from swarmtui.objects.moved_ports.callers import callers_without_address
 from swarmtui.objects.specs import (

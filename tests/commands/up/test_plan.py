@@ -9,10 +9,12 @@ import attrs
 
 from swarmtui.commands.framework.refusal import CommandRefusal, RefusalReason
 from swarmtui.commands.options.up import UpOptions
+from swarmtui.commands.ports.problems import FixedPort, TakenFixedPort
 from swarmtui.commands.run.plan import RunFacts, plan_run
 from swarmtui.commands.up.checkouts import Checkout, gets_compose_volumes
 from swarmtui.commands.up.plan import DataFacts, DirectoryState, Prepare, UpFacts, plan_up
 from swarmtui.engine.one_writer import DataUse, ProjectRun, Relation, Runner
+from swarmtui.inspection.port_holder import UNKNOWN_HOLDER
 from swarmtui.version import __version__
 from tests.commands.down.identities import BOTH, identities
 
@@ -42,6 +44,9 @@ def all_data_facts() -> Iterator[tuple[DataFacts, dict[RefusalReason, object]]]:
         yield DataFacts(name="shop", state=state, identity=identity, uses=uses, missing=missing), reasons
 
 
+TAKEN = TakenFixedPort(FixedPort("web", 8000, 8000), UNKNOWN_HOLDER)
+
+
 def is_refused(plan: object, reasons: dict[RefusalReason, object]) -> bool:
     """Check that the plan is a refusal exactly if a reason applies, and that it gives such a reason."""
     assert isinstance(plan, CommandRefusal) == any(reasons.values()), (plan, reasons)
@@ -50,7 +55,7 @@ def is_refused(plan: object, reasons: dict[RefusalReason, object]) -> bool:
 
 
 def test_up_refuses_exactly_if_a_rule_forbids_it() -> None:
-    others = list(itertools.product((None, "0.7.0", __version__, "99.0.0"), ("", "read-only"), ("", "taken")))
+    others = list(itertools.product((None, "0.7.0", __version__, "99.0.0"), ("", "read-only"), (None, TAKEN)))
     for (data, reasons), (version, permission, port) in itertools.product(all_data_facts(), others):
         is_running = data.state is DirectoryState.RUNNING
         facts = UpFacts(
