@@ -22,7 +22,7 @@ from swarmtui.health.assessment import Quorum as Quorum  # the public classes ar
 from swarmtui.health.assessment import QuorumAssessment, assess_quorum
 from swarmtui.health.faults import faults_of_poll
 from swarmtui.health.partitions import Cuts, cut_pairs, sorted_pairs
-from swarmtui.health.ports import port_trouble_text
+from swarmtui.health.ports.troubles import port_trouble_text
 from swarmtui.health.status import ClusterStatus as ClusterStatus
 from swarmtui.health.status import NodeStatus as NodeStatus
 from swarmtui.health.status import ServiceStatus as ServiceStatus

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from swarmtui.health.ports import LISTEN_TIMEOUT_S, closed_port, declared_ports, local_ports
+from swarmtui.health.ports.troubles import LISTEN_TIMEOUT_S, closed_port, declared_ports, local_ports
 from swarmtui.health.readiness import is_younger
 from swarmtui.objects.records import Task
 from swarmtui.objects.slots.lifecycle import is_running

@@ -13,11 +13,7 @@ Callers bring the facts, which they get by polling, from event streams or from a
     stopped_steps  whether another command has ended a service's `pre_start` steps
     slot_text      one slot's `slot_progress`, in words
     troubles       what is wrong with a service
-    ports          what is wrong with its ports
-    port_verdict   whether a task answers, by what the kernel has said about its sockets (`port_history`)
-    port_outages   which of its ports have closed, whether or not that is a problem
-    port_memory    what both remember of a service's earlier tasks
-    real_ports     where the tasks really listen, for display
+    ports/         what is wrong with its ports
     port_advice    what to do about a taken port, and about a process that waits for one
     obstacles      which failing dependency keeps a service from starting
     unconfirmed    which tasks may have died with their node, although they are recorded as running

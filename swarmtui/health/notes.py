@@ -11,9 +11,9 @@ from collections.abc import Iterator
 from msgspec import Struct
 
 from swarmtui.health.convergence import Convergence
-from swarmtui.health.ports import troubled_port
+from swarmtui.health.ports.troubles import troubled_port
+from swarmtui.health.ports.wrong_server import describe_wrong_connection
 from swarmtui.health.troubles import exited_server_trouble
-from swarmtui.health.wrong_server import describe_wrong_connection
 from swarmtui.objects.records import Service
 from swarmtui.objects.slots.account import SlotAccount
 from swarmtui.objects.slots.crash_loops import EXITS_MIN, QUIET_S, failure_hint, find_crash_loop

@@ -16,7 +16,7 @@ from swarmtui.health.convergence import Convergence, compute_convergence
 from swarmtui.health.last_exit import last_exit_note
 from swarmtui.health.notes import HealthNote, find_task_notes
 from swarmtui.health.one_off import one_off_note
-from swarmtui.health.ports import must_listen_somewhere, port_troubles
+from swarmtui.health.ports.troubles import must_listen_somewhere, port_troubles
 from swarmtui.health.stalled_update import stalled_update_trouble, unreported_update_note
 from swarmtui.health.swarm_advice import with_swarm_advice
 from swarmtui.health.troubles import (

@@ -1,4 +1,4 @@
-"""Finds a free port for a node, a lesson or a moved port. `commands.ports.reservations` compares the reservations."""
+"""Finds a free port for a node, a lesson or a moved port. `commands.ports.moved.reservations` keeps it free."""
 
 from __future__ import annotations
 

@@ -14,7 +14,7 @@ from swarmtui.client import BlockingCluster, StartFailed, start
 from swarmtui.client.allowed_uses import AllowedUses
 from swarmtui.client.temporary import TemporaryConnection, warn_of_allowed_uses
 from swarmtui.datadir.old_port_uses import OldPortReader
-from swarmtui.pytest_plugin.old_ports import OldPorts
+from swarmtui.pytest_plugin.old_port_check import OldPortCheck
 from swarmtui.pytest_plugin.reset import Resetter
 
 
@@ -37,7 +37,7 @@ class RunningCluster:
     resetter: Resetter
     is_shared: bool  # whether later tests may use it
     port_uses: OldPortReader
-    old_ports: OldPorts
+    old_port_check: OldPortCheck
     allowed_uses: AllowedUses
     notes: Sequence[str]  # what `up` would have printed to standard error
 
@@ -88,14 +88,14 @@ class Clusters:
         connection.request = attrs.evolve(connection.request, accept_ports=accepted_ports, is_for_fixture=True)
         connection.directory = self._settings.directory
         connection.inherited = self._variables
-        old_ports = OldPorts(accepted_ports)
-        connection.warn = old_ports.warn
+        old_port_check = OldPortCheck(accepted_ports)
+        connection.warn = old_port_check.warn
         connection.report_allowed_uses = self._allowed_uses.update
         self.remove()
         cluster = self._stack.enter_context(connection)
         # A service may use an old port only while it starts. No test would then see that use, and all would pass
         # without the service's connection. So fail the start instead.
-        if problem := old_ports.why_test_fails(connection.port_uses.take(), cluster.directory):
+        if problem := old_port_check.why_test_fails(connection.port_uses.take(), cluster.directory):
             self.remove()
             raise StartFailed(problem)
         # A fixed port can serve only one cluster at a time, so under pytest-xdist it must be released after each test.
@@ -105,7 +105,7 @@ class Clusters:
             Resetter(cluster),
             is_shared and not blocks_other_workers,
             connection.port_uses,
-            old_ports,
+            old_port_check,
             connection.allowed_uses,
             connection.notes,
         )

@@ -41,7 +41,7 @@ class _Test:
         """Note that the test's function has ended, and return why the uses of replaced ports fail it, or ""."""
         self.has_body_ended = True
         self.running.allowed_uses.check_ports()
-        return self.running.old_ports.why_test_fails(self.read_port_uses(), self.running.cluster.directory)
+        return self.running.old_port_check.why_test_fails(self.read_port_uses(), self.running.cluster.directory)
 
 
 class FixtureHooks:

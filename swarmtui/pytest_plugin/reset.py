@@ -13,7 +13,7 @@ import attrs
 from swarmtui.client import BlockingCluster, ClientError, Consistency, FaultMissedWarning, NoCluster, NoHost
 from swarmtui.client.errors import TryAgain
 from swarmtui.client.waiting import POLL_INTERVAL_S
-from swarmtui.health.ports import LISTEN_TIMEOUT_S
+from swarmtui.health.ports.troubles import LISTEN_TIMEOUT_S
 from swarmtui.health.verdict import ServiceVerdict, judge_service, newest_tasks
 from swarmtui.objects.events import EventKind
 from swarmtui.objects.health import enabled_health_check, is_paused, is_unhealthy

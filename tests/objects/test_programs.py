@@ -14,9 +14,9 @@ import attrs
 import pytest
 
 from swarmtui.commands.images.build import all_images
-from swarmtui.commands.ports.unmoved import find_unmoved
+from swarmtui.commands.ports.moved.old_addresses import find_old_addresses
 from swarmtui.console.spec_text import change_lines, spec_lines
-from swarmtui.objects.moved_ports.table import PortChange, PortTable, settings_with_local_ports, with_new_addresses
+from swarmtui.objects.moved_ports.table import MovedPort, PortTable, settings_with_local_ports, with_new_addresses
 from swarmtui.objects.programs import images_of, programs_of, texts_of, with_only_main_program, with_programs
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.specs import ContainerSpec, ServiceSpec, TaskSpec
@@ -29,7 +29,7 @@ OTHER_FIELDS = {  # they hold no command, variable or image that the task runs
     *("labels", "stop_signal", "user", "mounts", "secrets", "configs", "engine_options", "platform", "pull_policy"),
     *("network_mode", "networks", "links", "dir"),
 }
-MOVE = PortChange("db", 5432, 14000, is_container=True)
+MOVE = MovedPort("db", 5432, 14000, is_container=True)
 
 
 def planted(kind: typing.Any, path: str, mark: Callable[[str], str]) -> typing.Any:
@@ -99,7 +99,7 @@ def test_an_address_follows_a_moved_port(path: str) -> None:
 @pytest.mark.parametrize("path", TEXTS)
 def test_an_old_port_is_named_in_one_setting(path: str) -> None:
     spec = service_with(path, "OPTIONS=-p 5432")
-    (name,) = {unmoved.setting for unmoved in find_unmoved(spec, PortTable(changes=(MOVE,)), {}, [spec])}
+    (name,) = {unmoved.setting for unmoved in find_old_addresses(spec, PortTable(changes=(MOVE,)), {}, [spec])}
     assert list(settings_with_local_ports(service_with(path, "OPTIONS=localhost:5432"), {})) == [(5432, name)]
     if hook := re.match(r"p\w+", path):
         assert name.endswith(f" of {hook[0]}[0]")

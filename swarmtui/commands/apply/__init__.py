@@ -9,5 +9,5 @@ file_specs       compares a stored service with the file
 orphans          --remove-orphans, also for `down`
 notes            what the user is told afterwards
 
-changed_programs, common_data, dropped_mounts, orphan_writers and port_moves find one kind of fact each.
+changed_programs, common_data, dropped_mounts, orphan_writers and reassigned_ports find one kind of fact each.
 """

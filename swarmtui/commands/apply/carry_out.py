@@ -17,7 +17,7 @@ from swarmtui.commands.apply.facts import read_facts, read_snapshot
 from swarmtui.commands.apply.inputs import ApplyRequest, NewValue, OldTask
 from swarmtui.commands.apply.notes import describe_remaining_differences, describe_write
 from swarmtui.commands.apply.plan import plan_apply
-from swarmtui.commands.apply.port_moves import PortMove
+from swarmtui.commands.apply.reassigned_ports import ReassignedPort
 from swarmtui.commands.apply.records import operation_for
 from swarmtui.commands.apply.steps import (
     Action,
@@ -151,7 +151,7 @@ class _Writer:
                 await stops_in_time(context, step.task.service_id, step.task.spec)
             case NewValue():
                 await self._store_value(step)
-            case PortMove():
+            case ReassignedPort():
                 await change_service(context.cluster, step.owner, step.apply)
                 context.out.show(Note(str(step)))
             case WriteServices():

@@ -11,13 +11,13 @@ from swarmtui.client.errors import Refused
 from swarmtui.commands.apply.changed_programs import find_changed_processes
 from swarmtui.commands.apply.inputs import ApplyFacts, ApplyRequest, NewValue, Verb
 from swarmtui.commands.apply.orphan_writers import find_orphan_writers
-from swarmtui.commands.apply.port_moves import find_orphan_ports
+from swarmtui.commands.apply.reassigned_ports import find_orphan_ports
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.images.newer_images import newer_images
-from swarmtui.commands.ports.foreign_ports import cluster_checks_ports, find_foreign_ports
 from swarmtui.commands.ports.ranges import plan_ports
-from swarmtui.commands.ports.taken_port import dependencies_among
-from swarmtui.commands.ports.taken_ports import find_taken_by_clusters
+from swarmtui.commands.ports.taken.by_cluster import find_taken_by_clusters
+from swarmtui.commands.ports.taken.by_program import cluster_checks_ports, find_taken_by_programs
+from swarmtui.commands.ports.taken.port import dependencies_among
 from swarmtui.commands.query.targets import has_process
 from swarmtui.commands.query.views import TableSnapshot, fetch
 from swarmtui.commands.resources.secrets import collect_rejection, non_external_sources, plan_value
@@ -58,14 +58,14 @@ async def _with_held_ports(context: Context, request: ApplyRequest, facts: Apply
     if dependencies and request.was_running:  # otherwise `up` has looked for other clusters before it started this one
         facts = replace(
             facts,
-            taken_ports=await find_taken_by_clusters(context, dependencies, context.cluster.directory),
+            taken_by_clusters=await find_taken_by_clusters(context, dependencies, context.cluster.directory),
             running_processes=_running_processes(facts.tables),
             checks_ports=cluster_checks_ports(context.cluster.directory),
         )
     if facts.checks_ports:
         needed_names = _names_with_ports_to_probe(facts)
         dependencies = [spec for spec in dependencies if spec.name in needed_names]
-    return replace(facts, foreign_ports=await find_foreign_ports(context, dependencies, facts.tables.services))
+    return replace(facts, taken_by_programs=await find_taken_by_programs(context, dependencies, facts.tables.services))
 
 
 def _names_with_ports_to_probe(facts: ApplyFacts) -> set[str]:

@@ -20,7 +20,7 @@ from msgspec.structs import replace
 from swarmtui.commands.apply.inputs import ApplyFacts
 from swarmtui.commands.apply.steps import Action, ServiceDecision
 from swarmtui.commands.framework.refusal import CommandRefusal, RefusalReason
-from swarmtui.commands.ports.taken_port import TakenPort, dependents_of
+from swarmtui.commands.ports.taken.port import TakenPort, dependents_of
 from swarmtui.health.port_advice import taken_port_choices
 from swarmtui.objects.port_waits import guarded_dependencies, index_by_name
 from swarmtui.objects.records import Service
@@ -69,11 +69,11 @@ def refusal_for_older_cluster(
 ) -> CommandRefusal | None:
     if facts.checks_ports:
         return None
-    waiting = dict(_find_waiting(decisions, replace(facts, taken_ports=()), staying_stopped))
+    waiting = dict(_find_waiting(decisions, replace(facts, taken_by_clusters=()), staying_stopped))
     if not waiting:
         return None
-    name, foreign = next(iter(waiting.items()))
-    problem = f"{foreign}, and this cluster's older swarmtui would start {name} on that server"
+    name, taken = next(iter(waiting.items()))
+    problem = f"{taken}, and this cluster's older swarmtui would start {name} on that server"
     on_purpose = f"to use that server on purpose, run: swarmtui up --no-deps {' '.join(waiting)}"
     advice = f"free the port and repeat this command; or, {on_purpose}"
     return CommandRefusal(RefusalReason.PORT_TAKEN, f"{problem}; {advice}")
@@ -86,7 +86,7 @@ def _find_waiting(
 
     `staying_stopped` names the services that the user has stopped, and that this command does not start.
     """
-    ports: list[TakenPort] = [*facts.foreign_ports, *facts.taken_ports]
+    ports = [*facts.taken_by_programs, *facts.taken_by_clusters]
     if not ports:
         return
     services = [_service_afterwards(decision, facts, staying_stopped) for decision in decisions]

@@ -7,7 +7,7 @@ from collections.abc import Collection, Mapping, Sequence
 
 from msgspec import Struct
 
-from swarmtui.commands.ports.taken_port import TakenPort
+from swarmtui.commands.ports.taken.port import TakenPort
 from swarmtui.commands.query.views import TableSnapshot
 from swarmtui.objects.operations import Create, Update
 from swarmtui.objects.records import Config, Secret, Service, Task
@@ -109,7 +109,7 @@ class ApplyFacts(Struct, frozen=True, kw_only=True):
     old_tasks: Sequence[OldTask] = ()
     orphan_ports: Sequence[OrphanPort] = ()
     port_notes: Sequence[str] = ()
-    taken_ports: Sequence[TakenPort] = ()  # of the processes' dependencies; another cluster holds them
-    foreign_ports: Sequence[TakenPort] = ()  # another program holds them; only those that `held_back` needs
+    taken_by_clusters: Sequence[TakenPort] = ()  # ports of the processes' dependencies
+    taken_by_programs: Sequence[TakenPort] = ()  # only those that `held_back` needs
     running_processes: Collection[str] = ()  # the names of the services that run a process
     checks_ports: bool = True  # whether the cluster's release keeps a process from starting on the wrong server

@@ -34,7 +34,7 @@ from msgspec.structs import replace
 from swarmtui.commands.apply.file_specs import find_orphans, merge_with_file, reset_to_file, without_file_labels
 from swarmtui.commands.apply.held_back import held_back_by_clusters, held_back_updates, refusal_for_older_cluster
 from swarmtui.commands.apply.inputs import ApplyFacts, ApplyRequest, Verb
-from swarmtui.commands.apply.port_moves import find_port_moves, published_ports
+from swarmtui.commands.apply.reassigned_ports import find_reassigned_ports, published_ports
 from swarmtui.commands.apply.records import needs_write
 from swarmtui.commands.apply.steps import (
     Action,
@@ -84,7 +84,7 @@ def plan_apply(
     held_back = {decision.name for decision in decisions if decision.is_held_back}
     steps += [LeaveOut(service) for service in services if service.held and service.name in held_back]
     if not request.stack:
-        steps += find_port_moves(services, facts.wanted_specs)
+        steps += find_reassigned_ports(services, facts.wanted_specs)
     steps += _transactions([decision for decision in decisions if needs_write(decision) and decision.name not in done])
     releases_holds = request.verb is not Verb.DEPLOY and any(service.held for service in services)
     return ApplyPlan(decisions=decisions, preparation=preparation, steps=steps, releases_holds=releases_holds)
@@ -115,7 +115,7 @@ def _hold_back(
     decisions: Sequence[ServiceDecision], facts: ApplyFacts, staying_stopped: Collection[str]
 ) -> list[ServiceDecision]:
     reasons = {**held_back_updates(decisions, facts, staying_stopped)}
-    reasons |= held_back_by_clusters(decisions, facts.taken_ports)
+    reasons |= held_back_by_clusters(decisions, facts.taken_by_clusters)
     result = []
     for decision in decisions:
         if decision.name in reasons:
@@ -176,7 +176,7 @@ def _asks_for_other_server(stopped: Collection[Service], facts: ApplyFacts) -> b
 
     After `up db`, `stop db` stops the only service that runs. That is no stop of the whole project.
     """
-    taken_names = {foreign.service for foreign in facts.foreign_ports}
+    taken_names = {taken.service for taken in facts.taken_by_programs}
     are_named = all(service.stopped_by_name for service in stopped) or not facts.checks_ports
     are_replaced = are_named and all(service.name in taken_names for service in stopped)
     return are_replaced and len(stopped) < len(facts.wanted_specs)

@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from msgspec import Struct
 
 from swarmtui.commands.apply.inputs import NewValue, OldTask
-from swarmtui.commands.apply.port_moves import PortMove
+from swarmtui.commands.apply.reassigned_ports import ReassignedPort
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.renewal import NO_RENEWAL, Renewal
 from swarmtui.objects.specs import ServiceSpec
@@ -86,8 +86,8 @@ class MarkerFile(enum.Enum):
     SERVICES = enum.auto()  # the directories of the volumes, and which file each secret or config came from
 
 
-Step = MarkerFile | LeaveOut | EndTask | RemoveOrphans | OldTask | NewValue | PortMove | WriteServices
-"""An `OldTask` is waited for, a `NewValue` is stored, and a `PortMove` takes the port from its stopped owner."""
+Step = MarkerFile | LeaveOut | EndTask | RemoveOrphans | OldTask | NewValue | ReassignedPort | WriteServices
+"""An `OldTask` is waited for, a `NewValue` is stored, and a `ReassignedPort` takes the port from its stopped owner."""
 
 
 class ApplyPlan(Struct, frozen=True, kw_only=True):

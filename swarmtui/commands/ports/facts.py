@@ -8,12 +8,12 @@ from msgspec import Struct
 
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.loading.loaded_project import LoadedProject
-from swarmtui.commands.ports.choose import fixed_ports
-from swarmtui.commands.ports.missing_addresses import step_before_move
-from swarmtui.commands.ports.other_checkouts import SharedPort, describe_shared_ports, find_shared_ports
+from swarmtui.commands.ports.moved.choose import fixed_ports
+from swarmtui.commands.ports.moved.missing_addresses import step_before_move
 from swarmtui.commands.ports.problems import FixedPort, PortProblem, TakenDependency, TakenFixedPort, UndeclaredPort
-from swarmtui.commands.ports.taken_port import dependencies_among
-from swarmtui.commands.ports.taken_ports import find_other_cluster, find_taken_by_clusters, other_cluster_advice
+from swarmtui.commands.ports.taken.by_cluster import find_other_cluster, find_taken_by_clusters, other_cluster_advice
+from swarmtui.commands.ports.taken.other_checkouts import SharedPort, describe_shared_ports, find_shared_ports
+from swarmtui.commands.ports.taken.port import dependencies_among
 from swarmtui.objects.fixed_ports import fixed_target_port
 from swarmtui.objects.moved_ports.table import PortTable
 from swarmtui.objects.specs import ServiceSpec
@@ -33,7 +33,7 @@ async def read_port_facts(context: Context, project: LoadedProject, *, is_runnin
     if project.ports is None:
         return PortFacts(taken_dependency, tuple(warnings))
 
-    from swarmtui.commands.ports.old_ports import describe_old_ports  # most projects move no ports
+    from swarmtui.commands.ports.moved.warnings import describe_old_ports  # most projects move no ports
 
     table = project.ports.table
     taken_fixed_port = await _find_taken_fixed_port(context, project, table, is_running=is_running)

@@ -6,8 +6,8 @@ from collections.abc import Collection, Iterable
 
 from msgspec import Struct
 
-from swarmtui.commands.ports.other_checkouts import SharedPort
-from swarmtui.commands.ports.taken_port import TakenPort, dependents_of
+from swarmtui.commands.ports.taken.other_checkouts import SharedPort
+from swarmtui.commands.ports.taken.port import TakenPort, dependents_of
 from swarmtui.inspection.port_holder import PortHolder
 from swarmtui.objects.fixed_ports import auto_port_hint
 from swarmtui.objects.moved_ports.table import settings_with_local_ports, uses_host_network

@@ -13,8 +13,8 @@ from swarmtui.commands.query.container_state import ContainerState, container_st
 from swarmtui.commands.query.filters import apply_filters, parse_filter, task_filters
 from swarmtui.commands.query.listings import task_display_name, task_listing
 from swarmtui.commands.query.views import TableSnapshot, fetch_host_report
-from swarmtui.health.ports import unanswering_task_ids
-from swarmtui.health.real_ports import listeners_by_task
+from swarmtui.health.ports.listening import listeners_by_task
+from swarmtui.health.ports.troubles import unanswering_task_ids
 from swarmtui.objects.addresses import slot_port
 from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.dependencies import RecordLookup, make_lookup, why_not_running

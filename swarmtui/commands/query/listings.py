@@ -14,7 +14,7 @@ from msgspec import Struct
 from swarmtui.commands.framework.docker_text import format_ports, short_id, time_ago
 from swarmtui.commands.framework.output import Column, Listing, Row
 from swarmtui.commands.query.container_state import ContainerState, container_state
-from swarmtui.health.real_ports import (
+from swarmtui.health.ports.listening import (
     UNKNOWN_LISTENERS,
     ListenersByTask,
     address_to_call,

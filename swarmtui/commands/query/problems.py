@@ -12,7 +12,7 @@ import trio
 from swarmtui.commands.framework.command import Context
 from swarmtui.health.headline import headline
 from swarmtui.health.notes import HealthNote
-from swarmtui.health.ports import ACCEPT_TIMEOUT_S
+from swarmtui.health.ports.troubles import ACCEPT_TIMEOUT_S
 from swarmtui.health.problems import Problem
 from swarmtui.health.status import ClusterStatus
 from swarmtui.util.errors import ExpectedError

@@ -13,8 +13,8 @@ from swarmtui.commands.framework.output import Note
 from swarmtui.commands.loading.loaded_project import LoadedProject
 from swarmtui.datadir.host_info import is_same_directory
 from swarmtui.datadir.port_watchers import PortWatcher, run_watcher_name
-from swarmtui.health.wrong_server import describe_wrong_connection
-from swarmtui.host.ports.wrong_server.lost_ports import LostPort
+from swarmtui.health.ports.watched import WatchedPort
+from swarmtui.health.ports.wrong_server import describe_wrong_connection
 from swarmtui.inspection.connection_scan import ConnectionScan
 from swarmtui.inspection.holder_cache import HolderCache
 from swarmtui.inspection.port_lookup import cluster_of_process
@@ -31,19 +31,19 @@ CALLER = "the command"
 
 
 class ConnectionWatch:
-    """Warns once of each of the `lost_ports` to which the program connects. `service` is the one that it runs as."""
+    """Warns once of each of the `watched_ports` to which the program connects. `service` is the one that it runs as."""
 
     def __init__(
-        self, context: Context, project: LoadedProject, service: str, lost_ports: Mapping[int, LostPort]
+        self, context: Context, project: LoadedProject, service: str, watched_ports: Mapping[int, WatchedPort]
     ) -> None:
         self._context = context
         self._directory = project.directory
         self._service = service
-        self._unreported = dict(lost_ports)
+        self._unreported = dict(watched_ports)
         self._scan = ConnectionScan()
         self._holders = HolderCache()
         self._watcher = PortWatcher(run_watcher_name(os.getpid()))
-        self._watcher.watch(lost_ports)
+        self._watcher.watch(watched_ports)
 
     def close(self) -> None:
         self._watcher.close()
@@ -65,17 +65,17 @@ class ConnectionWatch:
         holder = self._holders.find(address, self._is_own_listener) if port in self._unreported else None
         if holder is None:
             return
-        lost = self._unreported.pop(port)
+        watched = self._unreported.pop(port)
         self._watcher.watch(self._unreported)
         connection = WrongConnection(
             service=self._service,
             task=CALLER,
             port=port,
-            meant_service=lost.service,
+            meant_service=watched.service,
             holder=holder.describe(),
             since=self._context.wall(),
-            new_port=lost.new_port,
-            can_move=lost.can_move,
+            new_port=watched.new_port,
+            can_move=watched.can_move,
         )
         self._context.out.show(Note(describe_wrong_connection(connection)))
 

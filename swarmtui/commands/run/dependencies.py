@@ -29,9 +29,13 @@ from swarmtui.commands.loading.loaded_project import LoadedProject
 from swarmtui.commands.machine.last_run import read_run, save_run
 from swarmtui.commands.machine.shutdown import shut_down
 from swarmtui.commands.options.up import UpOptions
-from swarmtui.commands.ports.foreign_ports import cluster_checks_ports, find_foreign_bound_ports, find_foreign_ports
-from swarmtui.commands.ports.missing_addresses import step_before_move
-from swarmtui.commands.ports.report import taken_port_advice
+from swarmtui.commands.ports.moved.missing_addresses import step_before_move
+from swarmtui.commands.ports.taken.by_program import (
+    cluster_checks_ports,
+    find_taken_by_programs,
+    find_taken_fixed_ports,
+)
+from swarmtui.commands.ports.taken.report import taken_port_advice
 from swarmtui.commands.query.views import TableSnapshot, fetch
 from swarmtui.commands.up.bring_up import bring_up
 from swarmtui.commands.waiting.confirmed_tables import fetch_confirmed
@@ -77,7 +81,7 @@ async def running_dependencies(
                     await dependencies.start()
                     _try_lock(marker, fcntl.LOCK_SH, locks)  # `start` may have just created the marker
                     await dependencies.wait()
-                await dependencies.refuse_foreign_ports()
+                await dependencies.refuse_taken_ports()
                 yield
     finally:
         # The exclusive lock succeeds only if the cluster was started for `run`, and no other `run` still needs it.
@@ -180,7 +184,7 @@ class _Dependencies:
         try:
             await bring_up(self._context, up_options)
         except SomeFailed:
-            await self.refuse_foreign_ports()
+            await self.refuse_taken_ports()
             if all(dependency.required for dependency in self._direct_dependencies):
                 raise await self._failure(f"the dependencies of {self._name} failed to start") from None
 
@@ -194,14 +198,14 @@ class _Dependencies:
                 if not (missing := self._unmet_dependencies(tables)):
                     return
                 if trouble := self._find_trouble(tables, missing):
-                    await self.refuse_foreign_ports()
+                    await self.refuse_taken_ports()
                     raise await self._failure(f"{trouble}\n{self._name} depends on it")
                 note = f"{self._name} {describe_waiting(missing)}"
                 if note != last_note:
                     last_note = note
                     context.out.show(Note(last_note))
 
-    async def refuse_foreign_ports(self) -> None:
+    async def refuse_taken_ports(self) -> None:
         """Raise CommandFailed if the command would use another program that holds a dependency's port.
 
         Its program is no task, so no node checks that.
@@ -217,16 +221,18 @@ class _Dependencies:
             stored = [verdict for verdict in tables.verdicts() if verdict.service.name in needed_names]
             needed = [verdict for verdict in stored if not self._may_be_replaced(verdict.service)]
             failed = [verdict.service.spec for verdict in needed if verdict.trouble(context.wall())]
-            forwarded = await find_foreign_ports(context, [verdict.service.spec for verdict in needed], tables.services)
-            bound = await find_foreign_bound_ports(context, failed)
-        for foreign in (*forwarded, *bound):
-            step = step_before_move(self._context, self._project, foreign.service, foreign.port, self._callers())
+            forwarded = await find_taken_by_programs(
+                context, [verdict.service.spec for verdict in needed], tables.services
+            )
+            bound = await find_taken_fixed_ports(context, failed)
+        for taken in (*forwarded, *bound):
+            step = step_before_move(self._context, self._project, taken.service, taken.port, self._callers())
             choices = (
                 "free the port and repeat this command",
                 other_port_choices(can_move=bool(forwarded), first_step=step),
                 f"or, to use that server on purpose, run: {self._options.run_without_dependencies}",
             )
-            raise CommandFailed(f"{self._name} is held back, because {foreign}; {'; '.join(choices)}")
+            raise CommandFailed(f"{self._name} is held back, because {taken}; {'; '.join(choices)}")
 
     def _callers(self) -> Iterable[ServiceSpec]:
         """Return the service and all that `run` starts for it."""

@@ -15,8 +15,8 @@ from swarmtui.commands.framework.refusal import CommandRefusal
 from swarmtui.commands.loading.file_choice import refuse_unused_compose_file
 from swarmtui.commands.loading.loaded_project import LoadedProject
 from swarmtui.commands.options.up import UpOptions
-from swarmtui.commands.ports.option import choosing_ports, record_port_table, uses_free_ports
-from swarmtui.commands.ports.remembered import with_remembered_ports
+from swarmtui.commands.ports.moved.option import choosing_ports, record_port_table, uses_free_ports
+from swarmtui.commands.ports.moved.remembered import with_remembered_ports
 from swarmtui.commands.resources.data_rules import record_data_rules
 from swarmtui.commands.run.dependencies import StderrOutput, running_dependencies
 from swarmtui.commands.run.plan import RunFacts, plan_run

@@ -11,15 +11,15 @@ from contextlib import asynccontextmanager, closing
 
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.loading.loaded_project import LoadedProject
-from swarmtui.commands.ports.choose import declared_ports, fixed_ports
+from swarmtui.commands.ports.moved.choose import declared_ports, fixed_ports
 from swarmtui.datadir.port_watchers import is_watching
-from swarmtui.host.ports.wrong_server.lost_ports import LostPort, is_given_up
+from swarmtui.health.ports.watched import WatchedPort, is_given_up
 from swarmtui.objects.records import Service
 from swarmtui.platforms.listeners import linux_listeners
 from swarmtui.util.exception_groups import open_unwrapping_nursery
 
 
-def ports_to_watch(context: Context, project: LoadedProject, deployed: Mapping[str, Service]) -> dict[int, LostPort]:
+def ports_to_watch(context: Context, project: LoadedProject, deployed: Mapping[str, Service]) -> dict[int, WatchedPort]:
     """Return the ports at which the program may reach the wrong server. `deployed` are a running cluster's services."""
     services = project.services.values()
     unmovable = fixed_ports(services)
@@ -29,24 +29,26 @@ def ports_to_watch(context: Context, project: LoadedProject, deployed: Mapping[s
         taken_ports = {port for port in declared if is_watching(cluster_id, port)}
     else:
         taken_ports = declared.keys() & {listener.port for listener in linux_listeners()} if declared else set()
-    lost_ports = {port: LostPort(declared[port], can_move=port not in unmovable) for port in taken_ports}
+    watched_ports = {port: WatchedPort(declared[port], can_move=port not in unmovable) for port in taken_ports}
     if project.ports is not None:
-        lost_ports |= {change.old: LostPort(change.service, change.new) for change in project.ports.table.tcp_changes}
+        watched_ports |= {
+            change.old: WatchedPort(change.service, change.new) for change in project.ports.table.tcp_changes
+        }
     given_up = {name for name, service in deployed.items() if is_given_up(service)}
-    return {port: lost for port, lost in lost_ports.items() if lost.service not in given_up}
+    return {port: watched for port, watched in watched_ports.items() if watched.service not in given_up}
 
 
 @asynccontextmanager
 async def warning_of_wrong_servers(
-    context: Context, project: LoadedProject, service: str, lost_ports: Mapping[int, LostPort]
+    context: Context, project: LoadedProject, service: str, watched_ports: Mapping[int, WatchedPort]
 ) -> AsyncIterator[None]:
     """Warn once of each of these ports to which a program connects that the block runs."""
-    if not lost_ports:
+    if not watched_ports:
         yield
         return
     from swarmtui.commands.run.connection_watch import ConnectionWatch  # slow to import
 
-    with closing(ConnectionWatch(context, project, service, lost_ports)) as watch:
+    with closing(ConnectionWatch(context, project, service, watched_ports)) as watch:
         async with open_unwrapping_nursery() as nursery:
             nursery.start_soon(watch.run)
             yield

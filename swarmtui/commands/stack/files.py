@@ -20,8 +20,8 @@ from swarmtui.commands.images.early_pulls import pull_before_nodes
 from swarmtui.commands.loading.cluster_files import Choice, ProjectTexts, read_project_files, read_project_texts
 from swarmtui.commands.loading.inherited import inherited_variables
 from swarmtui.commands.loading.temporary_rules import refuse_project_files, refuse_shared_names
-from swarmtui.commands.ports.apply import with_moved_ports
-from swarmtui.commands.ports.choose import movable_ports
+from swarmtui.commands.ports.moved.apply import with_moved_ports
+from swarmtui.commands.ports.moved.choose import movable_ports
 from swarmtui.commands.ports.ranges import refuse_port_conflicts
 from swarmtui.commands.selection.files import COMPOSE_FILE, NO_PROJECT, OVERRIDE_FILES
 from swarmtui.commands.selection.links import entered_path, entered_project

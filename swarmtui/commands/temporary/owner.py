@@ -18,7 +18,7 @@ from swarmtui.commands.framework.command import Context, Place
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import CollectedOutput
 from swarmtui.commands.machine.machine import ThisMachine
-from swarmtui.commands.ports.reservations import Reservations, open_reservations
+from swarmtui.commands.ports.moved.reservations import Reservations, open_reservations
 from swarmtui.commands.temporary.directory import temporary_directory
 from swarmtui.commands.temporary.project import IsolatedProject, read_isolated_project, start_project
 from swarmtui.datadir.old_port_uses import create_use_file

@@ -10,9 +10,9 @@ from collections.abc import Mapping
 
 import attrs
 
-from swarmtui.commands.ports.apply import with_moved_ports
-from swarmtui.commands.ports.choose import Reserver
-from swarmtui.commands.ports.unmoved import Reason, Source, describe_unmoved, find_unmoved
+from swarmtui.commands.ports.moved.apply import with_moved_ports
+from swarmtui.commands.ports.moved.choose import Reserver
+from swarmtui.commands.ports.moved.old_addresses import Reason, Source, describe_old_addresses, find_old_addresses
 from swarmtui.objects.addresses import LOOPBACK
 from swarmtui.objects.image_label import with_container
 from swarmtui.objects.moved_ports.table import PortTable
@@ -37,9 +37,9 @@ def describe_old_ports_left(moved: ClusterFile, table: PortTable, inherited: Map
     Other settings get none, because a warning can fail a test, and `sharing` lists the old ports that are in use.
     """
     services = moved.services.values()
-    found = (unmoved for spec in services for unmoved in find_unmoved(spec, table, inherited, services))
-    return describe_unmoved(
-        unmoved for unmoved in found if unmoved.source is Source.VARIABLE and unmoved.reason is Reason.UNKNOWN_FORM
+    found = (address for spec in services for address in find_old_addresses(spec, table, inherited, services))
+    return describe_old_addresses(
+        address for address in found if address.source is Source.VARIABLE and address.reason is Reason.UNKNOWN_FORM
     )
 
 

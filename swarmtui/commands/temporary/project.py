@@ -23,9 +23,9 @@ from swarmtui.commands.loading.cluster_files import Choice, read_project_files, 
 from swarmtui.commands.loading.inherited import without_hidden_variables
 from swarmtui.commands.loading.loaded_project import BorrowedFiles, LoadedProject
 from swarmtui.commands.options.up import UpOptions
-from swarmtui.commands.ports.choose import choose_table, declared_ports, fixed_ports
+from swarmtui.commands.ports.moved.choose import choose_table, declared_ports, fixed_ports
+from swarmtui.commands.ports.moved.reservations import Reservations
 from swarmtui.commands.ports.ranges import refuse_port_conflicts
-from swarmtui.commands.ports.reservations import Reservations
 from swarmtui.commands.query.views import fetch
 from swarmtui.commands.resources.declared_volumes import ask_engine
 from swarmtui.commands.selection.files import NO_PROJECT

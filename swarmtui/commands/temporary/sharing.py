@@ -13,7 +13,7 @@ import attrs
 from swarmtui.client.start_protocol import StartRequest
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.temporary.databases import reachable_databases
-from swarmtui.commands.temporary.old_ports import unguarded_listener
+from swarmtui.commands.temporary.old_port_holders import unguarded_listener
 from swarmtui.commands.temporary.redis import spared_redis_files
 from swarmtui.objects.file_labels import reads_dot_env
 from swarmtui.objects.moved_ports.table import settings_with_local_ports

@@ -22,7 +22,7 @@ from swarmtui.commands.framework.up_behind_console import RestOfUp
 from swarmtui.commands.loading.file_choice import load_with_chosen_files
 from swarmtui.commands.loading.loaded_project import LoadedProject
 from swarmtui.commands.options.up import UpOptions
-from swarmtui.commands.ports.option import choosing_ports
+from swarmtui.commands.ports.moved.option import choosing_ports
 from swarmtui.commands.up.create import Deployment, prepare_cluster, provide_project_images
 from swarmtui.commands.up.facts import DataSurvey, read_up_facts
 from swarmtui.commands.up.file_options import with_up_options

@@ -15,7 +15,7 @@ from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.loading.file_choice import remember_project_files
 from swarmtui.commands.loading.loaded_project import FormerCluster, LoadedProject
 from swarmtui.commands.options.up import UpOptions
-from swarmtui.commands.ports.option import record_port_table
+from swarmtui.commands.ports.moved.option import record_port_table
 from swarmtui.commands.resources.data_rules import record_data_rules
 from swarmtui.commands.resources.piped_env import record_piped_env
 from swarmtui.commands.resources.secrets import withhold_secret_variables

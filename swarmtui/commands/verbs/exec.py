@@ -12,7 +12,7 @@ from swarmtui.commands.framework.output import Note
 from swarmtui.commands.machine.docker_command import docker_argv_for_engine, exec_variables
 from swarmtui.commands.options.compose import REPLICA
 from swarmtui.commands.options.one_off import COMMAND_OPTIONS, check_process_options, wants_terminal
-from swarmtui.commands.ports.unmoved import describe_typed_ports
+from swarmtui.commands.ports.moved.old_addresses import describe_typed_ports
 from swarmtui.commands.query.running_task import TARGET, locate_task, replica_name
 from swarmtui.commands.verbs.lock import LOCK_VARIABLE
 from swarmtui.commands.verbs.run import VARIABLES, env_overrides, refuse_variable_as_name

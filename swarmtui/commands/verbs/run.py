@@ -165,7 +165,7 @@ async def _run_one_off(
     one_off_project = Project(project.base, file, manifest, published_addresses(specs.values()), files, withheld)
     overrides = env_overrides(arguments, context)
     if project.ports is not None:
-        from swarmtui.commands.ports.old_ports import describe_old_ports_of_run  # most projects move no ports
+        from swarmtui.commands.ports.moved.warnings import describe_old_ports_of_run  # most projects move no ports
 
         overrides = project.ports.table.with_new_variables(service.task_template, overrides)
         for text in await describe_old_ports_of_run(context, project, service, command, overrides):
@@ -182,7 +182,7 @@ async def _run_one_off(
     from swarmtui.commands.run.kept_path import kept_path_note
     from swarmtui.commands.run.wrong_server import ports_to_watch, warning_of_wrong_servers
 
-    lost_ports = {} if arguments.get_flag("no_deps") else ports_to_watch(context, project, deployed)
+    watched_ports = {} if arguments.get_flag("no_deps") else ports_to_watch(context, project, deployed)
     refresh_piped_env(project.directory, service)
     entrypoint_override = arguments.get(ENTRYPOINT)
     entrypoint = _entrypoint_of_process(service, project) if entrypoint_override is None else ()
@@ -199,7 +199,7 @@ async def _run_one_off(
         environment = {**program.env, **overrides}
         grace_s = service.task_template.container_spec.stop_grace_period_ns / SECOND_NS
         directory = str(Path(program.cwd, arguments.get_text("workdir")))
-        async with warning_of_wrong_servers(context, project, name, lost_ports):
+        async with warning_of_wrong_servers(context, project, name, watched_ports):
             code = await context.machine.run_program(
                 program.argv, environment, grace_s, directory=directory, fails_on_signal=fails_on_signal
             )
@@ -209,7 +209,7 @@ async def _run_one_off(
 async def _warn_of_other_checkouts(
     context: Context, project: LoadedProject, service: ServiceSpec, command: Sequence[str], overrides: Mapping[str, str]
 ) -> None:
-    from swarmtui.commands.ports.other_checkouts import describe_shared_ports, find_shared_ports  # slow to import
+    from swarmtui.commands.ports.taken.other_checkouts import describe_shared_ports, find_shared_ports  # slow to import
 
     container = with_only_main_program(service.task_template.container_spec)
     variables = (*container.env, *(f"{name}={value}" for name, value in overrides.items()))

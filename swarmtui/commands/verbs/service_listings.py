@@ -20,7 +20,7 @@ from swarmtui.commands.query.listing_options import (
 from swarmtui.commands.query.listings import service_listing
 from swarmtui.commands.query.targets import find_service
 from swarmtui.commands.query.views import TableSnapshot, fetch_for_listing, fetch_host_report
-from swarmtui.health.real_ports import listeners_by_task
+from swarmtui.health.ports.listening import listeners_by_task
 from swarmtui.health.verdict import find_swarm_notes, find_troubles
 from swarmtui.objects.records import Service
 

@@ -21,7 +21,7 @@ from swarmtui.commands.waiting.ports import PortFindings, PortWait, wait_until_s
 from swarmtui.commands.waiting.step_limit import outside_step_limit
 from swarmtui.health.headline import headline
 from swarmtui.health.notes import HealthNote, find_notes
-from swarmtui.health.ports import silent_port_trouble
+from swarmtui.health.ports.troubles import silent_port_trouble
 from swarmtui.health.problems import Problem, ProblemKind
 from swarmtui.health.verdict import starting_webs
 from swarmtui.util.errors import ExpectedError

@@ -15,7 +15,7 @@ from msgspec import Struct
 from swarmtui.client.task_ports import find_closed_ports, is_sent_connections
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.waiting.polling import Poller
-from swarmtui.health.ports import LISTEN_TIMEOUT_S, must_listen, silent_port_trouble
+from swarmtui.health.ports.troubles import LISTEN_TIMEOUT_S, must_listen, silent_port_trouble
 from swarmtui.health.problems import Problem
 from swarmtui.health.verdict import ServiceVerdict
 from swarmtui.objects.records import Task

@@ -16,8 +16,8 @@ from swarmtui.console.model.services import Outages, ServiceRow, ServiceState, T
 from swarmtui.console.model.slot_failures import slot_failures
 from swarmtui.health.faults import ActiveFault, list_faults
 from swarmtui.health.notes import HealthNote, find_notes
+from swarmtui.health.ports.listening import UNKNOWN_LISTENERS, ListenersByTask
 from swarmtui.health.problems import Replicas
-from swarmtui.health.real_ports import UNKNOWN_LISTENERS, ListenersByTask
 from swarmtui.health.swarm_advice import way_back
 from swarmtui.health.swarm_rollback import judge_rollback
 from swarmtui.health.troubles import Trouble, TroubleKind, missing_cause

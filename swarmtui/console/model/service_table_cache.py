@@ -10,7 +10,7 @@ from swarmtui.console.model.service_colours import ServiceColours
 from swarmtui.console.model.service_table import NodeContext, ServiceRows
 from swarmtui.console.model.services import state_letter
 from swarmtui.console.model.swarm_assessment import SwarmAssessment
-from swarmtui.health.real_ports import listeners_by_task
+from swarmtui.health.ports.listening import listeners_by_task
 from swarmtui.objects.events import Event
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.reported_ends import ReportedEnds

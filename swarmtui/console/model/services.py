@@ -14,14 +14,14 @@ from collections.abc import Collection, Iterable, Mapping
 import attrs
 
 from swarmtui.console.model.slot_failures import SlotFailure
-from swarmtui.health.problems import Replicas
-from swarmtui.health.real_ports import (
+from swarmtui.health.ports.listening import (
     UNKNOWN_LISTENERS,
     ListenersByTask,
     address_to_call,
     chosen_listeners,
     is_slot_port_closed,
 )
+from swarmtui.health.problems import Replicas
 from swarmtui.health.troubles import Trouble
 from swarmtui.health.update_progress import Generation, UpdateProgress
 from swarmtui.objects.addresses import LOOPBACK, first_address, published_address, slot_port, slot_ports

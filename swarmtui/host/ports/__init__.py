@@ -3,7 +3,7 @@
 published, state     listening on the published ports, and the state of each
 forwarding           forwarding their connections to tasks (`targets`: which tasks)
 connection_counter   what became of those connections
-holder               whether a port that is taken will soon be free
+leaving_tasks        whether a port that is taken will soon be free
 dependency_check     whether a process may start, by the ports of its dependencies
 missing_addresses    which of those processes could not follow a new port
 unhealthy_callers    connections between tasks that need each other to become healthy

@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterable, Mapping
 
 from swarmtui.objects.addresses import address_variable, slot_ports
 from swarmtui.objects.image_label import with_container
-from swarmtui.objects.moved_ports.table import PortChange, PortTable, with_new_addresses
+from swarmtui.objects.moved_ports.table import MovedPort, PortTable, with_new_addresses
 from swarmtui.objects.programs import main_program, texts_of, with_only_main_program
 from swarmtui.objects.specs import ServiceSpec
 
@@ -35,7 +35,7 @@ def _has_address(caller: ServiceSpec, dependency: ServiceSpec, inherited: Mappin
         return True
     # Try a move, so that every form of an address counts that a real one would change.
     ports = (*slot_ports(dependency), *(config.published_port for config in dependency.endpoint_spec.ports))
-    table = PortTable(changes=tuple(PortChange(dependency.name, port, port + 1) for port in ports))
+    table = PortTable(changes=tuple(MovedPort(dependency.name, port, port + 1) for port in ports))
     spec = with_container(caller, container)
     if with_new_addresses(spec, table.changes, inherited) != spec:
         return True

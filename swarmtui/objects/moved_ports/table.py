@@ -31,7 +31,7 @@ from swarmtui.objects.stacks import stack_of
 
 
 @attrs.frozen
-class PortChange:
+class MovedPort:
     """A port that has a new number, which addresses must follow."""
 
     service: str
@@ -45,16 +45,16 @@ class PortChange:
 class PortTable:
     """The new numbers of a project's ports.
 
-    `numbers` has those of each port that the project has ever had, under a key from `commands.ports.choose`.
+    `numbers` has those of each port that the project has ever had, under a key from `commands.ports.moved.choose`.
     They are consecutive, and only a Procfile's line has more than one.
     """
 
     numbers: Mapping[str, tuple[int, ...]] = {}
-    changes: tuple[PortChange, ...] = ()
+    changes: tuple[MovedPort, ...] = ()
     cluster_id: str = ""
 
     @property
-    def tcp_changes(self) -> list[PortChange]:
+    def tcp_changes(self) -> list[MovedPort]:
         return [change for change in self.changes if change.protocol == "tcp"]
 
     def address_of(self, spec: ServiceSpec, number: int | None, protocol: str = "tcp") -> str:
@@ -84,7 +84,7 @@ class PortTable:
 NO_MOVED_PORTS = PortTable()
 
 
-def with_new_addresses(spec: ServiceSpec, changes: Sequence[PortChange], inherited: Mapping[str, str]) -> ServiceSpec:
+def with_new_addresses(spec: ServiceSpec, changes: Sequence[MovedPort], inherited: Mapping[str, str]) -> ServiceSpec:
     """Return the service with the new ports in the commands and variables of all its programs.
 
     `inherited` are the variables that a process gets from the shell and `.env`. They only tell the host of a variable
@@ -131,7 +131,7 @@ def settings_with_local_ports(
 
 
 def kept_by_address_test(
-    task: TaskSpec, program: TaskProgram, variables: Mapping[str, str], change: PortChange
+    task: TaskSpec, program: TaskProgram, variables: Mapping[str, str], change: MovedPort
 ) -> Callable[[str], bool]:
     """Return a test for a text whose DB_PORT keeps the old port only because DB_ADDRESS seems to be another machine."""
     return partial(is_kept_by_address, _new_ports(task, [change]), _all_variables(task, program, variables))
@@ -168,7 +168,7 @@ def _variables_with_other_host(task: TaskSpec, program: TaskProgram, new_ports: 
             yield entry
 
 
-def _new_ports(caller: TaskSpec, changes: Sequence[PortChange]) -> NewPorts:
+def _new_ports(caller: TaskSpec, changes: Sequence[MovedPort]) -> NewPorts:
     new_ports = {}
     for change in changes:
         for host in reachable_host_names(change, caller):
@@ -176,7 +176,7 @@ def _new_ports(caller: TaskSpec, changes: Sequence[PortChange]) -> NewPorts:
     return new_ports
 
 
-def _built_in_check_with_new_ports(spec: ServiceSpec, changes: Sequence[PortChange]) -> tuple[str, ...]:
+def _built_in_check_with_new_ports(spec: ServiceSpec, changes: Sequence[MovedPort]) -> tuple[str, ...]:
     """Return the words of a `tcp` or `http` health check with the service's ports replaced, or () for other checks."""
     check = spec.task_template.container_spec.healthcheck
     assert check is not None
@@ -193,7 +193,7 @@ def _built_in_check_with_new_ports(spec: ServiceSpec, changes: Sequence[PortChan
     return ()
 
 
-def reachable_host_names(change: PortChange, caller: TaskSpec) -> tuple[str, ...]:
+def reachable_host_names(change: MovedPort, caller: TaskSpec) -> tuple[str, ...]:
     """Return the host names under which `caller` reaches the published port."""
     if uses_host_network(caller):
         return (*LOCAL_HOSTS, change.service)

@@ -9,7 +9,7 @@ import pytest
 
 from swarmtui.commands.apply.steps import Action
 from swarmtui.commands.framework.refusal import CommandRefusal
-from swarmtui.commands.ports.taken_port import TakenPort
+from swarmtui.commands.ports.taken.port import TakenPort
 from swarmtui.inspection.port_holder import PortHolder
 from swarmtui.objects.records import Service
 from swarmtui.objects.run_state import RunState
@@ -49,11 +49,13 @@ def test_only_new_processes_and_their_new_dependency_are_held_back(selected, run
         Service(id=name, spec=SERVICES[name], file_spec=SERVICES[name], run_state=state)
         for name, state in states.items()
     ]
-    decisions = plan([SERVICES[name] for name in selected.split()], stored, facts={"taken_ports": [TAKEN]}).decisions
+    decisions = plan(
+        [SERVICES[name] for name in selected.split()], stored, facts={"taken_by_clusters": [TAKEN]}
+    ).decisions
     assert [decision.name for decision in decisions if decision.action is Action.REJECT] == held_back.split()
 
 
-FOREIGN = {"foreign_ports": [TakenPort("db", 5432, PortHolder(7, "postgres"))]}
+FOREIGN = {"taken_by_programs": [TakenPort("db", 5432, PortHolder(7, "postgres"))]}
 
 
 def stored_services(**names_by_state: str) -> list[Service]:
@@ -78,7 +80,7 @@ def held_back_names(decisions) -> set[str]:
 CHANGED = read("services: {db: {image: x}, migrate: {command: y, depends_on: [db]}}").services["migrate"]
 
 
-@pytest.mark.parametrize("holder", [FOREIGN, {"taken_ports": [TAKEN]}])
+@pytest.mark.parametrize("holder", [FOREIGN, {"taken_by_clusters": [TAKEN]}])
 @pytest.mark.parametrize(
     ("states", "processes", "options", "held_back"),
     [

@@ -8,7 +8,7 @@ import pytest
 
 from swarmtui.client.temporary import without_volume_paths
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.ports.choose import choose_table, fixed_ports
+from swarmtui.commands.ports.moved.choose import choose_table, fixed_ports
 from swarmtui.commands.temporary.isolation import isolate_project
 from swarmtui.commands.temporary.ports import describe_old_ports_left, with_own_ports
 from swarmtui.objects.addresses import published_address

@@ -8,7 +8,7 @@ import trio
 
 from swarmtui.client.task_ports import find_closed_ports
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.health.ports import silent_port_trouble
+from swarmtui.health.ports.troubles import silent_port_trouble
 from swarmtui.inspection.port_holder import PortHolder
 from swarmtui.objects.records import Task, TaskStatus
 from swarmtui.objects.specs import PortConfig

@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from swarmtui.commands.waiting.env_notes import outdated_env_notes
-from swarmtui.objects.moved_ports.table import PortChange, PortTable
+from swarmtui.objects.moved_ports.table import MovedPort, PortTable
 from swarmtui.objects.records import Service, Task, TaskStatus
 from swarmtui.objects.specs import ContainerSpec, ServiceSpec, TaskSpec
 from swarmtui.objects.states import TaskState
@@ -63,7 +63,7 @@ def test_a_value_is_compared_with_its_moved_port(tmp_path, pid, new_port, note_c
     (tmp_path / ".env").write_text("DB_PORT=5432\n")
     status = TaskStatus(TaskState.RUNNING, timestamp=time.time() + 60, pid=pid)
     tasks = {"web": [Task(id="t", service_id="web", service_name="web", status=status)]}
-    table = PortTable(changes=(PortChange("db", 5432, new_port),))
+    table = PortTable(changes=(MovedPort("db", 5432, new_port),))
     services = [Service(id="web", spec=ServiceSpec("web"))]
     assert len(outdated_env_notes(tmp_path / ".env", services, tasks, moved_ports=table)) == note_count
 

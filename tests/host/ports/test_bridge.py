@@ -21,7 +21,7 @@ from swarmtui.host.network.task_network import TaskNetwork
 from swarmtui.host.ports.bridge import BridgePorts, process_ports
 from swarmtui.host.ports.listening.watch import ListenerWatch
 from swarmtui.host.ports.published import PublishedPorts
-from swarmtui.objects.moved_ports.table import PortChange, PortTable
+from swarmtui.objects.moved_ports.table import MovedPort, PortTable
 from swarmtui.objects.records import Service, Task, TaskStatus
 from swarmtui.objects.specs import EndpointSpec, PortConfig, ServiceSpec, TaskSpec
 from swarmtui.objects.states import Runtime, TaskState
@@ -48,7 +48,7 @@ async def test_a_bridge_port_opens_once_its_program_listens_and_only_to_its_netw
     port = free_port()
     called_port = free_port() if is_moved else port
     if is_moved:
-        write_port_table(tmp_path, "bridge", PortTable(changes=(PortChange("web", called_port, port),)))
+        write_port_table(tmp_path, "bridge", PortTable(changes=(MovedPort("web", called_port, port),)))
     view = view_of(PortConfig(port, port))
 
     async def answer(caller: str) -> bytes | None:

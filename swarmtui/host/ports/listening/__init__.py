@@ -6,5 +6,5 @@ container_sockets   reads the sockets of a container
 port_facts          sums up the sockets of one port
 tcp_probe           test connections, for a task whose sockets cannot be read
 
-`health.port_memory` turns the facts into a verdict and notes.
+`health.ports.memory` turns the facts into a verdict and notes.
 """

@@ -17,7 +17,7 @@ from msgspec.structs import replace
 
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 from swarmtui.engine.leftovers import node_engines
-from swarmtui.health.port_history import Ipv6Listener, TaskFacts
+from swarmtui.health.ports.history import Ipv6Listener, TaskFacts
 from swarmtui.host.ports.listening.port_facts import sum_up_port
 from swarmtui.platforms import proc_net
 from swarmtui.platforms.containers import container_of_process

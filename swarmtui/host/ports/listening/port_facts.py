@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 
-from swarmtui.health.port_history import PortFacts
+from swarmtui.health.ports.history import PortFacts
 from swarmtui.platforms.sock_diag import TCP_CLOSE_WAIT, TCP_ESTABLISHED, Socket
 
 

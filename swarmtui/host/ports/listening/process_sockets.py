@@ -20,8 +20,8 @@ from swarmtui.agent.processes.listeners import (
     may_listen_unseen,
     read_task_sockets,
 )
-from swarmtui.health.port_history import PortFacts, TaskFacts, TaskHistory
-from swarmtui.health.ports import is_published, must_listen_somewhere
+from swarmtui.health.ports.history import PortFacts, TaskFacts, TaskHistory
+from swarmtui.health.ports.troubles import is_published, must_listen_somewhere
 from swarmtui.host.ports.listening.port_facts import sum_up_port
 from swarmtui.objects.addresses import fixed_process_ports, slot_port
 from swarmtui.objects.fixed_ports import is_forwarded

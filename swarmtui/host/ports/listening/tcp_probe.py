@@ -6,7 +6,7 @@ import math
 
 import trio
 
-from swarmtui.health.ports import LISTEN_TIMEOUT_S, local_ports, must_listen
+from swarmtui.health.ports.troubles import LISTEN_TIMEOUT_S, local_ports, must_listen
 from swarmtui.objects.records import Task
 from swarmtui.util import loopback
 

@@ -15,10 +15,10 @@ from pathlib import Path
 import trio
 from msgspec import Struct, field
 
-from swarmtui.health.port_history import TaskFacts, TaskHistory
-from swarmtui.health.port_memory import PortEvaluator, PortMemory
-from swarmtui.health.port_verdict import NO_ALARM
-from swarmtui.health.ports import declared_ports, must_listen
+from swarmtui.health.ports.history import TaskFacts, TaskHistory
+from swarmtui.health.ports.memory import PortEvaluator, PortMemory
+from swarmtui.health.ports.troubles import declared_ports, must_listen
+from swarmtui.health.ports.verdict import NO_ALARM
 from swarmtui.host.feed import ManagerView
 from swarmtui.host.poller import RECENT_S, Poller
 from swarmtui.host.ports.listening import tcp_probe

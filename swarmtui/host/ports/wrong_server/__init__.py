@@ -1,7 +1,7 @@
 """Finds the tasks that connect to a port of one of the project's services, and reach another server there.
 
-lost_ports   the ports at which that can happen: those that have moved, and those that are taken, if only at ::1
-watch        follows the open connections to them (`inspection.connection_scan`), for the host's report
+That can happen at a port that has moved or is taken, if only at ::1 (`health.ports.watched`). The module `watch`
+follows the open connections to those ports (`inspection.connection_scan`), for the host's report.
 
 A closed socket has no owner, so a scan misses short connections. If another cluster forwards the port, that one
 identifies each caller before it answers (`network.guard`), and tells the caller's cluster (`datadir.port_watchers`).

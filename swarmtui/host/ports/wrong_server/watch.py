@@ -1,4 +1,4 @@
-"""Follows the connections of the cluster's tasks to its lost ports. While it has none, nothing is polled."""
+"""Follows the connections of the cluster's tasks to its watched ports. While it has none, nothing is polled."""
 
 from __future__ import annotations
 
@@ -16,13 +16,13 @@ from msgspec import Struct
 from swarmtui.datadir.markers.moved_ports import UnreadablePortTable, read_port_table
 from swarmtui.datadir.markers.no_deps import started_without_dependencies
 from swarmtui.datadir.port_watchers import PortWatcher
-from swarmtui.health.wrong_server import describe_wrong_connection
+from swarmtui.health.ports.watched import WatchedPort, find_watched_ports, is_given_up, ports_of_failed_tasks
+from swarmtui.health.ports.wrong_server import describe_wrong_connection
 from swarmtui.host.events import EventRing
 from swarmtui.host.feed import ManagerView
 from swarmtui.host.network.task_index import NoTask, TaskIndex, get_place
 from swarmtui.host.poller import RECENT_S, Poller
 from swarmtui.host.ports.listening.watch import POLL_INTERVAL_S, PORTABLE_POLL_INTERVAL_S, TASK_BATCH_S
-from swarmtui.host.ports.wrong_server.lost_ports import LostPort, find_lost_ports, is_given_up, ports_of_failed_tasks
 from swarmtui.inspection.connection_scan import ConnectionScan
 from swarmtui.inspection.holder_cache import HolderCache
 from swarmtui.objects.addresses import LOOPBACK
@@ -48,7 +48,7 @@ class _Sighting(Struct):
     """The connections of one task to one port."""
 
     connection: WrongConnection
-    lost: LostPort
+    watched: WatchedPort
     last_at: float  # on trio's clock
 
     @property
@@ -83,7 +83,7 @@ class WrongServerWatch:
         self._holders = HolderCache()
         self._scanned_at = -math.inf
         self._watcher = PortWatcher(cluster_id)
-        self._lost_ports: dict[int, LostPort] = {}
+        self._watched_ports: dict[int, WatchedPort] = {}
         self._excused_services: Collection[str] = ()  # those that were started with --no-deps
         self._sightings: dict[tuple[str, int], _Sighting] = {}  # by task ID and port; kept while the task is known
         self._reported: tuple[WrongConnection, ...] = ()  # as of the last call of `on_report_changed`
@@ -109,13 +109,13 @@ class WrongServerWatch:
     def _update_lost_ports(self) -> None:
         table = self._read_table()
         taken = [*self._taken_ports(), *self._taken_ports_of_failed_tasks()]
-        had_lost_ports = bool(self._lost_ports)
+        had_watched_ports = bool(self._watched_ports)
         view = self._view()
-        self._lost_ports = find_lost_ports(view.services.values(), view.tasks.values(), table, taken)
-        self._watcher.watch(self._lost_ports)
-        if self._lost_ports:
+        self._watched_ports = find_watched_ports(view.services.values(), view.tasks.values(), table, taken)
+        self._watcher.watch(self._watched_ports)
+        if self._watched_ports:
             self._excused_services = started_without_dependencies(self._directory)
-            if not had_lost_ports:
+            if not had_watched_ports:
                 self._poller.request()
 
     def _read_table(self) -> PortTable:
@@ -147,7 +147,7 @@ class WrongServerWatch:
         view = self._view()
         self._sightings = {key: sighting for key, sighting in self._sightings.items() if key[0] in view.tasks}
         told = self._watcher.take()
-        if self._lost_ports or told:
+        if self._watched_ports or told:
             index = TaskIndex(view, self._cluster_id, self._node_pids())
             tasks = ((index.find_labelled(caller.label, caller.container_id), caller.port) for caller in told)
             callers = {(task.id, (LOOPBACK, port)) for task, port in tasks if task is not None}
@@ -157,7 +157,7 @@ class WrongServerWatch:
         if (report := self.report()) != self._reported:
             self._reported = report
             on_report_changed()
-        if not self._lost_ports and not report:
+        if not self._watched_ports and not report:
             return math.inf
         return POLL_INTERVAL_S if sock_diag.is_available() else PORTABLE_POLL_INTERVAL_S
 
@@ -167,7 +167,7 @@ class WrongServerWatch:
             return set()
         self._scanned_at = trio.current_time()
         with suppress(OSError):  # out of descriptors
-            return await run_in_thread(self._scan.find_callers, set(self._lost_ports), partial(_find_task_id, index))
+            return await run_in_thread(self._scan.find_callers, set(self._watched_ports), partial(_find_task_id, index))
         return set()
 
     async def _record(self, task_id: str, address: Address, index: TaskIndex) -> None:
@@ -175,8 +175,8 @@ class WrongServerWatch:
         port = address[1]
         holder = await run_in_thread(self._holders.find, address, partial(_is_own_listener, index))
         task = self._view().tasks.get(task_id)
-        lost = self._lost_ports.get(port)
-        if holder is None or task is None or lost is None or self._is_intended(task, lost):
+        watched = self._watched_ports.get(port)
+        if holder is None or task is None or watched is None or self._is_intended(task, watched):
             return
         earlier = self._sightings.get((task_id, port))
         is_known = earlier is not None or self._has_recent_sighting(task.service_name, port)
@@ -184,13 +184,13 @@ class WrongServerWatch:
             service=task.service_name,
             task=str(get_place(task, self._view())),
             port=port,
-            meant_service=lost.service,
+            meant_service=watched.service,
             holder=holder.describe(),
             since=earlier.connection.since if earlier else wall_time(),
-            new_port=lost.new_port,
-            can_move=lost.can_move,
+            new_port=watched.new_port,
+            can_move=watched.can_move,
         )
-        self._sightings[task_id, port] = _Sighting(connection, lost, trio.current_time())
+        self._sightings[task_id, port] = _Sighting(connection, watched, trio.current_time())
         if not is_known:
             text = f"{task.service_name}: {describe_wrong_connection(connection)}"
             self._events.emit(EventKind.HOST, text, about=task.service_id, data=PortNotice(port=port))
@@ -199,19 +199,19 @@ class WrongServerWatch:
         recent = (sighting.connection for sighting in self._sightings.values() if sighting.is_recent)
         return any(connection.service == service and connection.port == port for connection in recent)
 
-    def _is_intended(self, task: Task, lost: LostPort) -> bool:
+    def _is_intended(self, task: Task, watched: WatchedPort) -> bool:
         """Whether the task may use another server. A named stack is not part of the project."""
         if stack_of(task.spec.container_spec.labels):
             return True
-        if any(service.name == lost.service and is_given_up(service) for service in self._view().services.values()):
+        if any(service.name == watched.service and is_given_up(service) for service in self._view().services.values()):
             return True
-        return task.service_name in self._excused_services and not lost.is_served
+        return task.service_name in self._excused_services and not watched.is_served
 
     # ------------------------------------------------------------------------------------------------------ the report
 
     async def refresh(self) -> None:
         """Bring the report up to date."""
-        if self._lost_ports or self._sightings or self._taken_ports():  # no event tells of a new listener at ::1
+        if self._watched_ports or self._sightings or self._taken_ports():  # no event tells of a new listener at ::1
             self._update_lost_ports()
             await self._poller.request().wait()
 
@@ -224,7 +224,8 @@ class WrongServerWatch:
         return tuple(
             sighting.connection
             for (task_id, port), sighting in recent.items()
-            if task_id in tasks and not self._is_intended(tasks[task_id], self._lost_ports.get(port, sighting.lost))
+            if task_id in tasks
+            and not self._is_intended(tasks[task_id], self._watched_ports.get(port, sighting.watched))
         )
 
 

@@ -7,7 +7,10 @@ import pytest
 import trio
 
 from swarmtui.engine.leftovers import ENGINE_NAME
-from swarmtui.health import port_history, port_memory, port_outages, port_verdict
+from swarmtui.health.ports import history as port_history
+from swarmtui.health.ports import memory as port_memory
+from swarmtui.health.ports import outages as port_outages
+from swarmtui.health.ports import verdict as port_verdict
 from swarmtui.host.ports import forwarding
 from swarmtui.host.ports.listening import container_sockets, tcp_probe, watch
 from swarmtui.objects.records import Task, TaskStatus

@@ -7,7 +7,7 @@ from contextlib import contextmanager
 
 import pytest
 
-from swarmtui.health.port_history import PortFacts, TaskHistory
+from swarmtui.health.ports.history import PortFacts, TaskHistory
 from swarmtui.host.ports.listening.process_sockets import SEARCH_INTERVAL_S, ProcessSockets
 from swarmtui.objects.records import Task, TaskStatus
 from swarmtui.objects.specs import ContainerSpec, PortConfig, TaskSpec

@@ -3,7 +3,7 @@
 import trio
 from trio.testing import wait_all_tasks_blocked
 
-from swarmtui.health.port_history import PortFacts, TaskFacts
+from swarmtui.health.ports.history import PortFacts, TaskFacts
 from swarmtui.host.feed import ManagerView
 from swarmtui.host.ports.listening import watch
 from swarmtui.host.ports.targets import PortTarget

@@ -3,7 +3,7 @@
 import pytest
 import trio
 
-from swarmtui.health.ports import LISTEN_TIMEOUT_S
+from swarmtui.health.ports.troubles import LISTEN_TIMEOUT_S
 from swarmtui.host.ports.listening import tcp_probe
 from swarmtui.objects.records import Task, TaskStatus
 from swarmtui.objects.specs import PortConfig

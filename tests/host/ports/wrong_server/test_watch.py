@@ -26,7 +26,7 @@ from swarmtui.host.ports.wrong_server import watch
 from swarmtui.host.ports.wrong_server.watch import WrongServerWatch
 from swarmtui.inspection import connection_scan as scan
 from swarmtui.objects.file_labels import FILE_LABEL
-from swarmtui.objects.moved_ports.table import PortChange, PortTable
+from swarmtui.objects.moved_ports.table import MovedPort, PortTable
 from swarmtui.objects.records import Service, Task, TaskStatus
 from swarmtui.objects.run_state import RunState
 from swarmtui.objects.specs import ServiceSpec
@@ -64,7 +64,7 @@ class Checkout:
         self.view.tasks[id] = Task(id=id, status=TaskStatus(state), spec_version=len(self.view.tasks), **fields)
 
     def move_port(self) -> None:
-        write_port_table(self.directory, CLUSTER_ID, PortTable(changes=(PortChange("db", self.port, NEW_PORT),)))
+        write_port_table(self.directory, CLUSTER_ID, PortTable(changes=(MovedPort("db", self.port, NEW_PORT),)))
         self.watch.on_change()
 
     async def start(self, program: str, task_id: str = "", host: str = "127.0.0.1") -> subprocess.Popen[bytes]:
@@ -95,7 +95,7 @@ async def checkout(tmp_path: Path, nursery: trio.Nursery, monkeypatch: pytest.Mo
 
 async def with_lost_port(checkout: Checkout) -> None:
     checkout.move_port()
-    await until(lambda: checkout.watch._lost_ports, "the moved port")
+    await until(lambda: checkout.watch._watched_ports, "the moved port")
 
 
 def has_ipv6() -> bool:

@@ -6,7 +6,7 @@ import pytest
 import trio
 
 from swarmtui.client.cluster import connect_to
-from swarmtui.commands.ports import foreign_ports
+from swarmtui.commands.ports.taken import by_program as foreign_ports
 from swarmtui.objects.records import Service
 from swarmtui.objects.states import TaskState
 from tests.system.virtual.patches import FOREIGN_PID

@@ -8,9 +8,9 @@ from collections.abc import Mapping
 
 import pytest
 
-from swarmtui.commands.ports.apply import with_moved_ports
-from swarmtui.commands.ports.choose import choose_table
-from swarmtui.commands.ports.unmoved import describe_typed_ports, describe_unmoved, find_unmoved
+from swarmtui.commands.ports.moved.apply import with_moved_ports
+from swarmtui.commands.ports.moved.choose import choose_table
+from swarmtui.commands.ports.moved.old_addresses import describe_old_addresses, describe_typed_ports, find_old_addresses
 from tests.commands.temporary.projects import read
 
 OTHERS = {  # they move to 100, 200 and 300
@@ -29,7 +29,9 @@ class Moved:
         self.table = choose_table(file.services.values(), lambda count: next(numbers))
         services = with_moved_ports(file, self.table, dot_env).services
         self.task = services["app"].task_template
-        self.found = list(find_unmoved(services["app"], self.table, dot_env, services.values(), file.builds.get("app")))
+        self.found = list(
+            find_old_addresses(services["app"], self.table, dot_env, services.values(), file.builds.get("app"))
+        )
         self.named = sorted({unmoved.setting for unmoved in self.found})
         self.variables = self.table.with_new_variables(self.task, dot_env)
         self.variables |= dict(entry.split("=", 1) for entry in self.task.container_spec.env)
@@ -194,7 +196,7 @@ def test_a_variable_of_a_container_stays(written: str, is_named: bool) -> None:
 
 def test_the_address_that_a_broker_advertises_is_named_without_its_value() -> None:
     moved = Moved({"image": "x", "command": "start --advertise sesame://localhost:9092", "ports": ["9092:9092"]})
-    assert list(describe_unmoved(moved.found)) == [
+    assert list(describe_old_addresses(moved.found)) == [
         "app has a new port instead of 9092, but app still has 9092 in the command; it cannot be changed there, "
         "so a client on this machine that uses it does not reach this checkout's app"
     ]
@@ -223,7 +225,9 @@ def test_the_lines_of_a_procfile_share_the_warning_about_a_variable() -> None:
     table = choose_table(file.services.values(), lambda count: 100)
     services = with_moved_ports(file, table, {}).services.values()
     dot_env = {"OPTIONS": "-p 5000 sesame", "QUEUE": "nats://sesame@localhost"}
-    warnings = describe_unmoved(found for spec in services for found in find_unmoved(spec, table, dot_env, services))
+    warnings = describe_old_addresses(
+        found for spec in services for found in find_old_addresses(spec, table, dot_env, services)
+    )
     assert [text.partition(";")[0] for text in warnings] == [
         "web has a new port instead of 5000, but web and worker still have 5000 in OPTIONS",
         "web and worker have a URL of this machine without a port in QUEUE, which cannot follow a new port",

@@ -1,4 +1,4 @@
-"""Decides whether a task answers on its ports, as of the last poll of them (`port_history`).
+"""Decides whether a task answers on its ports, as of the last poll of them (`history`).
 
    a server has opened no port after LISTEN_TIMEOUT_S                 not answering
    the main port has been closed for RELOAD_S                         not answering
@@ -12,10 +12,10 @@ check overrules nothing. A port that has lost its listener is open while it has 
 a session. But a server's main port in that state does not answer once it turns a caller away.
 
 A restart does not clear an alarm. If an early main port did not answer, the next task with the same settings does not
-answer either, until it opens that port (`port_memory`). A port is early if it opened within LISTEN_TIMEOUT_S.
+answer either, until it opens that port (`memory`). A port is early if it opened within LISTEN_TIMEOUT_S.
 
 Add no rule for an ambiguous case: a dead server and a finished breakpoint leave the same facts. Such a case gets a note
-(`port_outages`), and a row in tests/health/port_cases.txt.
+(`outages`), and a row in tests/health/ports/port_cases.txt.
 """
 
 from __future__ import annotations
@@ -26,8 +26,8 @@ from collections.abc import Iterator
 import attrs
 from msgspec import Struct
 
-from swarmtui.health.port_history import PortHistory, TaskHistory
-from swarmtui.health.ports import (
+from swarmtui.health.ports.history import PortHistory, TaskHistory
+from swarmtui.health.ports.troubles import (
     ACCEPT_TIMEOUT_S,
     RELOAD_S,
     closed_port,

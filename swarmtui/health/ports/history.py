@@ -1,4 +1,4 @@
-"""What the kernel has said about a task's TCP ports over time. `port_verdict` evaluates it.
+"""What the kernel has said about a task's TCP ports over time. `verdict` evaluates it.
 
 A task's *declared* ports are the targets of its `ports`, and a Procfile's `PORT`. Its *main* port is the first of them
 that it has ever opened. If a Procfile's line has opened none of them, its main ports are those that it chose itself.
@@ -14,7 +14,13 @@ from collections.abc import Mapping
 
 from msgspec import Struct, field
 
-from swarmtui.health.ports import LISTEN_TIMEOUT_S, declared_ports, is_published, must_listen, must_listen_somewhere
+from swarmtui.health.ports.troubles import (
+    LISTEN_TIMEOUT_S,
+    declared_ports,
+    is_published,
+    must_listen,
+    must_listen_somewhere,
+)
 from swarmtui.objects.records import Task
 from swarmtui.objects.states import TaskState
 
@@ -158,7 +164,7 @@ class TaskHistory:
         self.is_unknown = False  # whether the last poll could not read its sockets
         self.may_listen_unseen = False
         self.has_other_listener = False
-        # What `port_memory` knows of the earlier tasks with the same settings:
+        # What `memory` knows of the earlier tasks with the same settings:
         self.inherited_alarm: InheritedAlarm | None = None
         self.has_opened_before = False  # whether one of them, or this one, has opened a declared port
         self.update(task, now)

@@ -17,8 +17,8 @@ import pytest
 import trio
 
 from swarmtui.commands.framework.output import CollectedOutput, Note
-from swarmtui.commands.ports import reservations as reservations_module
-from swarmtui.commands.ports.reservations import Reservations, open_reservations
+from swarmtui.commands.ports.moved import reservations as reservations_module
+from swarmtui.commands.ports.moved.reservations import Reservations, open_reservations
 from swarmtui.platforms import ports
 from swarmtui.platforms.free_ports import free_port
 from swarmtui.project.compose.ports import RANGE_PORTS_MAX

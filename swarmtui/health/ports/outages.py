@@ -12,8 +12,8 @@ from collections.abc import Iterator
 
 from msgspec import Struct
 
-from swarmtui.health.port_history import EPHEMERAL_PORT_MIN, OWN_PORT_STAYS_S, PortHistory, TaskHistory
-from swarmtui.health.ports import RELOAD_S
+from swarmtui.health.ports.history import EPHEMERAL_PORT_MIN, OWN_PORT_STAYS_S, PortHistory, TaskHistory
+from swarmtui.health.ports.troubles import RELOAD_S
 from swarmtui.objects.slots.lifecycle import is_running
 from swarmtui.wire.host_calls import PortNote
 

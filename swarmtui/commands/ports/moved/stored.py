@@ -16,11 +16,11 @@ from swarmtui.client.errors import Conflict
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import TryLater
 from swarmtui.commands.loading.loaded_project import ChosenPorts
-from swarmtui.commands.ports.apply import with_first_slot_port
-from swarmtui.commands.ports.choose import slot_ports_key
+from swarmtui.commands.ports.moved.apply import with_first_slot_port
+from swarmtui.commands.ports.moved.choose import slot_ports_key
 from swarmtui.commands.query.views import fetch
 from swarmtui.objects.addresses import slot_port, slot_ports
-from swarmtui.objects.moved_ports.table import PortChange, with_new_addresses
+from swarmtui.objects.moved_ports.table import MovedPort, with_new_addresses
 from swarmtui.objects.operations import Transaction, Update
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import EndpointSpec, ServiceSpec
@@ -48,7 +48,7 @@ async def move_stored_ports(context: Context, ports: ChosenPorts, *, was_running
 
 def with_new_numbers(services: Sequence[Service], ports: ChosenPorts) -> list[Service]:
     """Return the services with the new numbers in all their specs. Those of named stacks stay as they are."""
-    own_changes: list[PortChange] = []
+    own_changes: list[MovedPort] = []
     for service in services:
         if service.name in ports.services and not stack_of(service.spec.labels):
             own_changes += _changes_between(service.file_spec or service.spec, ports.services[service.name])
@@ -58,7 +58,7 @@ def with_new_numbers(services: Sequence[Service], ports: ChosenPorts) -> list[Se
     ]
 
 
-def _changes_between(stored: ServiceSpec, wanted: ServiceSpec) -> Iterator[PortChange]:
+def _changes_between(stored: ServiceSpec, wanted: ServiceSpec) -> Iterator[MovedPort]:
     """Yield a change for each stored port whose counterpart, with the same target, has another number."""
     pairs = []
     if slot_ports_key(stored) and slot_ports_key(wanted):
@@ -73,10 +73,10 @@ def _changes_between(stored: ServiceSpec, wanted: ServiceSpec) -> Iterator[PortC
                 break
     for old, new, protocol in pairs:
         if old != new:
-            yield PortChange(stored.name, old, new, protocol, stored.task_template.is_container)
+            yield MovedPort(stored.name, old, new, protocol, stored.task_template.is_container)
 
 
-def _moved_service(service: Service, own_changes: Sequence[PortChange], of_table: Sequence[PortChange]) -> Service:
+def _moved_service(service: Service, own_changes: Sequence[MovedPort], of_table: Sequence[MovedPort]) -> Service:
     """`own_changes` lead from the stored numbers, and those `of_table` from the file's."""
     new_by_old = {change.old: change.new for change in own_changes if change.service == service.name}
 

@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from pathlib import Path
 
 from swarmtui.commands.framework.command import Context
-from swarmtui.commands.ports.taken_port import TakenPort
+from swarmtui.commands.ports.taken.port import TakenPort
 from swarmtui.datadir.host_info import is_same_directory
 from swarmtui.inspection.port_holder import PortHolder
 from swarmtui.objects.fixed_ports import auto_port_hint, fixed_target_port

@@ -37,8 +37,8 @@ async def choosing_ports(
     if not uses_free_ports(context, options, project):
         yield project
         return
-    from swarmtui.commands.ports.remembered import with_free_ports
-    from swarmtui.commands.ports.reservations import open_reservations
+    from swarmtui.commands.ports.moved.remembered import with_free_ports
+    from swarmtui.commands.ports.moved.reservations import open_reservations
 
     with open_reservations() as reservations:
         await reservations.reserve_project(project.base, context.out)

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 
 import attrs
 
-from swarmtui.commands.ports.choose import published_port_key, slot_ports_key
+from swarmtui.commands.ports.moved.choose import published_port_key, slot_ports_key
 from swarmtui.objects.image_label import with_container
 from swarmtui.objects.moved_ports.table import PortTable, with_new_addresses
 from swarmtui.objects.specs import EndpointSpec, ServiceSpec

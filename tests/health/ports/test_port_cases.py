@@ -6,8 +6,8 @@ from pathlib import Path
 import attrs
 import pytest
 
-from swarmtui.health.port_history import PortFacts, TaskFacts
-from swarmtui.health.port_memory import PortMemory
+from swarmtui.health.ports.history import PortFacts, TaskFacts
+from swarmtui.health.ports.memory import PortMemory
 from swarmtui.objects.image_label import image_label
 from swarmtui.objects.records import Task, TaskStatus
 from swarmtui.objects.specs import ContainerSpec, Placement, PortConfig, RestartPolicy, TaskSpec

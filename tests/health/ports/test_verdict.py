@@ -2,8 +2,8 @@
 
 import pytest
 
-from swarmtui.health.port_history import Ipv6Listener, PortFacts, TaskFacts, TaskHistory
-from swarmtui.health.port_verdict import evaluate_ports
+from swarmtui.health.ports.history import Ipv6Listener, PortFacts, TaskFacts, TaskHistory
+from swarmtui.health.ports.verdict import evaluate_ports
 from swarmtui.objects.records import Task, TaskStatus
 from swarmtui.objects.specs import ContainerSpec, PortConfig, TaskSpec
 from swarmtui.objects.states import Runtime, TaskState

@@ -12,7 +12,7 @@ import trio
 from swarmtui.client.targets import has_process
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.ports.taken_port import TakenPort
+from swarmtui.commands.ports.taken.port import TakenPort
 from swarmtui.commands.waiting.polling import POLL_S
 from swarmtui.datadir.host_info import running_host
 from swarmtui.health.obstacles import ObstacleRecords
@@ -54,63 +54,65 @@ async def refuse_if_port_is_taken(
         problem = f"cannot restart {service.name}: it would stay down"
     else:
         return
-    for foreign in await find_foreign_ports(context, [dependency.spec for dependency in dependencies], view.services):
-        on_purpose = f"swarmtui stop {foreign.service} && swarmtui restart {service.name}"
+    for taken in await find_taken_by_programs(context, [dependency.spec for dependency in dependencies], view.services):
+        on_purpose = f"swarmtui stop {taken.service} && swarmtui restart {service.name}"
         advice = f"free the port and repeat this command; or, to use that server on purpose, run: {on_purpose}"
-        raise CommandFailed(f"{problem}, because {foreign}; {advice}")
+        raise CommandFailed(f"{problem}, because {taken}; {advice}")
 
 
 def _after_restart(service: Service) -> Service:
     return attrs.evolve(service, run_state=RunState.RUNNING, stopped_by_name=False) if service.stopped else service
 
 
-async def find_foreign_ports(
+async def find_taken_by_programs(
     context: Context, specs: Iterable[ServiceSpec], stored: Collection[Service]
 ) -> list[TakenPort]:
     """Return those forwarded ports of the `specs` that such a program holds. `stored` are the cluster's services."""
     own_ports = ports_of_engine(stored)
     stopped_names = {service.name for service in stored if service.run_state is RunState.STOPPED}
-    foreign_ports = []
+    taken_ports = []
     for spec in specs:
         # A holder may be exiting, unless the user runs it in place of a stopped service.
         timeout_s = 0.0 if spec.name in stopped_names else PORT_TAKEN_TIMEOUT_S
         for config in filter(is_forwarded, spec.endpoint_spec.ports):
             port = config.published_port
-            if port not in own_ports and await _stays_foreign(context, port, timeout_s):
-                foreign_ports.append(_foreign_port(context, spec, port))
-    return foreign_ports
+            if port not in own_ports and await _stays_taken(context, port, timeout_s):
+                taken_ports.append(_taken_port(context, spec, port))
+    return taken_ports
 
 
-async def find_foreign_bound_ports(context: Context, failed: Iterable[ServiceSpec]) -> list[TakenPort]:
+async def find_taken_fixed_ports(context: Context, failed: Iterable[ServiceSpec]) -> list[TakenPort]:
     """Return the ports that the programs of these failed services bind themselves, and that such a program holds.
 
     Before a service has failed, the holder may be its own, such as the container of a `docker run` in its command.
     """
     bound_ports = ((spec, fixed_target_port(config)) for spec in failed for config in spec.endpoint_spec.ports)
     return [
-        _foreign_port(context, spec, port) for spec, port in bound_ports if port and await _is_foreign(context, port)
+        _taken_port(context, spec, port)
+        for spec, port in bound_ports
+        if port and await _is_taken_by_program(context, port)
     ]
 
 
-async def find_foreign_port(context: Context, spec: ServiceSpec, port: int) -> TakenPort | None:
+async def find_taken_by_program(context: Context, spec: ServiceSpec, port: int) -> TakenPort | None:
     """Return the port if such a program holds it now."""
-    return _foreign_port(context, spec, port) if await _is_foreign(context, port) else None
+    return _taken_port(context, spec, port) if await _is_taken_by_program(context, port) else None
 
 
-def _foreign_port(context: Context, spec: ServiceSpec, port: int) -> TakenPort:
+def _taken_port(context: Context, spec: ServiceSpec, port: int) -> TakenPort:
     return TakenPort(spec.name, port, context.machine.find_port_holder(port, loopback.IPV4))
 
 
-async def _stays_foreign(context: Context, port: int, timeout_s: float) -> bool:
+async def _stays_taken(context: Context, port: int, timeout_s: float) -> bool:
     deadline = trio.current_time() + timeout_s
-    while await _is_foreign(context, port):
+    while await _is_taken_by_program(context, port):
         if trio.current_time() >= deadline:
             return True
         await trio.sleep(POLL_S)
     return False
 
 
-async def _is_foreign(context: Context, port: int) -> bool:
+async def _is_taken_by_program(context: Context, port: int) -> bool:
     if not context.machine.is_port_taken(port):
         return False
     # The usual holder is this cluster's host. Asking it is much quicker than searching all processes.

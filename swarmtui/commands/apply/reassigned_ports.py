@@ -1,4 +1,4 @@
-"""Finds the ports that the project's file moves from one service to another."""
+"""Finds the ports that the project's file takes from one service and gives to another."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from swarmtui.project.cluster_file import ClusterFile
 Port = tuple[int, str]  # number and protocol
 
 
-class PortMove(Struct, frozen=True):
+class ReassignedPort(Struct, frozen=True):
     """The store assigns a published port to one service, so a stopped `owner` has to give it up for the `taker`."""
 
     port: Port
@@ -41,13 +41,17 @@ class PortMove(Struct, frozen=True):
         return f"port {self.port[0]} moves from {self.owner.name}, which is stopped, to {self.taker}"
 
 
-def find_port_moves(services: Collection[Service], wanted_specs: Mapping[str, ServiceSpec]) -> list[PortMove]:
+def find_reassigned_ports(
+    services: Collection[Service], wanted_specs: Mapping[str, ServiceSpec]
+) -> list[ReassignedPort]:
     takers = {port: name for name, spec in wanted_specs.items() for port in published_ports(spec)}
-    moves = []
+    reassigned = []
     for service in services:
         if service.stopped and service.name not in wanted_specs and is_from_project(service):
-            moves += [PortMove(port, service, takers[port]) for port in published_ports(service.spec) if port in takers]
-    return moves
+            reassigned += [
+                ReassignedPort(port, service, takers[port]) for port in published_ports(service.spec) if port in takers
+            ]
+    return reassigned
 
 
 async def find_orphan_ports(context: Context, file: ClusterFile, services: Collection[Service]) -> list[OrphanPort]:

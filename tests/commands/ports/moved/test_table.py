@@ -9,10 +9,10 @@ import pytest
 from swarmtui.client.discovery import register_cluster
 from swarmtui.commands.framework.errors import WrongUsage
 from swarmtui.commands.options.service import scaled_spec
-from swarmtui.commands.ports.apply import with_moved_ports
-from swarmtui.commands.ports.choose import choose_table
-from swarmtui.commands.ports.remembered import find_lost_numbers
-from swarmtui.commands.ports.reservations import open_reservations
+from swarmtui.commands.ports.moved.apply import with_moved_ports
+from swarmtui.commands.ports.moved.choose import choose_table
+from swarmtui.commands.ports.moved.remembered import find_lost_numbers
+from swarmtui.commands.ports.moved.reservations import open_reservations
 from swarmtui.commands.temporary.ports import describe_old_ports_left
 from swarmtui.datadir.markers.moved_ports import remembered_ports, write_port_table
 from swarmtui.host.provision import create

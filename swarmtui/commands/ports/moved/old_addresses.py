@@ -20,7 +20,7 @@ from swarmtui.objects.moved_ports.address_text import (
     simple_commands,
 )
 from swarmtui.objects.moved_ports.table import (
-    PortChange,
+    MovedPort,
     PortTable,
     kept_by_address_test,
     program_variables,
@@ -61,23 +61,23 @@ class Setting(Struct, frozen=True):
     variables: Mapping[str, str]  # they may have the host of `DB_PORT`
 
 
-class Unmoved(Struct, frozen=True):
+class OldAddress(Struct, frozen=True):
     """A setting of `service` that may lead to an old port. `change` is None if it does not say to which."""
 
     service: str
     setting: str
     source: Source
     reason: Reason
-    change: PortChange | None = None
+    change: MovedPort | None = None
 
 
-def find_unmoved(
+def find_old_addresses(
     spec: ServiceSpec,
     table: PortTable,
     inherited: Mapping[str, str],
     project_services: Iterable[ServiceSpec],
     build: Build | None = None,
-) -> Iterator[Unmoved]:
+) -> Iterator[OldAddress]:
     """Yield each setting with an old number that is not plainly another machine's, or a local URL without a port.
 
     `spec` has the table's numbers, and the `inherited` variables do not have them yet. A variable may be yielded
@@ -92,18 +92,18 @@ def find_unmoved(
         caller = _Caller(spec, program, settings, container_ports)
         for setting in settings:
             for reason, change in _reasons(setting, program, caller, table.tcp_changes):
-                yield Unmoved(spec.name, setting.name, setting.source, reason, change)
+                yield OldAddress(spec.name, setting.name, setting.source, reason, change)
         for change in table.tcp_changes:
             for name, source in _kept_by_address(task, program, variables, change):
-                yield Unmoved(spec.name, name, source, Reason.OTHER_ADDRESS, change)
+                yield OldAddress(spec.name, name, source, Reason.OTHER_ADDRESS, change)
 
 
-def describe_unmoved(found: Iterable[Unmoved]) -> dict[str, int]:
+def describe_old_addresses(found: Iterable[OldAddress]) -> dict[str, int]:
     """Return the warnings, each with its old port or 0. Services with the same settings share one, as for `.env`."""
-    settings_by_service: dict[tuple[PortChange | None, Reason, str], dict[str, None]] = {}
-    for unmoved in found:
-        settings_by_service.setdefault((unmoved.change, unmoved.reason, unmoved.service), {})[unmoved.setting] = None
-    groups: dict[tuple[PortChange | None, Reason, str], list[str]] = {}
+    settings_by_service: dict[tuple[MovedPort | None, Reason, str], dict[str, None]] = {}
+    for address in found:
+        settings_by_service.setdefault((address.change, address.reason, address.service), {})[address.setting] = None
+    groups: dict[tuple[MovedPort | None, Reason, str], list[str]] = {}
     for (change, reason, service), settings in settings_by_service.items():
         groups.setdefault((change, reason, ", ".join(settings)), []).append(service)
     return {
@@ -141,7 +141,7 @@ class _Caller:
         is_on_this_machine = uses_host_network(self._task) or setting.source is Source.BUILD_ARGUMENT
         return host in ENGINE_HOSTS or (is_on_this_machine and is_this_machine(host))
 
-    def why_unmoved(self, host: str, change: PortChange, setting: Setting) -> Reason | None:
+    def why_unmoved(self, host: str, change: MovedPort, setting: Setting) -> Reason | None:
         """Return None if the old number, at this host, does not mean the published port."""
         is_built = setting.source is Source.BUILD_ARGUMENT
         if uses_host_network(self._task):
@@ -164,8 +164,8 @@ class _Caller:
 
 
 def _reasons(
-    setting: Setting, program: TaskProgram, caller: _Caller, changes: Sequence[PortChange]
-) -> Iterator[tuple[Reason, PortChange | None]]:
+    setting: Setting, program: TaskProgram, caller: _Caller, changes: Sequence[MovedPort]
+) -> Iterator[tuple[Reason, MovedPort | None]]:
     for host, port in _ports_of_setting(setting, program):
         if not port and changes and caller.reaches_this_machine(host, setting):
             yield Reason.UNKNOWN_SCHEME, None
@@ -175,7 +175,7 @@ def _reasons(
 
 
 def _kept_by_address(
-    task: TaskSpec, program: TaskProgram, variables: Mapping[str, str], change: PortChange
+    task: TaskSpec, program: TaskProgram, variables: Mapping[str, str], change: MovedPort
 ) -> Iterator[tuple[str, Source]]:
     """Name the settings whose DB_PORT would have got the new port, if DB_ADDRESS did not seem to be another machine."""
     is_kept = kept_by_address_test(task, program, variables, change)
@@ -186,7 +186,7 @@ def _kept_by_address(
         yield program.command_name, Source.COMMAND
 
 
-def _may_mean_service(host: str, change: PortChange) -> bool:
+def _may_mean_service(host: str, change: MovedPort) -> bool:
     """Whether a process that uses the old number at this host may mean the published port."""
     return host in ("", change.service.lower(), *ENGINE_HOSTS) or is_this_machine(host)
 
@@ -223,7 +223,7 @@ def _build_arguments(build: Build | None) -> dict[str, str]:
     return {name: build.variables.get(name, "") if value is None else value for name, value in build.args.items()}
 
 
-def _warning(change: PortChange | None, reason: Reason, settings: str, services: Sequence[str]) -> str:
+def _warning(change: MovedPort | None, reason: Reason, settings: str, services: Sequence[str]) -> str:
     names = join_names(services)
     verb = "has" if len(services) == 1 else "have"
     if change is None:

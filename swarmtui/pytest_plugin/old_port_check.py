@@ -1,4 +1,4 @@
-"""Fails a test on evidence that its tasks use a port that was replaced, and otherwise warns.
+"""Fails a test on evidence that its tasks use an old port, and otherwise warns.
 
 The evidence is a task that the development cluster has refused, or a task's open connection to another listener.
 """
@@ -15,8 +15,8 @@ from swarmtui.client.temporary import warn_without_failing
 from swarmtui.datadir.old_port_uses import OldPortUse
 
 
-class OldPorts:
-    """The replaced ports of one cluster. Those in `accepted` are left to `client.allowed_uses`."""
+class OldPortCheck:
+    """The old ports of one cluster. Those in `accepted` are left to `client.allowed_uses`."""
 
     def __init__(self, accepted: Collection[int]) -> None:
         self._accepted = accepted

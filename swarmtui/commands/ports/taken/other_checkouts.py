@@ -12,8 +12,8 @@ from msgspec import Struct
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.loading.inherited import inherited_variables
 from swarmtui.commands.loading.loaded_project import LoadedProject
-from swarmtui.commands.ports.choose import declared_ports
-from swarmtui.commands.ports.taken_ports import free_ports_advice
+from swarmtui.commands.ports.moved.choose import declared_ports
+from swarmtui.commands.ports.taken.by_cluster import free_ports_advice
 from swarmtui.datadir.host_info import is_same_directory
 from swarmtui.objects.moved_ports.table import NO_MOVED_PORTS, settings_with_local_ports
 from swarmtui.objects.records import Task

@@ -3,7 +3,7 @@
    what is remembered                                  until
    for the verdict: an alarm, and that a port opened   the task's settings change, other than its restarts or placement
    for waiting commands: that the program listened     the service is removed; kept for each command and its ports
-   for the notes: which ports have had a listener      see `port_outages`
+   for the notes: which ports have had a listener      see `outages`
 
 Each `now` is in monotonic seconds, and each `wall` is the same moment in seconds since the epoch.
 """
@@ -13,10 +13,10 @@ from __future__ import annotations
 import attrs
 from msgspec import Struct
 
-from swarmtui.health.port_history import InheritedAlarm, TaskFacts, TaskHistory
-from swarmtui.health.port_outages import PortOutages
-from swarmtui.health.port_verdict import NO_ALARM, evaluate_ports, summarize_ports
-from swarmtui.health.ports import LISTEN_TIMEOUT_S, can_use_nat, must_listen_somewhere
+from swarmtui.health.ports.history import InheritedAlarm, TaskFacts, TaskHistory
+from swarmtui.health.ports.outages import PortOutages
+from swarmtui.health.ports.troubles import LISTEN_TIMEOUT_S, can_use_nat, must_listen_somewhere
+from swarmtui.health.ports.verdict import NO_ALARM, evaluate_ports, summarize_ports
 from swarmtui.objects.image_label import without_image_label
 from swarmtui.objects.records import Task
 from swarmtui.objects.slots.lifecycle import is_running

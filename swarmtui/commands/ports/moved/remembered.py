@@ -17,9 +17,9 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.loading.cluster_files import read_unselected_services
 from swarmtui.commands.loading.inherited import inherited_variables
 from swarmtui.commands.loading.loaded_project import ChosenPorts, LoadedProject, SelectedFiles
-from swarmtui.commands.ports.apply import with_moved_ports
-from swarmtui.commands.ports.choose import choose_table, declared_ports, fixed_ports, movable_ports
-from swarmtui.commands.ports.reservations import Reservations, is_unused
+from swarmtui.commands.ports.moved.apply import with_moved_ports
+from swarmtui.commands.ports.moved.choose import choose_table, declared_ports, fixed_ports, movable_ports
+from swarmtui.commands.ports.moved.reservations import Reservations, is_unused
 from swarmtui.datadir.markers.moved_ports import has_port_table, read_port_table
 from swarmtui.objects.moved_ports.table import NO_MOVED_PORTS, PortTable
 from swarmtui.objects.specs import ServiceSpec

@@ -1,4 +1,4 @@
-"""Decides which ports the project's file gives to a service, although they may lead to another program. Does no I/O."""
+"""Decides which of the file's ports to watch for a wrong server: the old ports, and those that are taken."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from swarmtui.objects.specs import replicas_of
 from swarmtui.objects.states import TaskState
 
 
-class LostPort(Struct, frozen=True):
+class WatchedPort(Struct, frozen=True):
     """A port that the file gives to `service`. It has moved to `new_port`, or is taken if that is 0."""
 
     service: str
@@ -25,24 +25,24 @@ class LostPort(Struct, frozen=True):
     can_move: bool = True  # with --free-ports
 
 
-def find_lost_ports(
+def find_watched_ports(
     services: Iterable[Service], tasks: Collection[Task], table: PortTable, taken: Iterable[tuple[int, str]]
-) -> dict[int, LostPort]:
-    """Return the lost ports by their numbers. Each of the `taken` ones comes with its service's name."""
+) -> dict[int, WatchedPort]:
+    """Return the watched ports by their numbers. Each of the `taken` ones comes with its service's name."""
     by_name = {service.name: service for service in services}
-    lost_ports = {}
+    watched_ports = {}
     for change in table.tcp_changes:
         service = by_name.get(change.service)
         if service is None:
-            lost_ports[change.old] = LostPort(change.service, change.new)
+            watched_ports[change.old] = WatchedPort(change.service, change.new)
         elif not is_given_up(service) and not _runs_on_host_network(service, tasks):
-            lost_ports[change.old] = LostPort(change.service, change.new, is_served=not service.stopped)
+            watched_ports[change.old] = WatchedPort(change.service, change.new, is_served=not service.stopped)
     for port, name in taken:
         service = by_name.get(name)
         if service is not None and is_from_project(service) and not service.wants_none:
             fixed_ports = map(fixed_target_port, service.spec.endpoint_spec.ports)
-            lost_ports[port] = LostPort(name, can_move=port not in fixed_ports)
-    return lost_ports
+            watched_ports[port] = WatchedPort(name, can_move=port not in fixed_ports)
+    return watched_ports
 
 
 def is_given_up(service: Service) -> bool:

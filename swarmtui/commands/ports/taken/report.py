@@ -7,16 +7,16 @@ from collections.abc import Collection, Iterable, Iterator
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.loading.loaded_project import LoadedProject
-from swarmtui.commands.ports.choose import declared_ports
-from swarmtui.commands.ports.foreign_ports import find_foreign_bound_ports
-from swarmtui.commands.ports.missing_addresses import step_before_move
-from swarmtui.commands.ports.taken_port import dependents_of
-from swarmtui.commands.ports.taken_ports import (
+from swarmtui.commands.ports.moved.choose import declared_ports
+from swarmtui.commands.ports.moved.missing_addresses import step_before_move
+from swarmtui.commands.ports.taken.by_cluster import (
     find_other_cluster,
     find_taken_by_clusters,
     free_ports_advice,
     other_cluster_advice,
 )
+from swarmtui.commands.ports.taken.by_program import find_taken_fixed_ports
+from swarmtui.commands.ports.taken.port import dependents_of
 from swarmtui.commands.query.targets import has_process
 from swarmtui.commands.query.views import TableSnapshot, fetch
 from swarmtui.objects.addresses import slot_ports
@@ -50,7 +50,7 @@ async def explain_taken_ports(
             context.out.show(Note(f"{callers} may have used the program on port {port.port} instead of {port.service}"))
 
     # Nothing waits for a port that a program binds itself.
-    for taken in await find_foreign_bound_ports(context, failed):
+    for taken in await find_taken_fixed_ports(context, failed):
         if callers := _name_callers(taken.service, processes):
             context.out.show(Note(f"{taken}, so {callers} may have used that program instead of {taken.service}"))
 

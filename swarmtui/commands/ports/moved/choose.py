@@ -15,7 +15,7 @@ from msgspec import Struct
 
 from swarmtui.objects.addresses import slot_port, slot_ports
 from swarmtui.objects.fixed_ports import fixed_target_port
-from swarmtui.objects.moved_ports.table import PortChange, PortTable
+from swarmtui.objects.moved_ports.table import MovedPort, PortTable
 from swarmtui.objects.specs import EPHEMERAL_PORTS, PortConfig, ServiceSpec
 
 SLOT_PORTS_MIN = 10  # for a Procfile's line, so that it can be scaled later
@@ -54,7 +54,7 @@ def choose_table(
                 # an address with that number may mean the latter, and so is left as it is.
                 is_ambiguous = port.protocol != "tcp" and old in unchanged_ports
                 if not is_ambiguous:
-                    changes.append(PortChange(spec.name, old, new, port.protocol, spec.task_template.is_container))
+                    changes.append(MovedPort(spec.name, old, new, port.protocol, spec.task_template.is_container))
     return PortTable(numbers, tuple(changes))
 
 

@@ -10,10 +10,10 @@ import attrs
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.loading.inherited import inherited_variables
 from swarmtui.commands.loading.loaded_project import LoadedProject
-from swarmtui.commands.ports.missing_addresses import step_before_move
-from swarmtui.commands.ports.unmoved import describe_typed_ports, describe_unmoved, find_unmoved
+from swarmtui.commands.ports.moved.missing_addresses import step_before_move
+from swarmtui.commands.ports.moved.old_addresses import describe_old_addresses, describe_typed_ports, find_old_addresses
 from swarmtui.objects.image_label import with_container
-from swarmtui.objects.moved_ports.table import PortChange
+from swarmtui.objects.moved_ports.table import MovedPort
 from swarmtui.objects.programs import with_only_main_program
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.parsing.tables import join_names
@@ -30,11 +30,13 @@ async def describe_old_ports(context: Context, project: LoadedProject, services:
     inherited = inherited_variables(file, project.env_file.parent, context.place.environment)
     inherited = _without_unrelated(inherited, inherited_variables(file, project.env_file.parent, shell={}))
     found = (
-        unmoved
+        address
         for spec in services
-        for unmoved in find_unmoved(spec, ports.table, inherited, ports.services.values(), file.builds.get(spec.name))
+        for address in find_old_addresses(
+            spec, ports.table, inherited, ports.services.values(), file.builds.get(spec.name)
+        )
     )
-    return [*describe_unmoved(found), *await _describe_holders(context, project, services)]
+    return [*describe_old_addresses(found), *await _describe_holders(context, project, services)]
 
 
 async def describe_old_ports_of_run(
@@ -60,7 +62,7 @@ def _without_unrelated(inherited: Mapping[str, str], dot_env: Mapping[str, str])
 async def _describe_holders(context: Context, project: LoadedProject, services: Collection[ServiceSpec]) -> list[str]:
     """Return a warning for each program that holds old ports, but only from the command that chooses their numbers."""
     assert project.ports is not None
-    changes_by_holder: dict[str, list[PortChange]] = {}
+    changes_by_holder: dict[str, list[MovedPort]] = {}
     for change in project.ports.table.tcp_changes:
         if change.new in project.ports.new_numbers and await context.machine.is_port_open(change.old):
             holder = context.machine.find_port_holder(change.old).describe()

@@ -16,9 +16,14 @@ from swarmtui.commands.loading.cluster_files import read_unselected_services
 from swarmtui.commands.loading.inherited import inherited_variables
 from swarmtui.commands.loading.loaded_project import LoadedProject, SelectedFiles
 from swarmtui.commands.options.up import UpOptions
-from swarmtui.commands.ports.foreign_ports import find_foreign_port
-from swarmtui.commands.ports.old_address import LeftPort, PortSettings, refusal_for_old_address, warning_of_old_address
-from swarmtui.commands.ports.taken_port import TakenPort
+from swarmtui.commands.ports.edited.rules import (
+    EditedPort,
+    PortSettings,
+    refusal_for_old_address,
+    warning_of_old_address,
+)
+from swarmtui.commands.ports.taken.by_program import find_taken_by_program
+from swarmtui.commands.ports.taken.port import TakenPort
 from swarmtui.commands.query.views import TableSnapshot
 from swarmtui.datadir.host_info import host_environment
 from swarmtui.objects.fixed_ports import is_forwarded
@@ -30,7 +35,9 @@ from swarmtui.objects.specs import ServiceSpec, replicas_of
 from swarmtui.objects.states import TaskState
 
 
-async def check_left_ports(context: Context, options: UpOptions, project: LoadedProject, tables: TableSnapshot) -> None:
+async def check_edited_ports(
+    context: Context, options: UpOptions, project: LoadedProject, tables: TableSnapshot
+) -> None:
     """Raise CommandFailed if a changed port would lead a process to another program, and warn if it may."""
     if not isinstance(project.source, SelectedFiles):
         return
@@ -39,14 +46,14 @@ async def check_left_ports(context: Context, options: UpOptions, project: Loaded
         if wanted is None or _stays_replaced(stored, wanted, options):
             continue
         new_ports = _tcp_ports(wanted) - _tcp_ports(stored.spec)
-        for port in _left_ports(stored, wanted, project, tables):
-            foreign = await find_foreign_port(context, wanted, port)
-            if foreign is None:
+        for port in _edited_ports(stored, wanted, project, tables):
+            taken = await find_taken_by_program(context, wanted, port)
+            if taken is None:
                 continue
-            left = _read_settings(context, project, tables, foreign, new_ports)
-            if refusal := refusal_for_old_address(left, options):
+            edited = _read_settings(context, project, tables, taken, new_ports)
+            if refusal := refusal_for_old_address(edited, options):
                 raise refusal.error
-            if warning := warning_of_old_address(left, uses_free_ports=project.ports is not None):
+            if warning := warning_of_old_address(edited, uses_free_ports=project.ports is not None):
                 context.out.show(Note(warning))
 
 
@@ -56,7 +63,7 @@ def _stays_replaced(stored: Service, wanted: ServiceSpec, options: UpOptions) ->
     return replicas_of(wanted.mode) == 0 or (is_stopped and (options.for_run or not options.names))
 
 
-def _left_ports(stored: Service, wanted: ServiceSpec, project: LoadedProject, tables: TableSnapshot) -> Iterator[int]:
+def _edited_ports(stored: Service, wanted: ServiceSpec, project: LoadedProject, tables: TableSnapshot) -> Iterator[int]:
     """Yield the ports that the file has replaced, except those that the service's own container may still hold."""
     file_spec = stored.file_spec or stored.spec  # a port that was added by hand stays
     if not _tcp_ports(wanted) - _tcp_ports(file_spec):
@@ -65,8 +72,8 @@ def _left_ports(stored: Service, wanted: ServiceSpec, project: LoadedProject, ta
     kept = _tcp_ports(wanted) | moved  # addresses follow the moved ones
     is_running = any(task.service_id == stored.id and task.status.state is TaskState.RUNNING for task in tables.tasks)
     for config in file_spec.endpoint_spec.ports:
-        is_left = config.protocol == "tcp" and not config.published_range and config.published_port not in kept
-        if is_left and (is_forwarded(config) or not is_running):
+        is_edited = config.protocol == "tcp" and not config.published_range and config.published_port not in kept
+        if is_edited and (is_forwarded(config) or not is_running):
             yield config.published_port
 
 
@@ -100,11 +107,11 @@ def _port_settings(project: LoadedProject, specs: Iterable[ServiceSpec], shell: 
 
 
 def _read_settings(
-    context: Context, project: LoadedProject, tables: TableSnapshot, foreign: TakenPort, new_ports: Collection[int]
-) -> LeftPort:
+    context: Context, project: LoadedProject, tables: TableSnapshot, taken: TakenPort, new_ports: Collection[int]
+) -> EditedPort:
     # Processes keep the shell that started the cluster.
     shell = host_environment(project.directory) or context.place.environment
-    in_file = _port_settings(project, _callers(project, foreign.service), shell)
+    in_file = _port_settings(project, _callers(project, taken.service), shell)
     active = (service.spec for service in tables.services if service.run_state is RunState.RUNNING)
     unselected = [spec for spec in active if spec.name in in_file and spec.name not in project.services]
-    return LeftPort(foreign, new_ports, in_file, _port_settings(project, unselected, shell), shell.keys())
+    return EditedPort(taken, new_ports, in_file, _port_settings(project, unselected, shell), shell.keys())

@@ -5,15 +5,15 @@ from __future__ import annotations
 import attrs
 import pytest
 
-from swarmtui.host.ports.wrong_server.lost_ports import LostPort, find_lost_ports, ports_of_failed_tasks
+from swarmtui.health.ports.watched import WatchedPort, find_watched_ports, ports_of_failed_tasks
 from swarmtui.objects.file_labels import FILE_LABEL
-from swarmtui.objects.moved_ports.table import NO_MOVED_PORTS, PortChange, PortTable
+from swarmtui.objects.moved_ports.table import NO_MOVED_PORTS, MovedPort, PortTable
 from swarmtui.objects.records import Service, Task, TaskStatus
 from swarmtui.objects.run_state import RunState
 from swarmtui.objects.specs import ContainerSpec, EndpointSpec, PortConfig, ReplicatedMode, ServiceSpec, TaskSpec
 from swarmtui.objects.states import PublishMode, Runtime, TaskState
 
-MOVED = PortTable(changes=(PortChange("db", 5432, 14231), PortChange("db", 53, 14232, "udp")))
+MOVED = PortTable(changes=(MovedPort("db", 5432, 14231), MovedPort("db", 53, 14232, "udp")))
 TAKEN = [(5432, "db")]
 DB = Service(id="db", spec=ServiceSpec("db", labels={FILE_LABEL: "digest"}))
 PROCFILE_LINE = TaskSpec(ContainerSpec(env=("PORT={{add 5431 .Task.Slot}}",)))
@@ -32,34 +32,34 @@ def task(state: TaskState, spec: TaskSpec = PROCFILE_LINE, *ports: PortConfig, s
 @pytest.mark.parametrize(
     ("services", "if_moved", "if_taken"),
     [
-        ([DB], LostPort("db", 14231, is_served=True), LostPort("db")),
-        ([], LostPort("db", 14231), None),
-        ([attrs.evolve(DB, run_state=RunState.LEFT_OUT)], LostPort("db", 14231), None),
+        ([DB], WatchedPort("db", 14231, is_served=True), WatchedPort("db")),
+        ([], WatchedPort("db", 14231), None),
+        ([attrs.evolve(DB, run_state=RunState.LEFT_OUT)], WatchedPort("db", 14231), None),
         ([attrs.evolve(DB, run_state=RunState.STOPPED)], None, None),
         ([db_with(mode=ReplicatedMode(0))], None, None),
     ],
     ids=["running", "not created", "left out", "stopped", "scaled to 0"],
 )
 def test_a_port_is_lost_unless_the_user_does_without_its_service(services, if_moved, if_taken):
-    assert find_lost_ports(services, [], MOVED, []) == ({5432: if_moved} if if_moved else {})
-    assert find_lost_ports(services, [], NO_MOVED_PORTS, TAKEN) == ({5432: if_taken} if if_taken else {})
-    assert find_lost_ports(services, [], NO_MOVED_PORTS, []) == {}
+    assert find_watched_ports(services, [], MOVED, []) == ({5432: if_moved} if if_moved else {})
+    assert find_watched_ports(services, [], NO_MOVED_PORTS, TAKEN) == ({5432: if_taken} if if_taken else {})
+    assert find_watched_ports(services, [], NO_MOVED_PORTS, []) == {}
 
 
 def test_a_service_that_was_created_by_hand_has_no_port_of_the_file():
-    assert find_lost_ports([db_with(labels={})], [], NO_MOVED_PORTS, TAKEN) == {}
+    assert find_watched_ports([db_with(labels={})], [], NO_MOVED_PORTS, TAKEN) == {}
 
 
 def test_a_taken_port_that_the_program_binds_itself_cannot_move():
     service = db_with(endpoint_spec=EndpointSpec((PortConfig(5432, target_port=5432),)))
-    assert find_lost_ports([service], [], NO_MOVED_PORTS, TAKEN) == {5432: LostPort("db", can_move=False)}
+    assert find_watched_ports([service], [], NO_MOVED_PORTS, TAKEN) == {5432: WatchedPort("db", can_move=False)}
 
 
 def test_a_running_container_on_the_hosts_network_keeps_its_old_port():
     spec = attrs.evolve(CONTAINER, container_spec=ContainerSpec(network_mode="host"))
     services = [db_with(task_template=spec)]
-    assert find_lost_ports(services, [task(TaskState.RUNNING, spec)], MOVED, []) == {}
-    assert list(find_lost_ports(services, [task(TaskState.FAILED, spec)], MOVED, [])) == [5432]
+    assert find_watched_ports(services, [task(TaskState.RUNNING, spec)], MOVED, []) == {}
+    assert list(find_watched_ports(services, [task(TaskState.FAILED, spec)], MOVED, [])) == [5432]
 
 
 def test_the_port_of_a_failed_server_may_be_taken_until_its_slot_runs_again():
