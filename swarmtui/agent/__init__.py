@@ -9,7 +9,6 @@ single-threaded child process that is the parent of all tasks. Each state change
     reports                  task statuses that the leader has not acknowledged yet
     task_runner              one task's states, which `status_reporter` reports
     health_watcher, health   run a task's health checks, and judge their results
-    frozen_tasks             finds the tasks that another program has paused, for the host and the client
     volume_wait              lets a task wait until its predecessor has left its volumes
     start_check              lets a process wait while another program holds the port of a dependency
     port_drain               lets a task finish its requests before it is stopped

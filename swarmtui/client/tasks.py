@@ -87,7 +87,7 @@ class Tasks:
     async def frozen(self, tasks: Sequence[Task], *, strict: bool = False) -> Sequence[Task]:
         """Return those of the tasks that another program has paused, which their records do not show. `strict` adds
         those with a paused child process, and those that have just ended."""
-        from swarmtui.agent.frozen_tasks import find_frozen_tasks  # loads psutil
+        from swarmtui.inspection.frozen_tasks import find_frozen_tasks  # loads psutil
 
         connections = self._state.connections
         return await find_frozen_tasks(connections.directory, connections.manifest.id, tasks, strict=strict)

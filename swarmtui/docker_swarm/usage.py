@@ -14,12 +14,12 @@ from http import HTTPStatus
 import trio
 from msgspec import Struct
 
-from swarmtui.agent.containers.usage import read_usage
 from swarmtui.docker_swarm.client import DockerSwarm
 from swarmtui.docker_swarm.engine import STATS_CONNECTIONS_MAX, SwarmEngine
 from swarmtui.docker_swarm.errors import NoSwarmLeader, NotAManager, SwarmError, SwarmRefused, SwarmUnreachable
 from swarmtui.docker_swarm.fields import JsonFields
 from swarmtui.docker_swarm.usage_gap import UsageGap
+from swarmtui.inspection.container_usage import read_usage
 from swarmtui.inspection.usage import Usage
 from swarmtui.objects.records import Node, Task
 from swarmtui.objects.states import NodeState, TaskState

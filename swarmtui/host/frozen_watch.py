@@ -9,9 +9,9 @@ from pathlib import Path
 
 import trio
 
-from swarmtui.agent.frozen_tasks import find_frozen_tasks, is_stopped
 from swarmtui.host.feed import ManagerView
 from swarmtui.host.poller import Poller
+from swarmtui.inspection.frozen_tasks import find_frozen_tasks, is_stopped
 from swarmtui.objects.health import is_paused
 from swarmtui.objects.records import Task
 from swarmtui.objects.slots.lifecycle import is_running

@@ -7,9 +7,9 @@ import subprocess
 
 import pytest
 
-from swarmtui.agent.frozen_tasks import is_stopped
 from swarmtui.host.feed import ManagerView
 from swarmtui.host.frozen_watch import FrozenWatch
+from swarmtui.inspection.frozen_tasks import is_stopped
 from swarmtui.objects.records import Task, TaskStatus
 from swarmtui.objects.specs import ResourceRequirements, Resources, TaskSpec
 from swarmtui.objects.states import TaskState
@@ -24,7 +24,7 @@ def process():
 
 
 async def test_a_throttled_process_is_not_paused(process, tmp_path, nursery, monkeypatch):
-    monkeypatch.setattr("swarmtui.agent.frozen_tasks.THROTTLED_S", 0.02)
+    monkeypatch.setattr("swarmtui.inspection.frozen_tasks.THROTTLED_S", 0.02)
     process.send_signal(signal.SIGSTOP)
     await until(lambda: is_stopped(process.pid), "the process has stopped", 30)
     view = ManagerView()

@@ -4,7 +4,6 @@ executor, images     prepare a task, and pull its images
 request, options     build and send the engine's `containers/create` request
 lifecycle            starts, watches, stops and removes the container
 state, streams       read its state, and carry its output and signals
-usage                reads its CPU, memory and I/O from the engine's statistics
 outages              waits for an unreachable engine
 synced_files         copies the files that `watch` has synced into the container
 networks, volumes    create and attach networks and volumes, serialized by `cluster_lock`

@@ -14,7 +14,6 @@ from typing import Any
 import attrs
 import trio
 
-from swarmtui.agent.containers.usage import read_usage
 from swarmtui.commands.interactive.attach import TaskUnreachable, relay_terminal
 from swarmtui.commands.interactive.unread_output import UnreadOutput
 from swarmtui.engine.address import unreachable_text
@@ -22,6 +21,7 @@ from swarmtui.engine.api import Attachment, Engine, EngineAway, EngineRefused
 from swarmtui.engine.hosts_file import BRIDGE_NAME, stack_file_path
 from swarmtui.engine.labels import network_labels
 from swarmtui.engine.leftovers import node_engines
+from swarmtui.inspection.container_usage import read_usage
 from swarmtui.inspection.usage import Usage
 from swarmtui.util.exception_groups import open_unwrapping_nursery
 

@@ -10,7 +10,6 @@ import psutil
 import pytest
 import trio
 
-from swarmtui.agent.containers.usage import read_usage
 from swarmtui.datadir.markers.moved_ports import write_port_table
 from swarmtui.engine.hosts_file import BRIDGE_NAME, NAMES_NAME, HostsFile
 from swarmtui.engine.virtual_machine import local_bridge_address
@@ -21,6 +20,7 @@ from swarmtui.host.network.task_network import TaskNetwork
 from swarmtui.host.ports.bridge import BridgePorts, process_ports
 from swarmtui.host.ports.listening.watch import ListenerWatch
 from swarmtui.host.ports.published import PublishedPorts
+from swarmtui.inspection.container_usage import read_usage
 from swarmtui.objects.moved_ports.table import MovedPort, PortTable
 from swarmtui.objects.records import Service, Task, TaskStatus
 from swarmtui.objects.specs import EndpointSpec, PortConfig, ServiceSpec, TaskSpec

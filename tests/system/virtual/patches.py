@@ -27,13 +27,13 @@ import trio
 from trio._core import _run as trio_run
 
 import swarmtui
-from swarmtui.agent import frozen_tasks
 from swarmtui.agent.processes import listeners
 from swarmtui.host import retries
 from swarmtui.host.events import EventRing
 from swarmtui.host.network import bypasses
 from swarmtui.host.node_control import NodeControl
 from swarmtui.host.served_directory import ServedDirectory
+from swarmtui.inspection import frozen_tasks
 from swarmtui.platforms import files, ports, processes, sock_diag
 from swarmtui.platforms import listeners as platform_listeners
 from swarmtui.storage.files import RealFile

@@ -10,14 +10,14 @@ from subprocess import PIPE
 import psutil
 import trio
 
-from swarmtui.agent.frozen_tasks import find_frozen_tasks
+from swarmtui.inspection.frozen_tasks import find_frozen_tasks
 from swarmtui.objects.records import Task, TaskStatus
 from swarmtui.objects.states import TaskState
 from tests.support.waiting import until
 
 
 async def test_only_a_strict_search_finds_a_stopped_child_and_an_ended_task(tmp_path, nursery, monkeypatch):
-    monkeypatch.setattr("swarmtui.agent.frozen_tasks.THROTTLED_S", 0.02)
+    monkeypatch.setattr("swarmtui.inspection.frozen_tasks.THROTTLED_S", 0.02)
     command = ["sh", "-c", "sleep 60 & echo $!; wait"]
     process = await nursery.start(partial(trio.run_process, command, stdout=PIPE, check=False))
     child = int(await process.stdout.receive_some())
