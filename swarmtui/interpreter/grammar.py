@@ -146,8 +146,8 @@ def parse(words: Sequence[str], advise: DockerAdvice = _advise_first_context) ->
         options, rest = split_global_options(list(words))
     except ValueError as error:
         raise UsageProblem(str(error)) from None
-    global_words = tuple(words[: len(words) - len(rest)])
     parsed = _parse_command(options, rest, advise)
+    global_words = tuple(words[: len(words) - len(rest)]) if parsed.name else ()
     parsed = parsed._replace(docker=options.get("docker", ""), may_write="write" in options, global_words=global_words)
     if parsed.may_write and not parsed.docker:
         raise UsageProblem("--write needs --docker CONTEXT")
