@@ -25,9 +25,11 @@ from tests.docker_swarm.ssh_server import ssh_server
 
 DEPLOY = "stack deploy --prune --resolve-image never"
 EXEC = "exec --detach solo true"
+RUN = "run solo true"
 CHANGES = [
     DEPLOY,
     EXEC,
+    RUN,
     "stack rm shop",
     "service scale solo=2",
     "scale solo=2",
@@ -71,7 +73,11 @@ def populate(engine):
 
 
 def answer_for_docker(engine, request):
-    """Answer the requests of `stack deploy` and `exec` that the fake engine lacks."""
+    """Answer the requests of `stack deploy`, `exec` and `run` that the fake engine lacks."""
+    if request.path == "/services/create" and request.body["Name"].startswith("solo-run-"):
+        one_off = engine.add_service(request.body["Name"])
+        engine.set_task(engine.tasks_of(one_off["ID"])[0], "complete")
+        return 201, {"ID": one_off["ID"]}
     if request.path == "/services/create":
         return 201, {"ID": engine.add_service(request.body["Name"], stack="shop")["ID"]}
     if request.path.endswith("/create") or request.path.startswith(("/containers/", "/exec/")):
@@ -128,7 +134,9 @@ def is_change(request):
 def check_ending(line, requests, code, output):
     details = f"silent at request {len(requests)}, {requests[-1].path}: {output}"
     has_changed = any(map(is_change, requests))
-    if is_change(requests[-1]):
+    if line == RUN and "its service could not be removed" in output:
+        assert code == 0, details  # the command's own, which is known by then
+    elif is_change(requests[-1]):
         assert code == 3, details
     elif has_changed:
         assert code in (3, 4), details

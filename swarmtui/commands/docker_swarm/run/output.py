@@ -93,15 +93,15 @@ class OutputCopier:
         """Pass on the new frames of the log. Raises SwarmError. A followed log never says that it is complete."""
         query = {"stdout": "1", "stderr": "1", "timestamps": "1", "follow": str(int(follow))}
         reader = FrameReader()
-        async with self._swarm.stream(f"/tasks/{task_id}/logs", query) as chunks:
-            while True:
-                with trio.move_on_after(math.inf if follow else SILENCE_LIMIT_S) as silence:
-                    chunk = await anext(chunks, None)
-                if silence.cancelled_caught:
-                    raise LogIncomplete(f"Docker sent nothing for {SILENCE_LIMIT_S:g} s")
-                if chunk is None:
-                    return
-                await self._pass_on(reader.feed(chunk))
+        limit_s = math.inf if follow else SILENCE_LIMIT_S
+        with trio.move_on_after(limit_s) as silence:
+            async with self._swarm.stream(f"/tasks/{task_id}/logs", query) as chunks:
+                async for chunk in chunks:
+                    silence.deadline = math.inf  # the reader of our output may take any time
+                    await self._pass_on(reader.feed(chunk))
+                    silence.deadline = trio.current_time() + limit_s
+        if silence.cancelled_caught:
+            raise LogIncomplete(f"Docker sent nothing for {SILENCE_LIMIT_S:g} s")
 
     async def _pass_on(self, frames: Iterator[tuple[int, Frame]]) -> None:
         new_frames: list[Frame] = []

@@ -170,6 +170,7 @@ class OneOffService:
                     await self._output.read(task.id, follow=False)
                     return
                 await trio.sleep(LOG_RETRY_S)
+                await self._swarm.verify()  # if the manager is the cause, wait as for any outage
             await self._output.read(task.id, follow=False)
 
         try:

@@ -6,7 +6,7 @@ import signal
 import pytest
 
 from swarmtui.commands.docker_swarm import waiting
-from swarmtui.commands.docker_swarm.run import options, service
+from swarmtui.commands.docker_swarm.run import options, output, service
 from swarmtui.commands.registry import REGISTRY
 from tests.commands.docker_swarm.shell import Shell, writes
 from tests.console.support.swarm_screen import run_scene
@@ -135,6 +135,14 @@ def test_a_drain_says_that_it_stops_the_command_and_advises_no_restart(shell, on
 def test_a_service_that_someone_removes_has_no_result(shell, one_offs, fake_swarm):
     one_offs.steps = [lambda task: fake_swarm.remove_service(task["ServiceID"])]
     assert "was removed, which stops the command" in shell("--write run solo work", expect=3).err
+
+
+def test_the_service_is_kept_if_its_log_never_arrives(shell, one_offs, fake_swarm, monkeypatch):
+    monkeypatch.setattr(output, "SILENCE_LIMIT_S", 0.1)
+    monkeypatch.setattr(service, "LOG_ATTEMPTS_MAX", 2)
+    monkeypatch.setattr(fake_swarm, "holds_back", lambda request: request.path.endswith("/logs"))
+    assert "exited with 0, but its output may be incomplete" in shell("--write run solo work", expect=3).err
+    assert one_offs.left
 
 
 def test_a_lost_answer_to_the_creation_is_not_sent_again(shell, one_offs):
