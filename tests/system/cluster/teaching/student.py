@@ -14,6 +14,21 @@ PAGE_DOWN = "\x1b[6~"
 LESSON_HEADING = r"╭─ (?=[^\n]*, \d of \d · )"  # the frame whose first line has a place such as "Basics, 4 of 6"
 WAITING = "PgUp|your turn"  # an exercise's own keys can leave no room for PgUp
 OFF_COURSE = "gone off course"
+CARD_TITLE = re.compile(r"[╭┏╔][─━═╌]? ?▸? ?(n\d)")
+CHIP = re.compile(r"▐ *(\S+?) *▌")
+
+
+def values_on_cards(screen: str) -> str:
+    """Return the key and each card's chip as one line, such as `colour  n1: blue  n2: green  `."""
+    lines = screen.splitlines()
+    titles = next((found for line in lines if (found := list(CARD_TITLE.finditer(line)))), [])
+    chip_line = next((line for line in lines if CHIP.search(line)), "")
+    values = {}
+    for chip in CHIP.finditer(chip_line):
+        if names := [title[1] for title in titles if title.start() < chip.start()]:
+            values[names[-1]] = chip[1]
+    key = re.match(r" *(\w*)", chip_line)[1]
+    return f"{key}  " + "".join(f"{name}: {value}  " for name, value in sorted(values.items()))
 
 
 class Student:
@@ -36,7 +51,12 @@ class Student:
         return found.groups()
 
     def sees(self, pattern: str) -> None:
-        self._wait(repr(pattern), lambda: re.search(pattern, self._caption.sub("", self.terminal.read())))
+        self._wait(repr(pattern), lambda: re.search(pattern, self._console()))
+
+    def _console(self) -> str:
+        """Return the screen without the lesson's text, followed by the values on its cards."""
+        screen = self._caption.sub("", self.terminal.read())
+        return f"{screen}\n{values_on_cards(screen)}"
 
     def _page(self) -> str:
         """Return the lesson's text, or "" while a step runs or the panel is being redrawn."""

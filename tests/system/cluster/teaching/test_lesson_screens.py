@@ -146,7 +146,7 @@ CLAIMS = {
         ANSWER: ["InstallSnapshot up to index {0}"],
     },
     "one-write": {
-        "one row shows": ["(n[1-5]: blue +){{5}}", "put colour=blue: acknowledged"],
+        "Each card shows": ["(n[1-5]: blue +){{5}}", "put colour=blue: acknowledged"],
         r"added entry (\d+)": [
             "entry {0}",
             "put colour = green",
