@@ -89,19 +89,19 @@ async def console_of(real: RealCluster, size: tuple[int, int]) -> AsyncIterator[
 
 
 async def write_colour(console: Console, colour: str) -> None:
-    """Type a write, and wait until the chips of a majority show it."""
+    """Run a write, and wait until the chips of a majority show it."""
 
     def is_shown(picture: ClusterSnapshot) -> bool:
         periods = picture.key_values.latest.values() if picture.key_values else ()
         return sum(period.value.text == colour for period in periods) >= picture.quorum.needed
 
-    await console.pilot.press(*f":kv put colour {colour}", "enter")
+    console.app.run_typed_command(["kv", "put", "colour", colour])  # the pilot takes seconds to type it
     await console.until(f"{colour} on the cards", is_shown)
 
 
 async def draw_partition(real: RealCluster) -> None:
     """Draw the console after the leader and a follower were cut off and the majority wrote another value."""
-    async with console_of(real, (120, 42)) as console:
+    async with console_of(real, (122, 42)) as console:
         await write_colour(console, "blue")
         await asyncio.sleep(HISTORY_S)
         leader = console.snapshot.leadership.name
