@@ -157,7 +157,7 @@ async def test_a_small_card_names_its_running_tasks_in_place_of_the_ended_one(wo
     async with story_console(world, 4) as console:
         await console.run("service update -d --update-order start-first --env-add V=2 web", 9)
         story = console.own_story
-        rows = texts(story_rows(StoryFrame(story, len(story.steps) - 1), console.reports.snapshot, 62, 20))
+        rows = texts(story_rows(StoryFrame(story, len(story.steps) - 1), console.reports.snapshot, 59, 20))
         tasks = "".join(rows[3:5])
         assert all(f"● new web.{slot}" in tasks for slot in range(1, 6))
         assert (tasks.count("●"), tasks.count("○")) == (5, 0)
