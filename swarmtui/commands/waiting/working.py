@@ -9,10 +9,12 @@ from collections.abc import Mapping, Sequence
 
 import trio
 from msgspec import Struct
+from msgspec.structs import replace
 
 from swarmtui.client.health import CLUSTER
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.waiting.fresh_checks import RepeatedChecks
+from swarmtui.health.stopped_steps import StoppedSteps
 from swarmtui.health.working import Finding, HealthPoll, judge_working, tasks_to_check
 from swarmtui.util.exception_groups import open_unwrapping_nursery
 
@@ -54,11 +56,15 @@ class _WorkingWait:
         self._has_reloaded = False
         self._poll: HealthPoll | None = None  # the latest that has succeeded
         self._check_failures: Mapping[str, str] = {}  # as of that poll
+        self._stopped_steps = StoppedSteps()
+        self._last_findings: dict[
+            str, Finding
+        ] = {}  # by name, also of services that have since been stopped or removed
 
     def reasons_to_wait(self, poll: HealthPoll) -> Mapping[str, str]:
         self._poll = poll
         self._check_failures = dict(self._checks.failures)
-        findings = self._judge(poll, self._check_failures)
+        findings = self._with_ended_steps(poll, self._judge(poll, self._check_failures))
         failed = [finding for finding in findings if finding.reason]
         if not findings:
             self.outcome = WorkingOutcome(findings, NO_SERVICE)
@@ -99,3 +105,13 @@ class _WorkingWait:
         verdicts = {verdict.service.name: verdict for verdict in poll.awaited}
         names = (name for name in sorted(verdicts) if self._has_names or not verdicts[name].service.wants_none)
         return [judge_working(verdicts[name], poll, check_failures) for name in names]
+
+    def _with_ended_steps(self, poll: HealthPoll, findings: Sequence[Finding]) -> list[Finding]:
+        """Record a poll, and fail each service whose steps another command has ended. `findings` may lack it by now."""
+        by_name = {finding.service.name: finding for finding in findings}
+        self._last_findings |= by_name
+        tasks = (task for task in poll.tasks if task.service_name in self._last_findings)
+        for trouble in self._stopped_steps.observe(poll.services, tasks):
+            last = self._last_findings[trouble.service]
+            by_name[trouble.service] = replace(last, reason=str(trouble), is_final=True, trouble=None)
+        return [by_name[name] for name in sorted(by_name)]

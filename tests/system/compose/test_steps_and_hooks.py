@@ -74,6 +74,27 @@ def test_up_fails_if_another_command_ends_its_step(project: Project, ending: str
     assert re.search(f"web was ({events}) before its pre_start steps had finished", errors)
 
 
+@pytest.mark.parametrize(
+    "ending",
+    [
+        "stop web",
+        pytest.param("down web", marks=pytest.mark.release),
+        pytest.param("scale web=0", marks=pytest.mark.release),
+    ],
+)
+def test_status_wait_fails_if_another_command_ends_a_step(project: Project, ending: str) -> None:
+    """The other service works. Its second check shows that `status --wait` has seen the step."""
+    check = {"test": "echo checked >> /out/log", "interval": "10m", "start_period": "1m", "start_interval": "1s"}
+    web = {**BOX, "pre_start": [step(HOLD)], "scale": 0}
+    write(project, {"web": web, "other": {**BOX, "user": "0", "healthcheck": check}})
+    project.run("up", "-d")
+    project.run("scale", "--detach", "web=1")
+    wait_for(lambda: "began" in logged(project), "the step to begin")
+    (project.directory / "out/log").write_text("")
+    errors = end_step(project, "status --wait", lambda: project.run(*ending.split()))
+    assert re.search("web was .* before its pre_start steps had finished", errors)
+
+
 @pytest.mark.release
 @pytest.mark.parametrize("mode", ["replicated", "replicated-job"])
 @pytest.mark.parametrize(("waiting", "ending"), [("scale web=1", "stop web"), ("scale slow=1 web=1", "scale web=0")])
