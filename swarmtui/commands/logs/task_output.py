@@ -108,9 +108,10 @@ async def show_logs(
         await _show_from_nodes(context, request, sources, printer.show, notes)
     printer.finish(sources)
     notes.raise_if_unread()
-    may_hide_earlier_output = bool(started_at and request.tail)
+    may_hide_earlier_output = bool(started_at and request.tail) and request.span.until is None
     if may_hide_earlier_output and not (printer.has_printed or notes.has_noted_running_task):
-        context.out.show(Note("no output since the cluster started; for earlier output, use: logs --all"))
+        problem = "no output from the newest tasks" if arguments.if_declared("latest") else "no output"
+        context.out.show(Note(f"{problem} since the cluster started; for earlier output, use: logs --all"))
 
 
 async def show_stored_logs(context: Context, arguments: Arguments, stream: Stream, started_at: float) -> None:

@@ -154,6 +154,14 @@ async def test_logs_begin_with_the_last_start_of_the_cluster(run_command, with_o
     assert len((await run_command("logs")).items) == 6
 
 
+async def test_logs_does_not_deny_the_output_that_an_option_has_left_out(run_command, with_output):
+    with_output.host.started_at = NOW - 100
+    assert not (await run_command("logs --until 90s web")).items
+    with_output.host.started_at = NOW - 5
+    (note,) = (await run_command("logs --latest web")).items
+    assert note.text.startswith("no output from the newest tasks since the cluster started")
+
+
 async def test_logs_of_a_slot_include_its_crashed_tasks(run_command, with_output):
     crashed = next(task for task in with_output.store.all(Task) if task.slot == 1)
     with_output.write(Update(attrs.evolve(crashed, status=ended(crashed, at=NOW - 30)), version=crashed.version))
