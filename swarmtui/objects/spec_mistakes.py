@@ -15,7 +15,7 @@ from swarmtui.objects.health import CheckKind, enabled_health_check
 from swarmtui.objects.notations import check_container_signal, check_signal
 from swarmtui.objects.specs import HOSTNAME_LABEL, Mount, TaskSpec
 from swarmtui.objects.states import MountType
-from swarmtui.objects.templates import check_template, escape_unknown_templates, fill_template
+from swarmtui.objects.templates import check_template, check_variable, escape_unknown_templates, fill_template
 
 _NO_COMMAND = "a process needs a command"
 _VOLUME_CHARACTERS = re.compile(r"[A-Za-z0-9_.-]*")
@@ -48,6 +48,8 @@ def _mistakes(task: TaskSpec) -> Iterator[str]:
         yield from _process_mount_mistakes(program.mounts)
     for constraint in task.placement.constraints:
         yield from _errors_of(check_can_match, constraint)
+    for entry in program.env:
+        yield from _errors_of(check_variable, entry)
     for place, text in _expanded_texts(task):
         for error in _errors_of(check_template, text):
             yield f"in {place}: {error}"
@@ -61,7 +63,7 @@ def _errors_of(check: Callable[[str], object], text: str) -> Iterator[str]:
 
 
 def _expanded_texts(task: TaskSpec) -> Iterator[tuple[str, str]]:
-    """Yield each text whose templates the agent expands, after a description of its place."""
+    """Yield each text, other than a variable, whose templates the agent expands, after a description of its place."""
     program = task.container_spec
     if task.is_container:
         yield "the hostname", program.engine_options.get("Hostname", program.labels.get(HOSTNAME_LABEL, ""))
@@ -69,9 +71,6 @@ def _expanded_texts(task: TaskSpec) -> Iterator[tuple[str, str]]:
             yield "the entrypoint", word
     for word in program.args:
         yield "the command", word
-    for entry in program.env:
-        name, _, value = entry.partition("=")
-        yield f"the variable {name}", value
     yield "the working directory", program.dir
     if check := enabled_health_check(program):
         is_plain_text = task.is_container and check.test[0] == CheckKind.OUTPUT

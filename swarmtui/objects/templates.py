@@ -45,21 +45,22 @@ _ANY = re.compile(r"\{\{.*?(?:\}\}|$)", re.DOTALL)  # any template, even one tha
 _INNERMOST = re.compile(re.escape(_BRACES) + r"|\{\{(?:[^{}]*\}\})?")
 
 
-def check_template(text: str) -> None:
-    """Raise ValueError for the first invalid template in `text`."""
+def check_template(text: str, *, may_be_secret: bool = False) -> None:
+    """Raise ValueError for the first invalid template in `text`. With `may_be_secret`, the error does not quote it."""
     for template in _ANY.findall(text):
         if _VOLUME.fullmatch(template) or _INDEX.fullmatch(template) or _SUM.fullmatch(template) or template == _BRACES:
             continue
         if not template.endswith("}}"):
             raise ValueError("template is missing its closing }}, as in {{.Task.Slot}}")
+        shown = "{{...}}" if may_be_secret else template
         field = _FIELD.fullmatch(template)
         if field is not None and field[1] == "Service.Labels":
             raise ValueError('template {{.Service.Labels}} needs a label name; use {{index .Service.Labels "NAME"}}')
         if ".Service.Labels" in template:
-            raise ValueError(f'unknown template {template}; use {{{{index .Service.Labels "NAME"}}}}')
+            raise ValueError(f'unknown template {shown}; use {{{{index .Service.Labels "NAME"}}}}')
         if _GO_ACTION.match(template):
             raise ValueError(
-                f"unsupported template {template}: Go's conditions, functions and pipelines are not available; "
+                f"unsupported template {shown}: Go's conditions, functions and pipelines are not available; "
                 "put a field such as {{.Task.Slot}} in a variable, and compute the value in the command"
             )
         if field is None or field[1] not in TEMPLATE_FIELDS:
@@ -68,7 +69,7 @@ def check_template(text: str) -> None:
             )
             hint = f"{suggestion} " if suggestion else ""
             fields = ", ".join("." + name for name in TEMPLATE_FIELDS)
-            raise ValueError(f"unknown template {template}; {hint}valid: {fields}")
+            raise ValueError(f"unknown template {shown}; {hint}valid: {fields}")
 
 
 def volumes_in(text: str) -> list[str]:
@@ -114,6 +115,15 @@ def _expand_one(
         return str(int(match[1]) + slot_number)
     match = _FIELD.fullmatch(template)
     return field(match[1]) if match else template
+
+
+def check_variable(entry: str) -> None:
+    """Raise ValueError for the first invalid template in a `NAME=value`. The error has no part of the value."""
+    name, _, value = entry.partition("=")
+    try:
+        check_template(value, may_be_secret=True)
+    except ValueError as error:
+        raise ValueError(f"in the variable {name}: {error}") from None
 
 
 def as_template(text: str) -> str:

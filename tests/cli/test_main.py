@@ -194,6 +194,15 @@ def test_the_error_for_a_mistyped_line_has_no_value_of_a_variable(swarmtui, line
     assert "hunter2" not in outcome.error
 
 
+@pytest.mark.parametrize("value", ["x{{hunter2}}", "x{{hunter2|y}}", "{{.Service.Labels.hunter2}}"])
+@pytest.mark.parametrize("line", ["service create -e COLOR={} -- sleep 1", "service update --env-add COLOR={} web"])
+def test_the_error_for_an_invalid_template_has_no_part_of_the_value(swarmtui, line, value):
+    outcome = swarmtui(line.format(value))
+    assert outcome.code == 2
+    assert "in the variable COLOR" in outcome.error
+    assert "hunter2" not in outcome.error
+
+
 def test_an_interrupted_wait_says_that_the_operation_continues(swarmtui, machine):
     def interrupt(*_: Any, **__: Any) -> Any:
         raise KeyboardInterrupt

@@ -29,7 +29,7 @@ from swarmtui.objects.notations import check_service_name, check_signal, merge_e
 from swarmtui.objects.quantities import parse_duration_ns, parse_memory_bytes, parse_nano_cpus
 from swarmtui.objects.specs import ContainerSpec, ServiceSpec, TaskSpec, replicas_of
 from swarmtui.objects.states import RestartCondition, Runtime
-from swarmtui.objects.templates import as_template, check_template
+from swarmtui.objects.templates import as_template, check_template, check_variable
 from swarmtui.parsing.env_file import read_env_file
 from swarmtui.parsing.tables import as_choice
 from swarmtui.parsing.text_files import invalid_utf8_message
@@ -60,7 +60,7 @@ LABEL = option("-l --label", "Service label", metavar="KEY=VALUE", repeated=True
 def parse_env(text: str) -> str:
     if not text.partition("=")[0]:
         raise ValueError("the variable has no name: expected KEY=VALUE")
-    check_template(text)
+    check_variable(text)
     return text
 
 

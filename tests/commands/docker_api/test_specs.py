@@ -41,7 +41,7 @@ def read(posted, runtime=Runtime.CONTAINER):
         (body(Args="ls"), "invalid TaskTemplate.ContainerSpec.Args: expected an array"),
         (body(StopGracePeriod=2**64), "expected an integer"),
         (body(StopSignal="SIGNOPE"), "SIGNOPE"),
-        (body(Env=["A={{.Nope}}"]), "unknown template"),
+        (body(Env=["A={{.Nope}}"]), r"in the variable A: unknown template \{\{\.\.\.\}\}"),
         (body(Env=['A={{if eq .Task.Slot "1"}}a{{end}}']), "Go's conditions, functions and pipelines are not"),
         (body(Hostname='{{.Task.Slot | printf "%2s"}}'), "Go's conditions, functions and pipelines are not"),
         (body(Healthcheck={"Test": ["CMD"]}), "Healthcheck.Test"),
