@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from swarmtui.console.model.capabilities import DOCKER_SWARM, LOCAL_CLUSTER
 from swarmtui.console.panes import service_list, task_list
 from swarmtui.console.panes.sorting import Sorting
 
@@ -13,7 +14,9 @@ def test_every_declared_column_draws_and_sorts_even_if_it_is_not_on_the_screen(o
     snapshot = observed.snapshot()
     rows = list(getattr(snapshot, field))
     assert rows
-    assert len({column.title for column in table.COLUMNS}) == len(table.COLUMNS)
+    for cluster in (LOCAL_CLUSTER, DOCKER_SWARM):
+        titles = [column.title for column in table.COLUMNS if cluster in column.clusters]
+        assert len(set(titles)) == len(titles)
     for column in table.COLUMNS:
         for row in rows:
             text, ink = column.cell(row, snapshot)
