@@ -14,7 +14,7 @@ from typing import cast
 
 import trio
 
-from swarmtui.objects.slow_motion import Stretch
+from swarmtui.objects.faults.slow_motion import Stretch
 
 CHANGES_KEPT = 32  # how many past factors are remembered
 

@@ -21,7 +21,7 @@ from swarmtui.cli.warm_fork import run_command_and_exit
 from swarmtui.commands.registry import REGISTRY
 from swarmtui.datadir.layout import Layout
 from swarmtui.interpreter.grammar import parse
-from swarmtui.objects.codec import converter
+from swarmtui.objects.encoding.codec import converter
 from swarmtui.objects.manifest import Manifest
 from swarmtui.util.descriptors import nonblocking_pipe
 from swarmtui.util.local_sockets import is_peer_same_user

@@ -13,10 +13,10 @@ from typing import Any, Protocol, TypeVar
 from swarmtui.client.checks import refuse_lost_image, refuse_new_mistakes
 from swarmtui.client.elections import read_consistent
 from swarmtui.client.errors import Conflict, Refused
+from swarmtui.objects.comparing.spec_changes import find_conflicts
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.operations import Create, Result, Transaction, Update
 from swarmtui.objects.records import Node, Service
-from swarmtui.objects.spec_changes import find_conflicts
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.updates import apply_resume, apply_rollback
 from swarmtui.wire.node_calls import Consistency, Records

@@ -13,7 +13,7 @@ import attrs
 
 from swarmtui.client.arguments import wrong_type
 from swarmtui.client.errors import Refused
-from swarmtui.objects import codec
+from swarmtui.objects.encoding import codec
 from swarmtui.objects.specs import ServiceSpec
 
 

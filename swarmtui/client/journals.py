@@ -11,7 +11,7 @@ import trio
 
 from swarmtui.client.errors import ClientError
 from swarmtui.client.routing.host import HostClient
-from swarmtui.objects.codec import MalformedObject
+from swarmtui.objects.encoding.codec import MalformedObject
 from swarmtui.objects.events import Event
 from swarmtui.objects.events.timed_lines import decode_line
 from swarmtui.objects.manifest import Manifest

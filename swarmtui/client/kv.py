@@ -18,8 +18,8 @@ from swarmtui.client.locks.lease import GRACE_S
 from swarmtui.client.locks.reusable import AsyncLock
 from swarmtui.client.lookups import Lookups
 from swarmtui.client.replicated_state import ReplicatedState
+from swarmtui.objects.encoding.one_put import OnePut
 from swarmtui.objects.lock_keys import LOCK_PREFIX, short_holder
-from swarmtui.objects.one_put import OnePut
 from swarmtui.objects.operations import Put, Remove, Result, Verdict
 from swarmtui.objects.records import KeyValue
 from swarmtui.util.exception_groups import open_unwrapping_nursery

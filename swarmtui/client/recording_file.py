@@ -14,7 +14,7 @@ from typing import Any
 
 import attrs
 
-from swarmtui.objects.codec import MalformedObject
+from swarmtui.objects.encoding.codec import MalformedObject
 from swarmtui.objects.events.timed_lines import decode_line, encode_line
 from swarmtui.objects.manifest import Manifest
 from swarmtui.util.errors import ExpectedError

@@ -19,7 +19,7 @@ from swarmtui.client.routing.leader_search import LeaderSearch
 from swarmtui.client.routing.survey import NO_LEADER_YET
 from swarmtui.client.status import ClusterStatus, gather_status
 from swarmtui.client.targets import Names
-from swarmtui.objects.one_put import OnePut
+from swarmtui.objects.encoding.one_put import OnePut
 from swarmtui.objects.operations import Result, Transaction
 from swarmtui.objects.records import KeyValue, Node, Service, Task
 from swarmtui.util.exception_groups import open_unwrapping_nursery

@@ -14,7 +14,7 @@ import json
 import attrs
 
 from swarmtui.client.errors import OldPortWarning
-from swarmtui.objects.codec import decode_json
+from swarmtui.objects.encoding.codec import decode_json
 
 
 @attrs.frozen(kw_only=True)

@@ -1,9 +1,9 @@
 """Queries the host and all nodes concurrently and summarizes the cluster's status.
 
-The timeout is short, and is extended only while the answers do not yet show who leads (`health.assessment`). It is
-longest if not even the host answers, because the machine must then be busy. A silent manager is shown as the leader
-sees it, and a worker as `unknown`. Only the host decides that a node is down, paused or stopped; without the host, a
-refused connection counts as down.
+The timeout is short, and is extended only while the answers do not yet show who leads (`health.managers.assessment`).
+It is longest if not even the host answers, because the machine must then be busy. A silent manager is shown as the
+leader sees it, and a worker as `unknown`. Only the host decides that a node is down, paused or stopped; without the
+host, a refused connection counts as down.
 """
 
 from __future__ import annotations
@@ -18,17 +18,17 @@ from msgspec import Struct, field
 
 from swarmtui.client.confirmed_records import read_confirmed
 from swarmtui.client.errors import ClientError, NoQuorum, NotReached, TryAgain
-from swarmtui.health.assessment import Quorum as Quorum  # the public classes are re-exported
-from swarmtui.health.assessment import QuorumAssessment, assess_quorum
 from swarmtui.health.faults import faults_of_poll
-from swarmtui.health.partitions import Cuts, cut_pairs, sorted_pairs
+from swarmtui.health.managers.assessment import Quorum as Quorum  # the public classes are re-exported
+from swarmtui.health.managers.assessment import QuorumAssessment, assess_quorum
+from swarmtui.health.managers.partitions import Cuts, cut_pairs, sorted_pairs
 from swarmtui.health.ports.troubles import port_trouble_text
 from swarmtui.health.status import ClusterStatus as ClusterStatus
 from swarmtui.health.status import NodeStatus as NodeStatus
 from swarmtui.health.status import ServiceStatus as ServiceStatus
 from swarmtui.health.status import service_status
 from swarmtui.objects.counting import down_nodes, task_counts
-from swarmtui.objects.fault_kinds import FaultKind
+from swarmtui.objects.faults.fault_kinds import FaultKind
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.util.exception_groups import open_unwrapping_nursery

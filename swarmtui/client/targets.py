@@ -17,9 +17,9 @@ from msgspec import Struct
 from swarmtui.client.errors import Refused
 from swarmtui.health.status import LIVE_MANAGER_STATES
 from swarmtui.objects.counting import down_nodes
+from swarmtui.objects.faults.traffic import NODE_ROLES, OUTSIDE, OUTSIDE_END, End, EndKind, TaskPlace, TrafficRule
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.states import TaskState
-from swarmtui.objects.traffic import NODE_ROLES, OUTSIDE, OUTSIDE_END, End, EndKind, TaskPlace, TrafficRule
 from swarmtui.parsing.suggestions import LOOSELY_SIMILAR, did_you_mean
 
 DISTINCT_PREFIX_MIN = 4  # shortest ID prefix that selects a node in a fault; `db` could match an ID by chance
@@ -163,7 +163,7 @@ def nodes_with_host_name(argument: str, nodes: Sequence[Node]) -> list[Node]:
 
 
 def resolve_end(argument: str, view: Names) -> End:
-    """Resolve one end of a network fault (`objects.traffic`).
+    """Resolve one end of a network fault (`objects.faults.traffic`).
 
     If the argument could mean both a node and a service, `resolve` would refuse it as ambiguous. Here the node wins, so
     that faults written for nodes keep their meaning.

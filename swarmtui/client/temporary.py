@@ -27,7 +27,7 @@ from swarmtui.client.errors import ClientError, OldPortWarning, StartFailed
 from swarmtui.client.start_protocol import OwnerFailed, Started, StartReply, StartRequest, StartWarning, decode_reply
 from swarmtui.datadir.markers.shell_variables import NAMES as PROGRAM_VARIABLES
 from swarmtui.datadir.old_port_uses import OldPortReader
-from swarmtui.objects.codec import encode_json
+from swarmtui.objects.encoding.codec import encode_json
 from swarmtui.objects.templates import VOLUME_VARIABLE_PREFIX
 from swarmtui.program import command
 

@@ -42,7 +42,7 @@ from swarmtui.console.modals.text import TextPage
 from swarmtui.console.model.cluster_snapshot import ConnectionState
 from swarmtui.console.output_follower import EVERYTHING
 from swarmtui.console.painter import Painter
-from swarmtui.console.panes.command_line import CommandLine
+from swarmtui.console.panes.bars.command_line import CommandLine
 from swarmtui.console.share.app import ShareableApp
 from swarmtui.console.state import ConsoleState
 from swarmtui.console.terminal.hangup import leave_on_signals

@@ -9,7 +9,7 @@ from textual.geometry import Region
 from swarmtui.console.arrangement import SHORT_WHAT_HAPPENED_ROWS, PaneNeeds, Regions, arrange
 from swarmtui.console.facts import Placement, Tabs
 from swarmtui.console.layouts import PANES, RAFT, ScreenLayout
-from swarmtui.console.panes.framed_pane import FramedPane
+from swarmtui.console.panes.base.framed_pane import FramedPane
 
 Arrangement = Callable[[PaneNeeds], Regions]
 

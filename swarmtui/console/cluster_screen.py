@@ -42,25 +42,25 @@ from swarmtui.console.navigation import (
     toggled_full_screen,
 )
 from swarmtui.console.output_follower import EVERYTHING
-from swarmtui.console.panes.command_line import CommandLine
-from swarmtui.console.panes.command_menu import CommandMenu
+from swarmtui.console.panes.bars.command_line import CommandLine
+from swarmtui.console.panes.bars.command_menu import CommandMenu
+from swarmtui.console.panes.bars.key_bar import KeyBar
+from swarmtui.console.panes.bars.status_line import StatusLine, trouble_badge
+from swarmtui.console.panes.bars.time_bar import TimeBar, frame_title
+from swarmtui.console.panes.bars.too_small import HEIGHT_MIN, WIDTH_MIN, TooSmall
+from swarmtui.console.panes.base.framed_pane import FramedPane
+from swarmtui.console.panes.base.line_widget import LineWidget
+from swarmtui.console.panes.base.list_pane import ListPane
 from swarmtui.console.panes.event_stream import EventStream
-from swarmtui.console.panes.framed_pane import FramedPane
-from swarmtui.console.panes.key_bar import KeyBar
-from swarmtui.console.panes.line_widget import LineWidget
-from swarmtui.console.panes.list_pane import ListPane
-from swarmtui.console.panes.log_grid import LogGrid
-from swarmtui.console.panes.node_cards import has_fresh_election
-from swarmtui.console.panes.node_strip import NodeStrip, full_strip_height, strip_heights
-from swarmtui.console.panes.output_view import OutputView
-from swarmtui.console.panes.program_list import program_list_width
-from swarmtui.console.panes.service_list import ServiceList
-from swarmtui.console.panes.status_line import StatusLine, trouble_badge
-from swarmtui.console.panes.story_pane import StoryPane
-from swarmtui.console.panes.task_list import TaskList
-from swarmtui.console.panes.time_bar import TimeBar, frame_title
-from swarmtui.console.panes.too_small import HEIGHT_MIN, WIDTH_MIN, TooSmall
-from swarmtui.console.panes.what_happened import WhatHappenedPane
+from swarmtui.console.panes.happened.what_happened import WhatHappenedPane
+from swarmtui.console.panes.nodes.node_cards import has_fresh_election
+from swarmtui.console.panes.nodes.node_strip import NodeStrip, full_strip_height, strip_heights
+from swarmtui.console.panes.output.output_view import OutputView
+from swarmtui.console.panes.raft_log.log_grid import LogGrid
+from swarmtui.console.panes.services.program_list import program_list_width
+from swarmtui.console.panes.services.service_list import ServiceList
+from swarmtui.console.panes.services.task_list import TaskList
+from swarmtui.console.panes.teaching.story_pane import StoryPane
 from swarmtui.console.panes.write_pane import WritePane
 from swarmtui.console.terminal.textual_internals import remove_empty_toasts
 from swarmtui.console.view import View

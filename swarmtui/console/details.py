@@ -12,8 +12,8 @@ from swarmtui.console.model.node_condition import LOOKS, NodeCondition
 from swarmtui.console.model.service_table import as_console_advice
 from swarmtui.console.model.services import ServiceRow, TaskRow, describe_path
 from swarmtui.console.output_follower import EVERYTHING
-from swarmtui.console.panes.task_list import task_appearance
-from swarmtui.console.panes.usage_cells import find_usage_gaps, format_usage
+from swarmtui.console.panes.services.task_list import task_appearance
+from swarmtui.console.panes.services.usage_cells import find_usage_gaps, format_usage
 from swarmtui.console.spec_text import change_lines, spec_lines
 from swarmtui.health.troubles import TroubleKind
 from swarmtui.objects.records import Service

@@ -6,7 +6,7 @@ from swarmtui.console.drawing.ink import Line
 from swarmtui.console.keys.commands import KeyTarget
 from swarmtui.console.keys.table import KeyHints
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
-from swarmtui.console.panes.node_cards import has_fresh_election
+from swarmtui.console.panes.nodes.node_cards import has_fresh_election
 from swarmtui.console.view import View
 
 REPLAY_HINT_S = 15.0

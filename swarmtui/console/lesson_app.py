@@ -47,8 +47,8 @@ from swarmtui.console.lesson_view import (
 from swarmtui.console.live.cluster_link import ClusterLink
 from swarmtui.console.live.trio_host import TrioStopped
 from swarmtui.console.modals.text import TextPage
-from swarmtui.console.panes.lesson_panel import ClientPicture, LessonPanel
-from swarmtui.console.panes.message_pane import MessagePane
+from swarmtui.console.panes.teaching.lesson_panel import ClientPicture, LessonPanel
+from swarmtui.console.panes.teaching.message_pane import MessagePane
 from swarmtui.console.terminal.running import run_on_terminal
 from swarmtui.console.view import View
 from swarmtui.interpreter.answer import Answer

@@ -27,7 +27,7 @@ from swarmtui.console.arrangement import (
 from swarmtui.console.layouts import RAFT, TASKS, ScreenLayout
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot, CurrentLeader
 from swarmtui.console.model.node_condition import NodeCondition
-from swarmtui.console.panes.message_pane import LANE_ROWS_MIN
+from swarmtui.console.panes.teaching.message_pane import LANE_ROWS_MIN
 from swarmtui.console.view import View
 from swarmtui.lessons.lesson import MessageTopic
 

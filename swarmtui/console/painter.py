@@ -14,7 +14,7 @@ from swarmtui.client.recording_file import RecordingError
 from swarmtui.console.actions.context import KeyContext
 from swarmtui.console.history.recorder import log_tail_requests
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot, ConnectionState
-from swarmtui.console.panes.line_widget import LineWidget
+from swarmtui.console.panes.base.line_widget import LineWidget
 
 FRAME_INTERVAL_S = 1 / 24  # while a story's messages move
 MODAL_TICKS = 10  # ticks between repaints while a dialog is open

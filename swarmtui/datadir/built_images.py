@@ -18,7 +18,7 @@ import attrs
 from swarmtui.datadir.directory_id import DirectoryId, directory_id
 from swarmtui.datadir.files import PRIVATE_DIRECTORY
 from swarmtui.datadir.user_state import state_directory
-from swarmtui.objects.codec import MalformedObject, decode_json, encode_json
+from swarmtui.objects.encoding.codec import MalformedObject, decode_json, encode_json
 from swarmtui.storage.files import replace_file
 
 BUILDERS_MAX = 100  # per image; a directory that is forgotten builds it again

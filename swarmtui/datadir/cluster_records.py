@@ -28,7 +28,7 @@ from swarmtui.datadir.markers.kept_volumes import keep_volume, kept_volumes
 from swarmtui.datadir.markers.volume_engines import record_volume_engine, volume_engines
 from swarmtui.datadir.output_directory import ORPHAN_AGE_MAX_S
 from swarmtui.datadir.user_state import state_directory
-from swarmtui.objects.codec import MalformedObject, decode_json, encode_json
+from swarmtui.objects.encoding.codec import MalformedObject, decode_json, encode_json
 from swarmtui.objects.manifest import Manifest
 from swarmtui.storage.files import replace_file
 

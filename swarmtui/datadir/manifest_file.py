@@ -14,7 +14,7 @@ from pathlib import Path
 import attrs
 
 from swarmtui.datadir.layout import Layout
-from swarmtui.objects.codec import MalformedObject, decode_json, plain
+from swarmtui.objects.encoding.codec import MalformedObject, decode_json, plain
 from swarmtui.objects.manifest import MANIFEST_FORMAT, Manifest, NodeBirth
 
 

@@ -38,7 +38,7 @@ from swarmtui.docker_swarm.rollback_needs import NETWORK, RollbackNeed
 from swarmtui.docker_swarm.snapshot import RAW_LISTING, Listing, Snapshot, SnapshotBuilder, network_ids
 from swarmtui.docker_swarm.transport import docker_environment
 from swarmtui.engine.responses import parse_json_object
-from swarmtui.health.split import SwarmSide, describe_split, split_advice
+from swarmtui.health.managers.split import SwarmSide, describe_split, split_advice
 from swarmtui.objects.records import Cluster, Node, Service
 from swarmtui.objects.secret_references import KINDS
 

@@ -1,7 +1,7 @@
 """Asks the named managers for their leader and their managers, to find out whether the swarm has split.
 
 A swarm that has not split costs each manager one listing of the nodes. Only if their answers conflict are they asked
-again, and `health.split` decides. A context that fails or is late gives no evidence.
+again, and `health.managers.split` decides. A context that fails or is late gives no evidence.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ import trio
 from swarmtui.docker_swarm.engine import SwarmEngine
 from swarmtui.docker_swarm.errors import SwarmError
 from swarmtui.docker_swarm.snapshot import RAW_LISTING, SnapshotBuilder
-from swarmtui.health.split import SwarmSide, find_lasting_sides, find_sides
+from swarmtui.health.managers.split import SwarmSide, find_lasting_sides, find_sides
 from swarmtui.util.exception_groups import open_unwrapping_nursery
 
 SPLIT_CHECK_LIMIT_S = 2.0  # for both readings together

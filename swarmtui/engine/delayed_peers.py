@@ -18,8 +18,8 @@ from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 from swarmtui.engine.blocked_peers import OUTPUT_BYTES_MAX, REMOVE_TIMEOUT_S
 from swarmtui.engine.labels import CLUSTER
 from swarmtui.engine.responses import Attachment
+from swarmtui.objects.faults.traffic import Delay
 from swarmtui.objects.networks import CONTAINER_MODE
-from swarmtui.objects.traffic import Delay
 
 DELAY_IMAGE = "python:3.13-alpine"
 PROGRAM = Path(__file__).with_name("delay_program.py")

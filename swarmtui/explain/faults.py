@@ -9,7 +9,7 @@ from msgspec import Struct
 from swarmtui.explain.event_fields import cut_directions, partition_sides
 from swarmtui.objects.events import Event, EventKind
 from swarmtui.objects.events.data import FaultAction, HostFault
-from swarmtui.objects.fault_kinds import FaultTarget, FaultTraits, traits_of
+from swarmtui.objects.faults.fault_kinds import FaultTarget, FaultTraits, traits_of
 
 REPORT_DELAY_S = 0.3  # nodes may notice a fault this long before the host reports it
 

@@ -9,6 +9,7 @@ from collections.abc import Mapping, Sequence
 from swarmtui.explain import rules
 from swarmtui.explain.explanation import Explanation
 from swarmtui.explain.facts import Facts
+from swarmtui.objects.comparing.spec_merging import differing_keys
 from swarmtui.objects.constraints import node_attribute
 from swarmtui.objects.counting import count_replicas, down_nodes
 from swarmtui.objects.dependencies import waits_for_port
@@ -18,7 +19,6 @@ from swarmtui.objects.jobs import describe_job, run_progress
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.slots.account import SlotAccount, account_for_slots
 from swarmtui.objects.slots.crash_loops import find_crash_loop, list_exits
-from swarmtui.objects.spec_merging import differing_keys
 from swarmtui.objects.specs import GlobalMode, ServiceSpec
 from swarmtui.objects.states import TaskState
 from swarmtui.placement.choice import best_node, spread_keys

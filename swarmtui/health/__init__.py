@@ -3,11 +3,10 @@
 Callers bring the facts, which they get by polling, from event streams or from a recording, and the time.
 
     status         what a poll of the cluster found: the fields of `status --format json`
-    assessment     who leads, according to the managers' reports
-    quorum         how many managers may still fail
+    managers/      who leads, and how many managers may still fail
     convergence    how far a service is from its desired state, by the accounts of its slots (`objects.slots`)
     stalled_update whether an update on a Docker swarm waits for a dead node (`update_progress`: how far one is)
-    swarm_advice   the next step for a service on a Docker swarm (`manager_repair`: for its managers)
+    swarm_advice   the next step for a service on a Docker swarm
     swarm_rollback whether a rollback on a Docker swarm leads to a version that works
     swarm_migration  whether Docker has stopped a migration, or lost a job with its node
     stopped_steps  whether another command has ended a service's `pre_start` steps
@@ -21,9 +20,6 @@ Callers bring the facts, which they get by polling, from event streams or from a
     readiness      which verdicts end the wait of each command (`swarm_deploy`: of a deploy to a Docker swarm)
     working        whether a service works now, for `status --wait`
     faults         the injected faults that are in force
-    partitions     which managers can reach each other, now or after a partition
-    connectivity   whether writes go on, and how many failures they survive, while links are cut
-    split          whether a Docker swarm has split into sides with leaders of their own
     problems       all of that as one list, which is empty if the cluster is healthy
     polled_facts   the facts for that list, from a poll
     notes          facts about ports that stand beside that list

@@ -10,10 +10,10 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 
 from msgspec import Struct
 
-from swarmtui.objects.fault_kinds import FaultKind, traits_of
+from swarmtui.objects.faults.fault_kinds import FaultKind, traits_of
+from swarmtui.objects.faults.traffic import TrafficRule
 from swarmtui.objects.health import is_paused
 from swarmtui.objects.records import Node, Task
-from swarmtui.objects.traffic import TrafficRule
 from swarmtui.util.natural_order import natural_sort_key
 from swarmtui.wire.host_calls import FaultReport, HostReport, Power
 

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from msgspec.structs import replace
 
 from swarmtui.health.faults import faults_of_poll
-from swarmtui.health.manager_repair import SwarmFacts
+from swarmtui.health.managers.manager_repair import SwarmFacts
 from swarmtui.health.problems import HealthFacts, Replicas
 from swarmtui.health.status import ClusterStatus, quorum_from_status
 from swarmtui.health.troubles import Trouble

@@ -12,11 +12,17 @@ from collections.abc import Iterator, Mapping, Sequence
 from msgspec import Struct
 
 from swarmtui.health.faults import ActiveFault
-from swarmtui.health.manager_repair import Repair, SwarmFacts, down_manager_repair, is_left_out, left_out_repair
-from swarmtui.health.quorum import QuorumHealth, QuorumState
-from swarmtui.health.split import SwarmSide, describe_split, split_advice
+from swarmtui.health.managers.manager_repair import (
+    Repair,
+    SwarmFacts,
+    down_manager_repair,
+    is_left_out,
+    left_out_repair,
+)
+from swarmtui.health.managers.quorum import QuorumHealth, QuorumState
+from swarmtui.health.managers.split import SwarmSide, describe_split, split_advice
 from swarmtui.health.troubles import Trouble, TroubleKind, worst_first
-from swarmtui.objects.fault_kinds import traits_of
+from swarmtui.objects.faults.fault_kinds import traits_of
 from swarmtui.objects.records import Node
 from swarmtui.objects.states import Availability, NodeRole, NodeState
 from swarmtui.util.natural_order import natural_sort_key

@@ -6,10 +6,10 @@ from collections.abc import Collection, Iterable
 
 import attrs
 
-from swarmtui.health import quorum
-from swarmtui.health.assessment import Quorum
-from swarmtui.health.connectivity import Connectivity
-from swarmtui.health.quorum import PRE_VOTE
+from swarmtui.health.managers import quorum
+from swarmtui.health.managers.assessment import Quorum
+from swarmtui.health.managers.connectivity import Connectivity
+from swarmtui.health.managers.quorum import PRE_VOTE
 from swarmtui.objects.counting import completed_slot_count, count_replicas, down_nodes, task_counts
 from swarmtui.objects.jobs import describe_job, run_progress
 from swarmtui.objects.records import Node, Service, Task

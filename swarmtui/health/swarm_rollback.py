@@ -27,6 +27,7 @@ from datetime import UTC, datetime
 import attrs
 from msgspec import Struct
 
+from swarmtui.objects.comparing.spec_changes import changed_settings
 from swarmtui.objects.constraints import meets_placement
 from swarmtui.objects.health import enabled_health_check, health_timing
 from swarmtui.objects.matching import matches_spec
@@ -34,7 +35,6 @@ from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.slots.crash_loops import RECOVERED_AFTER_S
 from swarmtui.objects.slots.exits import unrequested_exit
 from swarmtui.objects.slots.lifecycle import creation_order, is_running
-from swarmtui.objects.spec_changes import changed_settings
 from swarmtui.objects.specs import TaskSpec
 from swarmtui.objects.states import RestartCondition, TaskState
 from swarmtui.objects.updates import is_rolling_back

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from swarmtui.host.faults import Fault, FaultTable
 from swarmtui.objects.events.data import FaultAction, HostFault
-from swarmtui.objects.fault_kinds import FaultKind
+from swarmtui.objects.faults.fault_kinds import FaultKind
 
 
 def fault_events(before: FaultTable, after: FaultTable, why: str = "") -> Iterator[tuple[str, HostFault]]:

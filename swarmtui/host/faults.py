@@ -18,9 +18,9 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 
 import attrs
 
-from swarmtui.objects.fault_kinds import FaultKind, FaultTarget, traits_of
-from swarmtui.objects.slow_motion import PACE_MAX
-from swarmtui.objects.traffic import NODE_ROLES, OUTSIDE_END, Delay, End, EndKind, TrafficRule
+from swarmtui.objects.faults.fault_kinds import FaultKind, FaultTarget, traits_of
+from swarmtui.objects.faults.slow_motion import PACE_MAX
+from swarmtui.objects.faults.traffic import NODE_ROLES, OUTSIDE_END, Delay, End, EndKind, TrafficRule
 from swarmtui.wire.host_calls import FaultReport
 from swarmtui.wire.node_calls import DELAY_MS_MAX, LinkFault
 

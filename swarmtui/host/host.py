@@ -60,7 +60,7 @@ from swarmtui.host.shutdown import Shutdown, run_concurrently
 from swarmtui.host.startup import Startup
 from swarmtui.host.supervisor import NodeSupervisor
 from swarmtui.host.task_timers import TaskTimers
-from swarmtui.objects.codec import MalformedObject, decode_json, encode_json
+from swarmtui.objects.encoding.codec import MalformedObject, decode_json, encode_json
 from swarmtui.objects.events import EventKind
 from swarmtui.objects.events.data import HostStart
 from swarmtui.objects.manifest import Manifest, NodeEntry

@@ -25,9 +25,9 @@ from swarmtui.host.network.task_network import TaskNetwork
 from swarmtui.host.pacing import Pacing
 from swarmtui.host.supervisor import STOP_GRACE_S, NodeCallFailed, NodeSupervisor, PowerRefused
 from swarmtui.objects.events import YOU, EventKind
-from swarmtui.objects.fault_kinds import FaultKind, traits_of
+from swarmtui.objects.faults.fault_kinds import FaultKind, traits_of
+from swarmtui.objects.faults.slow_motion import PACE_LIMIT_S, step_pace
 from swarmtui.objects.manifest import Manifest, NodeEntry
-from swarmtui.objects.slow_motion import PACE_LIMIT_S, step_pace
 from swarmtui.objects.stopping import TRANSFER_TIMEOUTS
 from swarmtui.util.notifier import Notifier
 from swarmtui.wire import host_calls

@@ -7,7 +7,7 @@ from collections.abc import Awaitable, Callable
 
 import trio
 
-from swarmtui.objects.slow_motion import HOLD_S, Stretch
+from swarmtui.objects.faults.slow_motion import HOLD_S, Stretch
 
 STEP_TIMEOUT_S = 0.4  # how long to wait for nodes to confirm a speed; one hung node must not delay the rest
 

@@ -26,7 +26,7 @@ from swarmtui.lessons.lesson import (
     split_client,
 )
 from swarmtui.lessons.variables import KV_PREFIX, KV_VERSION_PREFIX, PLACEHOLDER, LessonCondition, variable_names
-from swarmtui.objects.fault_kinds import FAULT_KINDS
+from swarmtui.objects.faults.fault_kinds import FAULT_KINDS
 from swarmtui.objects.quantities import parse_duration_s
 from swarmtui.parsing.tables import (
     FileTable,

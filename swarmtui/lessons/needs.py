@@ -7,7 +7,7 @@ from collections.abc import Sequence
 import attrs
 
 from swarmtui.lessons.variables import LessonCondition, Variables
-from swarmtui.objects.fault_kinds import traits_of
+from swarmtui.objects.faults.fault_kinds import traits_of
 from swarmtui.wire.host_calls import FaultReport
 
 

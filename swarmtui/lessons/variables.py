@@ -9,7 +9,7 @@ from collections.abc import Iterable, Mapping, Sequence
 import attrs
 
 from swarmtui.objects.constraints import ZONE_LABEL
-from swarmtui.objects.fault_kinds import traits_of
+from swarmtui.objects.faults.fault_kinds import traits_of
 from swarmtui.objects.matching import matches_spec
 from swarmtui.objects.membership import majority
 from swarmtui.objects.records import AnyRecord, KeyValue, Node, Service, Task

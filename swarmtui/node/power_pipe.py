@@ -15,8 +15,8 @@ from typing import cast
 import attrs
 import trio
 
-from swarmtui.objects.codec import from_plain
-from swarmtui.objects.slow_motion import Stretch
+from swarmtui.objects.encoding.codec import from_plain
+from swarmtui.objects.faults.slow_motion import Stretch
 from swarmtui.wire.node_calls import LinkFault
 
 HANDOVER_BYTES_MAX = 1024 * 1024

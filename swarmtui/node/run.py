@@ -22,7 +22,7 @@ from swarmtui.node.journal import NodeJournal
 from swarmtui.node.node import CannotListen, RunningNode
 from swarmtui.node.power_pipe import BadHandover, Handover, die_when_pipe_closes, read_handover
 from swarmtui.node.reporting.events import Events
-from swarmtui.objects.codec import converter
+from swarmtui.objects.encoding.codec import converter
 from swarmtui.storage.directory import NodeDirectory, open_node_directory
 from swarmtui.storage.directory_age import OlderDirectory
 from swarmtui.storage.errors import (

@@ -26,12 +26,12 @@ import json
 import attrs
 
 from swarmtui.objects import older_wording
+from swarmtui.objects.comparing.spec_merging import merge_specs
 from swarmtui.objects.fixed_ports import why_tasks_cannot_overlap
 from swarmtui.objects.image_label import with_placement
 from swarmtui.objects.image_pins import uses_same_image
 from swarmtui.objects.records import Service, UpdateStatus
 from swarmtui.objects.run_state import RunState
-from swarmtui.objects.spec_merging import merge_specs
 from swarmtui.objects.specs import ServiceSpec, UpdateConfig, fields_for_digest, with_forced_update
 from swarmtui.objects.states import UpdateOrder, UpdateState
 

@@ -1,7 +1,7 @@
 """Reads and writes backup files: a cluster's identity and its state at one index, under one checksum.
 
     magic "SWARMBAK" | format u16 | zeros u16 | header length u32
-    header (`Head`, encoded by `objects.codec`)
+    header (`Head`, encoded by `objects.encoding.codec`)
     chunks of the state, each `length u32 | bytes`, ended by a length of 0
     SHA-256 of all the above
 
@@ -21,7 +21,7 @@ from typing import BinaryIO
 
 import attrs
 
-from swarmtui.objects.codec import MalformedObject, decode, encode
+from swarmtui.objects.encoding.codec import MalformedObject, decode, encode
 from swarmtui.objects.manifest import Manifest
 from swarmtui.storage.errors import StorageError
 from swarmtui.storage.files import REAL

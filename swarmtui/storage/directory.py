@@ -11,7 +11,7 @@ from types import TracebackType
 
 import attrs
 
-from swarmtui.objects.codec import MalformedObject, decode_json
+from swarmtui.objects.encoding.codec import MalformedObject, decode_json
 from swarmtui.objects.manifest import MANIFEST_FORMAT, NodeBirth, NodeEntry, raft_directory
 from swarmtui.objects.states import NodeRole
 from swarmtui.storage.errors import DirectoryInUse, DirectoryMissing, ForeignDirectory, NewerFormat

@@ -18,7 +18,7 @@ from pathlib import Path
 
 import attrs
 
-from swarmtui.objects.codec import MalformedObject, decode_json, encode_json
+from swarmtui.objects.encoding.codec import MalformedObject, decode_json, encode_json
 from swarmtui.storage.errors import StorageError
 from swarmtui.storage.files import REAL, FileOps, replace_file
 

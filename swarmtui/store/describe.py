@@ -8,15 +8,15 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from swarmtui.objects import codec
+from swarmtui.objects.comparing.spec_changes import changed_settings
+from swarmtui.objects.encoding import codec
+from swarmtui.objects.encoding.transactions import decode_transactions
 from swarmtui.objects.line_text import TRANSACTIONS_SHOWN, describe_value, printable_line
 from swarmtui.objects.lock_keys import as_lock_key
 from swarmtui.objects.operations import Advance, Create, Operation, Put, Remove, Require, Transaction, Update
 from swarmtui.objects.records import TABLES, Config, KeyValue, Lease, Node, Record, Secret, Service, Task
-from swarmtui.objects.spec_changes import changed_settings
 from swarmtui.objects.specs import ReplicatedMode
 from swarmtui.objects.states import Availability, NodeRole, TaskState, UpdateState
-from swarmtui.objects.transactions import decode_transactions
 from swarmtui.objects.updates import current_update, lacks_status_for_spec
 from swarmtui.store.store import Store
 

@@ -5,8 +5,8 @@ term, feature level, and the client sessions' clock and floor), then the client 
 holds the number of objects, so that truncation is detected. The stream may be split into chunks anywhere.
 
 Rows of `kv` are arrays [key, version, created_at, updated_at, value, lease], sorted by key so that they load quickly;
-any other order is accepted too. `sessions` encodes the client sessions, and `objects.codec` all other records. Format
-1, without client sessions and leases, is read but never written.
+any other order is accepted too. `sessions` encodes the client sessions, and `objects.encoding.codec` all other records.
+Format 1, without client sessions and leases, is read but never written.
 
 The header may also have the recent changes of keys (`history`). They are there because releases up to 0.10.0 ignore an
 unknown field of the header, but refuse an unknown section.
@@ -23,7 +23,7 @@ from typing import Any
 import attrs
 import msgspec
 
-from swarmtui.objects import codec
+from swarmtui.objects.encoding import codec
 from swarmtui.objects.records import TABLES, KeyValue, Lease, Record
 from swarmtui.store.history import FrozenHistory, decode_key_history, encode_key_history
 from swarmtui.store.sessions import FrozenSessions, decode_session_row

@@ -8,13 +8,13 @@ from typing import Any, TypeVar, cast
 
 from msgspec.structs import astuple
 
-from swarmtui.objects import codec
+from swarmtui.objects.encoding import codec
+from swarmtui.objects.encoding.transactions import decode_transactions
 from swarmtui.objects.lock_keys import LockKey, as_lock_key
 from swarmtui.objects.no_effect import NoEffect
 from swarmtui.objects.operations import Result, Transaction, Verdict
 from swarmtui.objects.records import Config, KeyValue, Node, Record, Secret, Service, Task
 from swarmtui.objects.states import TaskState
-from swarmtui.objects.transactions import decode_transactions
 from swarmtui.store.ended_locks import EndedLocks
 from swarmtui.store.history import FrozenHistory, History, changes_of_keys
 from swarmtui.store.no_effects import NoEffects, why_no_change, why_not_run

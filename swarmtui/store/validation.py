@@ -12,7 +12,8 @@ from typing import Any
 
 import attrs
 
-from swarmtui.objects import codec, secret_references
+from swarmtui.objects import secret_references
+from swarmtui.objects.encoding import codec
 from swarmtui.objects.jobs import check_job
 from swarmtui.objects.operations import (
     KEY_BYTES_MAX,

@@ -11,7 +11,7 @@ A class must be in one of the unions `Message`, `Call` and `Answer`. Decoding is
 types, because Raft and the store trust their input.
 
 Most messages are msgspec Structs, which are cheap to define and need no generated code. What the Python API returns or
-the disk holds is an attrs class, and `objects.codec` converts it, also where it is a field of a Struct.
+the disk holds is an attrs class, and `objects.encoding.codec` converts it, also where it is a field of a Struct.
 """
 
 from __future__ import annotations
@@ -26,12 +26,12 @@ from typing import Any, TypeAlias, get_args
 import attrs
 import msgspec
 
-from swarmtui.objects import codec as objects_codec
-from swarmtui.objects.codec import MalformedObject, converter
 from swarmtui.objects.dispatch import AgentMessage
+from swarmtui.objects.encoding import codec as objects_codec
+from swarmtui.objects.encoding.codec import MalformedObject, converter
+from swarmtui.objects.encoding.transactions import Bundle
 from swarmtui.objects.operations import Result, Verdict
 from swarmtui.objects.records import KeyValue
-from swarmtui.objects.transactions import Bundle
 from swarmtui.raft.entries import MalformedEntry, decode_entries, encode_entries
 from swarmtui.raft.messages import AnyMessage, Append, SnapshotChunk
 from swarmtui.raft.reasons import Why, reason_from_peer
@@ -90,7 +90,7 @@ def _with_blob(cls: type, name: str, pack: Callable[[Any], bytes], unpack: Calla
 
 
 class _StructFields:
-    """Converts between a Struct and the map of its fields, which omits defaults as in `objects.codec`.
+    """Converts between a Struct and the map of its fields, which omits defaults as in `objects.encoding.codec`.
 
     The value of `blob_field` passes through unchanged.
     """

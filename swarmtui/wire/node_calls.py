@@ -10,12 +10,12 @@ import enum
 import attrs
 from msgspec import Struct
 
-from swarmtui.objects.codec import encode
+from swarmtui.objects.encoding.codec import encode
+from swarmtui.objects.encoding.transactions import Bundle
+from swarmtui.objects.faults.slow_motion import Stretch
 from swarmtui.objects.no_effect import NoEffect
 from swarmtui.objects.operations import Result, Transaction
 from swarmtui.objects.records import AnyRecord
-from swarmtui.objects.slow_motion import Stretch
-from swarmtui.objects.transactions import Bundle
 
 PROPOSAL_TIMEOUT_MAX_S = 60.0
 LOG_RANGE_MAX = 500  # entries in one answer to LogRange

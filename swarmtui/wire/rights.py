@@ -15,12 +15,12 @@ from typing import TypeVar
 import attrs
 from msgspec.structs import replace
 
-from swarmtui.objects.codec import MalformedObject, decode
+from swarmtui.objects.encoding.codec import MalformedObject, decode
+from swarmtui.objects.encoding.transactions import Bundle
 from swarmtui.objects.operations import Create, Operation, Put, Remove, Require, Transaction, Update
 from swarmtui.objects.programs import TaskProgram, with_programs
 from swarmtui.objects.records import AnyRecord, Config, KeyValue, Lease, Secret, Service, Task, UpdateStatus
 from swarmtui.objects.specs import ServiceSpec, TaskSpec
-from swarmtui.objects.transactions import Bundle
 from swarmtui.objects.updates import current_update, tasks_digest
 from swarmtui.wire.calls import Answer, Call, PeerRole
 from swarmtui.wire.node_calls import ListRecords, Propose, Records, RecordsChanged, WatchRecords

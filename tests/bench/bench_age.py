@@ -19,9 +19,9 @@ from unittest import mock
 import trio
 
 import swarmtui
-from swarmtui.objects.codec import encode
+from swarmtui.objects.encoding.codec import encode
+from swarmtui.objects.encoding.transactions import encode_transactions
 from swarmtui.objects.operations import Put, Transaction
-from swarmtui.objects.transactions import encode_transactions
 from swarmtui.raft.effects import HardState, Write
 from swarmtui.raft.entries import Entry, EntryKind
 from swarmtui.storage.files import RealFile

@@ -15,9 +15,9 @@ from collections.abc import Callable
 
 import psutil
 
-from swarmtui.objects import codec
+from swarmtui.objects.encoding import codec
+from swarmtui.objects.encoding.transactions import encode_transactions
 from swarmtui.objects.operations import Put, Transaction
-from swarmtui.objects.transactions import encode_transactions
 from swarmtui.store import Store
 from swarmtui.store.sessions import Sessions
 from swarmtui.store.snapshot import read_snapshot

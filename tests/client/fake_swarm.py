@@ -24,14 +24,14 @@ from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.process_identity import ProcessName
 from swarmtui.node.reporting.events import Events
 from swarmtui.node.reporting.observers import Observers
-from swarmtui.objects.codec import encode, encode_json
+from swarmtui.objects.encoding.codec import encode, encode_json
+from swarmtui.objects.encoding.transactions import encode_transactions
 from swarmtui.objects.events import Event
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.operations import Create, Transaction, Verdict
 from swarmtui.objects.records import TABLES, KeyValue, Node, NodeStatus
 from swarmtui.objects.specs import NodeSpec
 from swarmtui.objects.states import NodeRole, NodeState
-from swarmtui.objects.transactions import encode_transactions
 from swarmtui.store import Store
 from swarmtui.wire.authority import Authority
 from swarmtui.wire.calls import PeerRole

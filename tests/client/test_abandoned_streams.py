@@ -5,7 +5,7 @@ import gc
 import pytest
 import trio.testing
 
-from swarmtui.objects.codec import encode
+from swarmtui.objects.encoding.codec import encode
 from swarmtui.objects.operations import Create, Transaction
 from swarmtui.objects.records import Task
 from tests.client.fake_swarm import connected

@@ -13,7 +13,7 @@ import trio
 import swarmtui
 from swarmtui.client import Conflict, NoHost, NotHealthy, NotReached, Refused
 from swarmtui.client.changes import change_service
-from swarmtui.objects.codec import encode
+from swarmtui.objects.encoding.codec import encode
 from swarmtui.objects.operations import Create, Transaction
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import ContainerSpec, EndpointSpec, GlobalMode, PortConfig, ServiceSpec, TaskSpec

@@ -17,7 +17,7 @@ from swarmtui.client.discovery import (
     register_cluster,
     state_directory,
 )
-from swarmtui.objects.codec import encode_json
+from swarmtui.objects.encoding.codec import encode_json
 from swarmtui.objects.manifest import MANIFEST_FORMAT, Manifest
 from tests.client.fake_swarm import register_as_host
 

@@ -13,7 +13,7 @@ from swarmtui.client.errors import PlainKeyWarning
 from swarmtui.client.locks.claim import LockClaim
 from swarmtui.client.locks.lease import GRACE_S as DEFAULT_GRACE_S
 from swarmtui.client.locks.lease import RENEWALS_PER_TTL, default_ttl_s, renewal_interval_s
-from swarmtui.objects.codec import encode
+from swarmtui.objects.encoding.codec import encode
 from swarmtui.objects.operations import LEASE_TTL_MAX_S, VALUE_BYTES_MAX, Remove, Transaction, Update
 from swarmtui.objects.records import KeyValue, Lease
 from tests.client.fake_swarm import connected, until

@@ -14,7 +14,7 @@ import trio
 
 from swarmtui.client import ClientError
 from swarmtui.client.errors import NotReached
-from swarmtui.objects.codec import encode
+from swarmtui.objects.encoding.codec import encode
 from swarmtui.objects.operations import Advance, Create, Transaction
 from swarmtui.objects.records import Service, Task, TaskStatus
 from swarmtui.objects.specs import ServiceSpec

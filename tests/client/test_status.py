@@ -10,7 +10,7 @@ import trio
 from swarmtui.client import NoHost, connect
 from swarmtui.client.routing import links
 from swarmtui.client.routing.connections import CALL_TIMEOUT_S
-from swarmtui.objects.codec import encode
+from swarmtui.objects.encoding.codec import encode
 from swarmtui.objects.operations import Create, Transaction, Update
 from swarmtui.objects.records import Node, Service, Task, TaskStatus
 from swarmtui.objects.specs import ReplicatedMode, ServiceSpec

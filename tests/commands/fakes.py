@@ -13,12 +13,13 @@ from swarmtui.client.errors import ClientError, Conflict, NoQuorum, NotReached, 
 from swarmtui.client.nodes import Nodes
 from swarmtui.client.tasks import TaskLine
 from swarmtui.commands.framework.effects import TargetView
-from swarmtui.health.assessment import Quorum
-from swarmtui.health.partitions import cut_pairs, sorted_pairs
+from swarmtui.health.managers.assessment import Quorum
+from swarmtui.health.managers.partitions import cut_pairs, sorted_pairs
 from swarmtui.health.status import ClusterStatus, service_status
 from swarmtui.health.status import NodeStatus as NodeRow
-from swarmtui.objects.codec import encode
 from swarmtui.objects.counting import down_nodes, task_counts
+from swarmtui.objects.encoding.codec import encode
+from swarmtui.objects.encoding.transactions import encode_transactions
 from swarmtui.objects.events import Event
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.operations import Advance, Create, Operation, Put, Remove, Result, Transaction, Update, Verdict
@@ -35,7 +36,6 @@ from swarmtui.objects.records import (
 )
 from swarmtui.objects.specs import NodeSpec, ReplicatedMode
 from swarmtui.objects.states import NodeRole, NodeState, TaskState
-from swarmtui.objects.transactions import encode_transactions
 from swarmtui.store.store import Store
 from swarmtui.stretched_clock import StretchedClock
 from swarmtui.wire.host_calls import Power

@@ -13,7 +13,7 @@ from rich.cells import cell_len
 
 from swarmtui.console.arrangement import WRITES, PaneNeeds, arrange
 from swarmtui.console.layouts import EVENTS, OUTPUT, RAFT, SERVICES, TASKS, ScreenLayout
-from swarmtui.console.panes.too_small import HEIGHT_MIN, WIDTH_MIN
+from swarmtui.console.panes.bars.too_small import HEIGHT_MIN, WIDTH_MIN
 from tests.console.support.driver import lines_after, on_cluster, press, resize
 
 WIDTHS, HEIGHTS, MANAGERS = range(40, 251), range(10, 91), range(1, 16)

@@ -8,9 +8,9 @@ from textual.widgets import Input, Label
 
 from swarmtui.console.drawing.log_boxes import EntryState
 from swarmtui.console.model.cluster_snapshot import Banner
-from swarmtui.console.panes.log_figure import log_figure
-from swarmtui.console.panes.log_grid import LogGrid
-from swarmtui.console.panes.what_happened import WhatHappenedPane
+from swarmtui.console.panes.happened.what_happened import WhatHappenedPane
+from swarmtui.console.panes.raft_log.log_figure import log_figure
+from swarmtui.console.panes.raft_log.log_grid import LogGrid
 from swarmtui.console.view import View
 from swarmtui.interpreter.answer import Answer
 from tests.console.support.driver import press, settle

@@ -17,7 +17,7 @@ from swarmtui.console.arrangement import NODES, WHAT_HAPPENED, WRITES, PaneNeeds
 from swarmtui.console.layouts import EVENTS, PANES, ScreenLayout
 from swarmtui.console.lesson_app import LessonApp, Sequel
 from swarmtui.console.lesson_view import arrange_lesson
-from swarmtui.console.panes.lesson_panel import ANSWER_LETTERS_MAX
+from swarmtui.console.panes.teaching.lesson_panel import ANSWER_LETTERS_MAX
 from swarmtui.console.terminal.screen_files import screen_text
 from swarmtui.interpreter.answer import Answer
 from swarmtui.lessons.lesson import MessageTopic

@@ -10,8 +10,8 @@ from textual import events
 from swarmtui.commands.teaching.catalogue import find_lesson
 from swarmtui.commands.teaching.player import Player
 from swarmtui.console.lesson_app import LessonApp
-from swarmtui.console.panes.command_line import CommandLine
-from swarmtui.console.panes.exercise_rows import help_labels, help_rows
+from swarmtui.console.panes.bars.command_line import CommandLine
+from swarmtui.console.panes.teaching.exercise_rows import help_labels, help_rows
 from swarmtui.interpreter.answer import Answer
 from tests.console.support.driver import settle, until, wait_for_text
 from tests.console.support.fake_cluster import ScriptedCluster

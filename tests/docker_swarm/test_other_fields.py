@@ -8,8 +8,8 @@ from swarmtui.console.spec_text import change_lines, spec_lines
 from swarmtui.docker_swarm.fields import JsonFields
 from swarmtui.docker_swarm.records import read_node, read_service, read_task
 from swarmtui.health.swarm_rollback import RollbackOutlook, judge_rollback
+from swarmtui.objects.comparing.spec_changes import changed_settings
 from swarmtui.objects.matching import matches_spec
-from swarmtui.objects.spec_changes import changed_settings
 from tests.docker_swarm.listed_objects import NODES, service_json, task
 
 VOLUME_OPTIONS = {"NoCopy": True, "Subpath": "a", "DriverConfig": {"Name": "nfs", "Options": {"o": "ro"}}}

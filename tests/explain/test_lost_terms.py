@@ -13,7 +13,7 @@ from swarmtui.explain.facts import ReportedRaftState
 from swarmtui.explain.tasks import _describe_node_timeout
 from swarmtui.host.faults import FaultTable
 from swarmtui.objects.events import Event
-from swarmtui.objects.fault_kinds import FaultKind
+from swarmtui.objects.faults.fault_kinds import FaultKind
 from swarmtui.raft.effects import Role
 from swarmtui.raft.reasons import Why
 from tests.explain.facts import TIMER, VOTERS, became, election, facts, narrated

@@ -18,7 +18,7 @@ from pathlib import Path
 import attrs
 import trio
 
-from swarmtui.objects.codec import decode_json
+from swarmtui.objects.encoding.codec import decode_json
 from swarmtui.objects.manifest import NodeBirth
 from swarmtui.wire.calls import Answer, Call
 from swarmtui.wire.certificates import Identity, load_credentials

@@ -24,7 +24,7 @@ from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.process_identity import ProcessName, start_ticks
 from swarmtui.host.faults import FaultTable
 from swarmtui.host.leftovers import read_processes, write_processes
-from swarmtui.objects.fault_kinds import FaultKind
+from swarmtui.objects.faults.fault_kinds import FaultKind
 from tests.host.helpers import Machine, alive
 from tests.support.waiting import until
 

@@ -8,8 +8,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from swarmtui.host.faults import Fault, FaultTable, InvalidFault
-from swarmtui.objects.codec import decode_json, encode_json
-from swarmtui.objects.fault_kinds import FaultKind, traits_of
+from swarmtui.objects.encoding.codec import decode_json, encode_json
+from swarmtui.objects.faults.fault_kinds import FaultKind, traits_of
 from swarmtui.wire.node_calls import LinkFault
 
 NODES = ("n1", "n2", "n3", "n4", "n5")

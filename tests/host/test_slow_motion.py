@@ -14,8 +14,8 @@ from swarmtui.host.faults import FaultTable, InvalidFault
 from swarmtui.host.pacing import Pacing
 from swarmtui.node.reporting import refusals
 from swarmtui.objects.events.data import Reason
-from swarmtui.objects.fault_kinds import FaultKind
-from swarmtui.objects.slow_motion import PACE_MAX, PACE_STEPS, TRANSIT_MAX_S, Stretch, step_pace
+from swarmtui.objects.faults.fault_kinds import FaultKind
+from swarmtui.objects.faults.slow_motion import PACE_MAX, PACE_STEPS, TRANSIT_MAX_S, Stretch, step_pace
 from swarmtui.raft.reasons import Why
 from swarmtui.stretched_clock import NodeClock, StretchedClock
 

@@ -4,7 +4,7 @@ import pytest
 
 from swarmtui.client.errors import NoQuorum, Unknown
 from swarmtui.commands.framework.request_log import RequestLog
-from swarmtui.console.panes.client_rows import client_rows
+from swarmtui.console.panes.teaching.client_rows import client_rows
 
 
 def shown(log: RequestLog, *, is_tall: bool = False) -> str:

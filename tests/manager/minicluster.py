@@ -18,8 +18,9 @@ from swarmtui.manager.driver import Batch
 from swarmtui.manager.leadership import SessionBroken, SessionKey
 from swarmtui.manager.manager import Manager
 from swarmtui.manager.reconciler import Moment
-from swarmtui.objects import codec
 from swarmtui.objects.dispatch import Assignment, Beat, Register, Registered, ReportReceived, SessionEnded, StatusReport
+from swarmtui.objects.encoding import codec
+from swarmtui.objects.encoding.transactions import encode_transactions
 from swarmtui.objects.health import HEALTHY_AFTER_S
 from swarmtui.objects.node_states import is_down
 from swarmtui.objects.operations import Advance, Create, Operation, Remove, Result, Transaction, Update, Verdict
@@ -40,7 +41,6 @@ from swarmtui.objects.specs import (
     UpdateConfig,
 )
 from swarmtui.objects.states import Availability, NodeRole, NodeState, TaskCause, TaskState, UpdateOrder
-from swarmtui.objects.transactions import encode_transactions
 from swarmtui.placement.rebalance import plan_moves
 from swarmtui.store import Store
 from swarmtui.store.validation import check

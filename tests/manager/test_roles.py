@@ -26,12 +26,12 @@ from swarmtui.manager.roles import (
     TRANSIENT_RULES,
     RoleManager,
 )
-from swarmtui.objects import codec
+from swarmtui.objects.encoding import codec
+from swarmtui.objects.encoding.transactions import encode_transactions
 from swarmtui.objects.operations import Create, Operation, Remove, Transaction, Update, Verdict
 from swarmtui.objects.records import Cluster, Node, NodeStatus
 from swarmtui.objects.specs import NodeSpec
 from swarmtui.objects.states import NodeRole, NodeState
-from swarmtui.objects.transactions import encode_transactions
 from swarmtui.raft.reasons import REASONS
 from swarmtui.store import Store
 

@@ -11,14 +11,14 @@ import trio.testing
 
 from swarmtui.manager.leadership import OutcomeUnknown, ProposalRefused, SessionBroken, SessionKey
 from swarmtui.manager.runner import run_manager
-from swarmtui.objects import codec
 from swarmtui.objects.dispatch import Assignment, Register, Registered, ReportReceived, StatusReport
+from swarmtui.objects.encoding import codec
+from swarmtui.objects.encoding.transactions import encode_transactions
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.operations import Create, Result, Transaction
 from swarmtui.objects.records import Cluster, Node, NodeDescription, Service, Task, TaskStatus
 from swarmtui.objects.states import NodeRole, NodeState, TaskState
-from swarmtui.objects.transactions import encode_transactions
 from swarmtui.store import Store
 from tests.manager.minicluster import make_spec
 from tests.support import waiting

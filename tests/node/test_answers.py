@@ -9,12 +9,12 @@ import pytest
 import trio
 
 from swarmtui.node.answers import Answers
-from swarmtui.objects.codec import encode
+from swarmtui.objects.encoding.codec import encode
+from swarmtui.objects.encoding.transactions import encode_transactions
+from swarmtui.objects.faults.slow_motion import Stretch
 from swarmtui.objects.manifest import NodeEntry
 from swarmtui.objects.operations import Put, Transaction
-from swarmtui.objects.slow_motion import Stretch
 from swarmtui.objects.states import NodeRole
-from swarmtui.objects.transactions import encode_transactions
 from swarmtui.raft.attestation import Attestation
 from swarmtui.raft.configuration import Configuration, Member
 from swarmtui.raft.effects import Role

@@ -17,9 +17,9 @@ from swarmtui.node.manager_side import ManagerSide
 from swarmtui.node.replication import compaction as compaction_module
 from swarmtui.node.replication.compaction import THROTTLE_SLEEP_MAX_S, Compaction, throttled, trim_heap
 from swarmtui.node.replication.disk import Disk
-from swarmtui.objects.codec import encode
+from swarmtui.objects.encoding.codec import encode
+from swarmtui.objects.encoding.transactions import encode_transactions
 from swarmtui.objects.operations import Put, Transaction
-from swarmtui.objects.transactions import encode_transactions
 from swarmtui.raft.configuration import Configuration, Member
 from swarmtui.raft.effects import Compact, InstallSnapshot
 from swarmtui.raft.entries import Entry, EntryKind

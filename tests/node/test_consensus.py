@@ -8,8 +8,8 @@ import trio.testing
 
 from swarmtui.node.replication.consensus import APPLY_SLICE_BYTES, APPLY_SLICE_S, TIMER_IMMINENT_S, Consensus
 from swarmtui.node.reporting.events import Events
-from swarmtui.objects.codec import encode
-from swarmtui.objects.transactions import Bundle
+from swarmtui.objects.encoding.codec import encode
+from swarmtui.objects.encoding.transactions import Bundle
 from swarmtui.raft.attestation import Attestation
 from swarmtui.raft.effects import Apply, Role
 from swarmtui.raft.entries import Entry, EntryKind

@@ -10,10 +10,10 @@ import trio.testing
 
 from swarmtui.node.replication.consensus import Consensus
 from swarmtui.node.replication.wiring import Wiring
-from swarmtui.objects.codec import encode
+from swarmtui.objects.encoding.codec import encode
+from swarmtui.objects.encoding.transactions import Bundle
 from swarmtui.objects.operations import Put, Transaction
 from swarmtui.objects.records import KeyValue
-from swarmtui.objects.transactions import Bundle
 from swarmtui.raft.configuration import Configuration, Member, encode_configuration
 from swarmtui.raft.entries import Entry, EntryKind
 from swarmtui.raft.inputs import CampaignAsked, Input, Received, Written

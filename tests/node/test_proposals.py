@@ -9,12 +9,12 @@ import trio.testing
 
 from swarmtui.node.replication import consensus as consensus_module
 from swarmtui.node.replication import proposals as proposals_module
-from swarmtui.objects.codec import encode
+from swarmtui.objects.encoding.codec import encode
+from swarmtui.objects.encoding.transactions import Bundle
 from swarmtui.objects.operations import Create, Remove, Transaction, Update, Verdict
 from swarmtui.objects.records import KeyValue, Lease, Service, Task
 from swarmtui.objects.run_state import RunState
 from swarmtui.objects.specs import ServiceSpec
-from swarmtui.objects.transactions import Bundle
 from swarmtui.raft.entries import EntryKind
 from swarmtui.raft.inputs import Tick
 from swarmtui.stretched_clock import StretchedClock

@@ -12,9 +12,9 @@ import trio.testing
 from swarmtui.node.reporting import record_steps
 from swarmtui.node.reporting.events import Events
 from swarmtui.node.reporting.observers import Observers
-from swarmtui.objects.codec import encode
+from swarmtui.objects.encoding.codec import encode
+from swarmtui.objects.encoding.transactions import encode_transactions
 from swarmtui.objects.operations import Put, Remove, Transaction, Verdict
-from swarmtui.objects.transactions import encode_transactions
 from swarmtui.store import Store
 from swarmtui.wire.node_calls import RecordsChanged, WatchRecords
 from tests.support.waiting import PATIENCE_S

@@ -7,9 +7,9 @@ import trio.testing
 
 from swarmtui.node.replication.consensus import Consensus
 from swarmtui.node.replication.wiring import Wiring
-from swarmtui.objects.codec import encode
+from swarmtui.objects.encoding.codec import encode
+from swarmtui.objects.encoding.transactions import Bundle
 from swarmtui.objects.operations import Put, Transaction
-from swarmtui.objects.transactions import Bundle
 from swarmtui.raft.configuration import Configuration, Member
 from swarmtui.raft.effects import Role, Write
 from swarmtui.raft.entries import EntryKind

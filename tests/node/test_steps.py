@@ -6,8 +6,8 @@ import trio.testing
 
 from swarmtui.node.replication.consensus import NO_BLOCK_AFTER_READ_S, Consensus
 from swarmtui.node.replication.wiring import Wiring
-from swarmtui.objects.codec import encode
-from swarmtui.objects.transactions import Bundle, encode_transactions
+from swarmtui.objects.encoding.codec import encode
+from swarmtui.objects.encoding.transactions import Bundle, encode_transactions
 from swarmtui.raft.configuration import Configuration, Member
 from swarmtui.raft.effects import Accepted, Send
 from swarmtui.raft.entries import Entry, EntryKind

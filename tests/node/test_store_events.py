@@ -7,12 +7,12 @@ import trio.testing
 from swarmtui.agent.status_reporter import MESSAGES
 from swarmtui.node.reporting.events import Events
 from swarmtui.node.reporting.store_events import report_store_changes
-from swarmtui.objects import codec
+from swarmtui.objects.encoding import codec
+from swarmtui.objects.encoding.transactions import encode_transactions
 from swarmtui.objects.operations import Advance, Create, Operation, Transaction, Verdict
 from swarmtui.objects.records import Node, NodeStatus, Task, TaskStatus
 from swarmtui.objects.specs import NodeSpec
 from swarmtui.objects.states import NodeState, TaskState
-from swarmtui.objects.transactions import encode_transactions
 from swarmtui.store import Store
 
 

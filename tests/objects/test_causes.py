@@ -10,7 +10,7 @@ import pytest
 from swarmtui.agent.task.executor import Exit
 from swarmtui.objects import older_wording
 from swarmtui.objects.causes import brief_error, cause_of, detail_of, explain_exit
-from swarmtui.objects.codec import decode, encode
+from swarmtui.objects.encoding.codec import decode, encode
 from swarmtui.objects.health import CHECK_FAILED, UNHEALTHY, fails_health_check, is_unhealthy
 from swarmtui.objects.records import NODE_WAS_RESTARTED, NOT_STARTED, Task, TaskStatus, UpdateStatus
 from swarmtui.objects.slots.exits import unrequested_exit

@@ -27,7 +27,7 @@ from swarmtui.objects.events.data import (
     TaskReport,
     Truncation,
 )
-from swarmtui.objects.fault_kinds import FaultKind
+from swarmtui.objects.faults.fault_kinds import FaultKind
 from swarmtui.raft import effects
 from swarmtui.raft.notes import Note, NoteOperands, Topic
 from swarmtui.raft.reasons import REASONS, Why

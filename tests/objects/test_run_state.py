@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from swarmtui.client.compatibility import unsupported_features
-from swarmtui.objects.codec import MalformedObject, decode, encode, from_plain, plain
+from swarmtui.objects.encoding.codec import MalformedObject, decode, encode, from_plain, plain
 from swarmtui.objects.records import AnyRecord, Service
 from swarmtui.objects.run_state import RunState
 from swarmtui.objects.specs import ServiceSpec

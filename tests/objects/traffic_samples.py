@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from swarmtui.objects.traffic import Conditions, Delay, End, EndKind, TaskPlace
+from swarmtui.objects.faults.traffic import Conditions, Delay, End, EndKind, TaskPlace
 
 WEB1, WEB2 = TaskPlace("n1", "web", "1"), TaskPlace("n2", "web", "2")
 DB, WORKER = TaskPlace("n1", "db", "1"), TaskPlace("n2", "worker", "1")

@@ -16,7 +16,7 @@ from swarmtui.commands.selection.variables import EnvFiles
 from swarmtui.commands.teaching.catalogue import packaged_lessons
 from swarmtui.console.theming import BrokenTheme, parse_theme
 from swarmtui.lessons.lesson_file import parse_lesson
-from swarmtui.objects.codec import encode
+from swarmtui.objects.encoding.codec import encode
 from swarmtui.parsing.located import SourceFile
 from swarmtui.parsing.tables import InvalidClusterFile
 from swarmtui.parsing.yaml import read_yaml

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from swarmtui.objects.codec import encode_json
+from swarmtui.objects.encoding.codec import encode_json
 from swarmtui.storage.directory import BIRTH_FILE, open_node_directory
 from swarmtui.storage.errors import DirectoryInUse, DirectoryMissing, ForeignDirectory, NewerFormat
 from swarmtui.storage.files import replace_file

@@ -24,7 +24,7 @@ import pytest
 import trio
 
 from swarmtui.node.replication.disk import Disk
-from swarmtui.objects.codec import encode_json
+from swarmtui.objects.encoding.codec import encode_json
 from swarmtui.raft.core import RaftCore
 from swarmtui.raft.effects import Compact, HardState, Send, Write
 from swarmtui.raft.inputs import CampaignAsked, Input, Proposed, Received, Tick, Written

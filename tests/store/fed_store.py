@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from swarmtui.objects import codec
+from swarmtui.objects.encoding import codec
+from swarmtui.objects.encoding.transactions import encode_transactions
 from swarmtui.objects.operations import Operation, Result, Transaction
-from swarmtui.objects.transactions import encode_transactions
 from swarmtui.store import Store
 
 

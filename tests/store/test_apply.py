@@ -10,12 +10,12 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from swarmtui.objects import codec
+from swarmtui.objects.encoding import codec
+from swarmtui.objects.encoding.transactions import decode_transactions, encode_transactions
 from swarmtui.objects.operations import Advance, Create, Operation, Put, Remove, Require, Transaction, Update, Verdict
 from swarmtui.objects.records import TABLES, KeyValue, Lease, Node, Secret, Service, Task, TaskStatus
 from swarmtui.objects.specs import EndpointSpec, NodeSpec, PortConfig, ServiceSpec
 from swarmtui.objects.states import TaskState
-from swarmtui.objects.transactions import decode_transactions, encode_transactions
 from swarmtui.store import OutOfOrder, Store
 from tests.store.splitting import split
 

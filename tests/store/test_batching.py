@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from swarmtui.objects import codec
+from swarmtui.objects.encoding import codec
 from swarmtui.objects.operations import Operation, Put, Remove, Transaction
 from swarmtui.store import batching
 from swarmtui.store.batching import KV, Batcher, written_objects

@@ -8,12 +8,12 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from swarmtui.objects import codec
+from swarmtui.objects.encoding import codec
+from swarmtui.objects.encoding.transactions import encode_transactions
 from swarmtui.objects.operations import Advance, Create, Operation, Put, Remove, Require, Transaction, Update
 from swarmtui.objects.records import Node, NodeStatus, Service, Task, TaskStatus
 from swarmtui.objects.specs import GlobalMode, NodeSpec, ReplicatedMode, ServiceSpec
 from swarmtui.objects.states import Availability, NodeRole, NodeState, TaskState
-from swarmtui.objects.transactions import encode_transactions
 from swarmtui.store.describe import describe, describe_encoded, describe_entry
 from tests.objects.strategies import stored
 

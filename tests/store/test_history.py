@@ -2,10 +2,10 @@
 
 import pytest
 
-from swarmtui.objects.codec import encode
+from swarmtui.objects.encoding.codec import encode
+from swarmtui.objects.encoding.transactions import encode_transactions
 from swarmtui.objects.operations import Create, Put, Remove, Transaction
 from swarmtui.objects.records import Lease
-from swarmtui.objects.transactions import encode_transactions
 from swarmtui.store import Store
 from swarmtui.store.watch import Resync
 

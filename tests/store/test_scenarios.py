@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from swarmtui.objects import codec
+from swarmtui.objects.encoding import codec
+from swarmtui.objects.encoding.transactions import encode_transactions
 from swarmtui.objects.operations import Put, Result, Transaction, Verdict
 from swarmtui.objects.records import KeyValue
-from swarmtui.objects.transactions import encode_transactions
 from swarmtui.store import Store
 from swarmtui.store.sessions import SESSION_IDLE_S
 

@@ -10,10 +10,10 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from swarmtui.objects import codec
+from swarmtui.objects.encoding import codec
+from swarmtui.objects.encoding.transactions import encode_transactions
 from swarmtui.objects.operations import SESSION_RESULTS_MAX, Create, Put, Remove, Result, Transaction, Verdict
 from swarmtui.objects.records import KeyValue, Secret
-from swarmtui.objects.transactions import encode_transactions
 from swarmtui.store import MalformedSnapshot, Store
 from swarmtui.store import sessions as module
 from swarmtui.store.sessions import SESSION_IDLE_S, SESSION_TEXT_MAX, SESSIONS_MAX

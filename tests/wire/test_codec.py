@@ -9,8 +9,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from swarmtui.objects import codec as objects_codec
 from swarmtui.objects.dispatch import AgentMessage, Assignment, Beat, Register, Relay, StatusReport
+from swarmtui.objects.encoding import codec as objects_codec
 from swarmtui.objects.events import Event
 from swarmtui.objects.operations import Put, Result, Transaction, Verdict
 from swarmtui.objects.records import KeyValue, NodeDescription, Service, Task, TaskStatus

@@ -5,11 +5,11 @@ from __future__ import annotations
 import pytest
 import trio
 
-from swarmtui.objects.codec import encode
+from swarmtui.objects.encoding.codec import encode
+from swarmtui.objects.encoding.transactions import Bundle
 from swarmtui.objects.operations import Advance, Create, Put, Remove, Require, Transaction, Update
 from swarmtui.objects.records import Config, KeyValue, Lease, Node, Secret, Service, Task
 from swarmtui.objects.specs import ContainerSpec, Hook, NodeSpec, ServiceSpec, TaskSpec
-from swarmtui.objects.transactions import Bundle
 from swarmtui.wire.admission import RefusedInput
 from swarmtui.wire.calls import ALLOWED, Call, PeerRole
 from swarmtui.wire.certificates import Identity

@@ -17,7 +17,7 @@ from pathlib import Path
 from swarmtui.agent.task.environment import CREDENTIALS_NAME, TaskEnvironment
 from swarmtui.agent.task.other_user import allow_traversal, task_account
 from swarmtui.datadir.task_copies import copy_for_user
-from swarmtui.objects.codec import encode_json
+from swarmtui.objects.encoding.codec import encode_json
 from swarmtui.storage.files import replace_file
 
 MANIFEST_NAME = "cluster.json"

@@ -6,7 +6,7 @@ import contextlib
 import os
 from pathlib import Path
 
-from swarmtui.objects.codec import MalformedObject, decode_json
+from swarmtui.objects.encoding.codec import MalformedObject, decode_json
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.project_paths import relocate_path
 

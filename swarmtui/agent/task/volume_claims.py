@@ -29,7 +29,7 @@ from msgspec import Struct
 
 from swarmtui.agent.task.sweep import find_marked, kill_marked_blocking
 from swarmtui.datadir.files import PRIVATE_DIRECTORY
-from swarmtui.objects.codec import MalformedObject, decode_json, encode_json
+from swarmtui.objects.encoding.codec import MalformedObject, decode_json, encode_json
 from swarmtui.objects.manifest import NodeEntry
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import ContainerSpec

@@ -23,10 +23,10 @@ from swarmtui.client.requests.coalescing import Coalescer
 from swarmtui.client.requests.leader_finder import HANDLER_FAILED_RULE, NOT_ACCEPTED, CallOutdated, LeaderFinder
 from swarmtui.client.requests.starting_watches import StartingWatches
 from swarmtui.client.routing.leader_search import LeaderSearch
-from swarmtui.objects.codec import MalformedObject, encode_request
-from swarmtui.objects.one_put import OnePut
+from swarmtui.objects.encoding.codec import MalformedObject, encode_request
+from swarmtui.objects.encoding.one_put import OnePut
+from swarmtui.objects.encoding.transactions import Bundle
 from swarmtui.objects.operations import SESSION_RESULTS_MAX, WRITTEN_AGAIN_SUFFIX, Result, Transaction, Verdict
-from swarmtui.objects.transactions import Bundle
 from swarmtui.wire.node_calls import Fate, Outcome, Propose
 from swarmtui.wire.rules import CHECK_BEFORE_RETRY, NO_LEADER, NO_QUORUM, OVERWRITTEN
 

@@ -30,10 +30,10 @@ from swarmtui.client.targets import (
 from swarmtui.datadir.host_info import HostInfo, running_host
 from swarmtui.datadir.layout import Layout
 from swarmtui.objects import older_wording
+from swarmtui.objects.faults.slow_motion import HOLD_S, PACE_MAX
+from swarmtui.objects.faults.traffic import Delay, End, EndKind, TrafficRule
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.manifest import Manifest, NodeEntry
-from swarmtui.objects.slow_motion import HOLD_S, PACE_MAX
-from swarmtui.objects.traffic import Delay, End, EndKind, TrafficRule
 from swarmtui.wire import host_calls
 from swarmtui.wire.calls import Answer, Call
 from swarmtui.wire.certificates import HOST_ID, Credentials

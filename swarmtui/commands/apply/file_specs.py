@@ -13,10 +13,10 @@ from typing import TYPE_CHECKING
 
 import attrs
 
+from swarmtui.objects.comparing.spec_merging import differing_keys, merge_specs
 from swarmtui.objects.file_labels import FILE_LABEL, is_from, outside_file_of
 from swarmtui.objects.records import Service
 from swarmtui.objects.secret_references import without_record_ids
-from swarmtui.objects.spec_merging import differing_keys, merge_specs
 from swarmtui.objects.specs import ReplicatedMode, ServiceSpec, fields_for_digest
 
 if TYPE_CHECKING:

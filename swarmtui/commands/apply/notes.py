@@ -11,9 +11,9 @@ from swarmtui.commands.framework.output import Item, Line, Note
 from swarmtui.commands.images.kept_volumes import describe_kept_volumes
 from swarmtui.commands.waiting.stop_start import describe_stopped
 from swarmtui.health.verdict import ServiceVerdict
+from swarmtui.objects.comparing.spec_merging import differing_keys
 from swarmtui.objects.image_pins import built_image
 from swarmtui.objects.run_state import RunState
-from swarmtui.objects.spec_merging import differing_keys
 from swarmtui.objects.specs import ReplicatedMode, replicas_of
 
 

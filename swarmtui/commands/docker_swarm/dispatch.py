@@ -14,7 +14,7 @@ from swarmtui.commands.framework.command import Arguments, Command, Context, Nee
 from swarmtui.commands.framework.errors import CommandFailed, Reworded
 from swarmtui.commands.framework.output import Failure, Item, Note, Output
 from swarmtui.docker_swarm.client import DockerSwarm, connect
-from swarmtui.health.split import describe_split
+from swarmtui.health.managers.split import describe_split
 from swarmtui.util.errors import ExpectedError
 from swarmtui.util.exception_groups import primary_error
 

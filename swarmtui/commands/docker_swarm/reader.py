@@ -10,7 +10,7 @@ from swarmtui.client.status import ClusterStatus, NodeStatus
 from swarmtui.commands.framework.effects import TargetView
 from swarmtui.docker_swarm.client import DockerSwarm
 from swarmtui.docker_swarm.snapshot import Snapshot
-from swarmtui.health.assessment import Quorum
+from swarmtui.health.managers.assessment import Quorum
 from swarmtui.objects.records import Node, Task
 from swarmtui.objects.states import NodeState
 from swarmtui.util.natural_order import natural_sort_key

@@ -15,8 +15,8 @@ from swarmtui.docker_swarm.client import DockerSwarm
 from swarmtui.docker_swarm.end_causes import with_end_causes
 from swarmtui.docker_swarm.errors import NoSwarmLeader
 from swarmtui.docker_swarm.snapshot import Snapshot
-from swarmtui.health.assessment import Quorum
-from swarmtui.health.manager_repair import (
+from swarmtui.health.managers.assessment import Quorum
+from swarmtui.health.managers.manager_repair import (
     SwarmFacts,
     is_left_out,
     left_out_repair,

@@ -14,8 +14,8 @@ from swarmtui.commands.framework.command import Context, Place
 from swarmtui.commands.framework.docker_text import counted
 from swarmtui.commands.loading.project import load_project
 from swarmtui.commands.options.up import UpOptions
+from swarmtui.objects.comparing.spec_merging import differing_keys
 from swarmtui.objects.records import Config, KeyValue, Secret, Service
-from swarmtui.objects.spec_merging import differing_keys
 from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.project.compose.secrets import ValueSource
 from swarmtui.util.errors import ExpectedError

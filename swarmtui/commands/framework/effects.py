@@ -16,10 +16,10 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from swarmtui.client.targets import Names
-from swarmtui.health.connectivity import Connectivity, WriteAvailability
+from swarmtui.health.managers.connectivity import Connectivity, WriteAvailability
+from swarmtui.health.managers.partitions import complete_sides, cuts_between
+from swarmtui.health.managers.quorum import QuorumHealth, QuorumState
 from swarmtui.health.obstacles import find_obstacle
-from swarmtui.health.partitions import complete_sides, cuts_between
-from swarmtui.health.quorum import QuorumHealth, QuorumState
 from swarmtui.health.status import connectivity_from_status, quorum_from_status
 from swarmtui.objects.constraints import meets_placement
 from swarmtui.objects.dependencies import starting_order

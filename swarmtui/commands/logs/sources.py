@@ -19,10 +19,10 @@ from swarmtui.commands.query.targets import (
     resolve,
     tasks_of,
 )
+from swarmtui.objects.faults.traffic import NODE_ROLES
 from swarmtui.objects.records import Task
 from swarmtui.objects.stacks import stack_of
 from swarmtui.objects.states import TaskState
-from swarmtui.objects.traffic import NODE_ROLES
 
 STACK_PREFIX = "stack/"
 

@@ -22,7 +22,7 @@ from swarmtui.commands.framework.output import Note
 from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.markers.exited import EXITED_NAME
 from swarmtui.datadir.markers.marker import Marker
-from swarmtui.objects.codec import decode, encode
+from swarmtui.objects.encoding.codec import decode, encode
 from swarmtui.objects.records import AnyRecord, Node, Task, TaskStatus
 from swarmtui.objects.states import TaskState
 from swarmtui.util.errors import ExpectedError

@@ -11,9 +11,9 @@ import attrs
 from swarmtui.commands.query.problems import problems_json
 from swarmtui.health.faults import ActiveFault, paused_tasks, resume_advice
 from swarmtui.health.headline import headline
+from swarmtui.health.managers.quorum import QuorumHealth
 from swarmtui.health.notes import HealthNote
 from swarmtui.health.problems import Problem, ProblemKind
-from swarmtui.health.quorum import QuorumHealth
 from swarmtui.health.status import quorum_from_status
 
 if TYPE_CHECKING:

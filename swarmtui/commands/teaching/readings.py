@@ -13,7 +13,7 @@ from swarmtui.client.errors import ClientError
 from swarmtui.lessons.variables import ALIVE, CHANGED_ZONES, DISCARDED, NONE, Variables, collect_variables, zone_of
 from swarmtui.objects.events import Event
 from swarmtui.objects.events.data import RaftRole, ReasonCode, Truncation, new_role, reason_code
-from swarmtui.objects.fault_kinds import FaultKind
+from swarmtui.objects.faults.fault_kinds import FaultKind
 from swarmtui.objects.records import AnyRecord, Node
 from swarmtui.util.exception_groups import open_unwrapping_nursery
 from swarmtui.wire.host_calls import FaultReport, NodePower, Power

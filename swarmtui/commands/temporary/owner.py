@@ -23,7 +23,7 @@ from swarmtui.commands.temporary.directory import temporary_directory
 from swarmtui.commands.temporary.project import IsolatedProject, read_isolated_project, start_project
 from swarmtui.datadir.old_port_uses import create_use_file
 from swarmtui.datadir.temporary_clusters import record_origin, temporary_root
-from swarmtui.objects.codec import decode_json
+from swarmtui.objects.encoding.codec import decode_json
 from swarmtui.util.exception_groups import open_unwrapping_nursery
 
 CALLER_POLL_S = 0.5

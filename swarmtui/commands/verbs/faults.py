@@ -35,9 +35,9 @@ from swarmtui.commands.query.views import fetch, fetch_view, tables_from_records
 from swarmtui.commands.waiting.nodes import wait_until_started
 from swarmtui.health.faults import faults_of_poll, paused_tasks, resume_advice
 from swarmtui.objects import older_wording
+from swarmtui.objects.faults.traffic import OUTSIDE, End, EndKind
 from swarmtui.objects.killed_tasks import is_loss_unrecorded, services_left_down, start_advice
 from swarmtui.objects.quantities import parse_duration_s
-from swarmtui.objects.traffic import OUTSIDE, End, EndKind
 from swarmtui.parsing.tables import typo_hint
 from swarmtui.util.errors import ExpectedError
 from swarmtui.wire.host_calls import FaultReport, FaultReports, GetFaults, HostReport, NodePower, Power, Undo

@@ -13,7 +13,7 @@ from swarmtui.commands.framework.output import Column, Document, Line, Listing, 
 from swarmtui.commands.query.targets import resolve_node
 from swarmtui.commands.query.views import fetch, fetch_view
 from swarmtui.commands.waiting.transfer import wait_for_transfer
-from swarmtui.health.quorum import PRE_VOTE
+from swarmtui.health.managers.quorum import PRE_VOTE
 from swarmtui.objects.states import MountType
 from swarmtui.objects.templates import VOLUMES_DIRECTORY
 from swarmtui.util.errors import ExpectedError

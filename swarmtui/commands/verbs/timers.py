@@ -12,8 +12,8 @@ from swarmtui.commands.framework.output import Line
 from swarmtui.commands.query.targets import resolve_node
 from swarmtui.commands.query.views import fetch_view
 from swarmtui.commands.verbs.faults import FOR
-from swarmtui.objects.fault_kinds import FaultKind
-from swarmtui.objects.slow_motion import PACE_MAX
+from swarmtui.objects.faults.fault_kinds import FaultKind
+from swarmtui.objects.faults.slow_motion import PACE_MAX
 from swarmtui.wire.node_calls import ExpireTimer
 
 PACE_STEPS = {"slower": 1, "faster": -1}

@@ -20,7 +20,7 @@ from swarmtui.commands.query.quorum_advice import recovery_advice
 from swarmtui.commands.query.views import fetch
 from swarmtui.commands.waiting.polling import POLL_S, Poller
 from swarmtui.datadir.layout import Layout
-from swarmtui.objects.fault_kinds import FaultKind, traits_of
+from swarmtui.objects.faults.fault_kinds import FaultKind, traits_of
 from swarmtui.util.errors import ExpectedError
 from swarmtui.util.exception_groups import open_unwrapping_nursery
 from swarmtui.wire.host_calls import FaultReport, HostReport, NodePower, Power

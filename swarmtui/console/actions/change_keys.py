@@ -9,7 +9,7 @@ from swarmtui.console.actions.dispatch import CommandDispatcher
 from swarmtui.console.keys.commands import Invocation, KeyTarget, NotApplicable, invocation_for
 from swarmtui.console.modals.partition import Partition, Split
 from swarmtui.console.model.slow_motion import slow_motion_factor
-from swarmtui.objects.slow_motion import step_pace
+from swarmtui.objects.faults.slow_motion import step_pace
 
 REPORT_DELAY_S = 2.0  # how long the host may still report the old speed after a `pace` command
 

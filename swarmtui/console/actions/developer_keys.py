@@ -16,7 +16,7 @@ from swarmtui.console.layouts import OUTPUT, ScreenLayout, remember_layout
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
 from swarmtui.console.model.services import ServiceRow
 from swarmtui.console.output_follower import last_exited_task
-from swarmtui.console.panes.stream_pane import StreamPane
+from swarmtui.console.panes.base.stream_pane import StreamPane
 from swarmtui.console.terminal.clipboard import copy_text
 
 HINT_SECONDS = 30.0

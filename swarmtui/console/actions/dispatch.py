@@ -21,7 +21,7 @@ from swarmtui.console.keys.commands import Invocation, Question, confirmation_fo
 from swarmtui.console.modals.confirm import Confirm
 from swarmtui.console.modals.text import TextPage
 from swarmtui.interpreter.answer import Answer
-from swarmtui.objects.fault_kinds import FAULT_KINDS
+from swarmtui.objects.faults.fault_kinds import FAULT_KINDS
 from swarmtui.util.durations import clock_text
 
 ON_TERMINAL = ("exec", "run", "attach")

@@ -9,7 +9,7 @@ from swarmtui.console.actions.context import KeyContext
 from swarmtui.console.actions.dispatch import ON_TERMINAL
 from swarmtui.console.actions.text_keys import PATTERN_HINT
 from swarmtui.console.cluster_screen import FocusablePane
-from swarmtui.console.panes.command_line import CommandLine
+from swarmtui.console.panes.bars.command_line import CommandLine
 from swarmtui.console.theme_switcher import ThemeSwitcher
 
 

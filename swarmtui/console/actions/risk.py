@@ -21,12 +21,12 @@ from swarmtui.console.model.cluster_snapshot import ClusterSnapshot, NodeRow
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.stories.own_changes import OwnCommand
-from swarmtui.health.assessment import Quorum
-from swarmtui.health.partitions import sorted_pairs
+from swarmtui.health.managers.assessment import Quorum
+from swarmtui.health.managers.partitions import sorted_pairs
 from swarmtui.health.status import ClusterStatus, NodeStatus
 from swarmtui.interpreter.grammar import UsageProblem, parse
+from swarmtui.objects.faults.traffic import NODE_ROLES
 from swarmtui.objects.records import Node, Service, Task
-from swarmtui.objects.traffic import NODE_ROLES
 
 _STATES = {
     NodeCondition.LEADER: "leader",

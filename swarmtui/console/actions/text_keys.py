@@ -8,8 +8,8 @@ from swarmtui.commands.framework.docker_text import counted
 from swarmtui.console.actions.context import KeyContext
 from swarmtui.console.drawing.ink import one_line
 from swarmtui.console.model.node_condition import LOOKS
-from swarmtui.console.panes.list_pane import ListPane
-from swarmtui.console.panes.search import BACKWARDS, FORWARDS
+from swarmtui.console.panes.base.list_pane import ListPane
+from swarmtui.console.panes.base.search import BACKWARDS, FORWARDS
 from swarmtui.console.terminal.clipboard import copy_text
 
 SEARCH = "?"  # the prompt character

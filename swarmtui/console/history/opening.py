@@ -10,7 +10,7 @@ import attrs
 from swarmtui.console.history.reorder_buffer import TimedObservation
 from swarmtui.console.model import observations
 from swarmtui.console.model.fold import Model
-from swarmtui.console.model.incident import SHOWN_FOR_S
+from swarmtui.console.model.happened.incident import SHOWN_FOR_S
 from swarmtui.console.model.node_knowledge import SILENT_AFTER_S, LinkState
 from swarmtui.objects.records import AnyRecord, Cluster, Node, Service, Task
 from swarmtui.wire.node_calls import LogLines, Mark, NodeReport, RecordsChanged

@@ -15,10 +15,10 @@ from swarmtui.console.keys.table import DEFAULT_HINTS, KeyHints
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot, NodeRow
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
 from swarmtui.console.model.services import ServiceState, TaskRow
-from swarmtui.health.connectivity import WriteAvailability
 from swarmtui.health.faults import paused_tasks, resume_advice
-from swarmtui.health.partitions import complete_sides
-from swarmtui.objects.fault_kinds import FAULT_KINDS, FaultKind, traits_of
+from swarmtui.health.managers.connectivity import WriteAvailability
+from swarmtui.health.managers.partitions import complete_sides
+from swarmtui.objects.faults.fault_kinds import FAULT_KINDS, FaultKind, traits_of
 from swarmtui.objects.killed_tasks import services_left_down, start_advice
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.states import Availability

@@ -11,8 +11,8 @@ To add a key:
 2. Give it an action. `submit('kill')` runs the command that `console/keys/commands.py` builds for the selection, with
    the usual confirmation. For a key that changes only the view, `dev_key('wrap')` calls the handler of that name in
    `console/actions/developer_keys.py`.
-3. To offer it in the bottom row, list it in `console/panes/key_bar.py`. If its label depends on the target, add a case
-   to `console/panes/key_labels.py`.
+3. To offer it in the bottom row, list it in `console/panes/bars/key_bar.py`. If its label depends on the target, add a
+   case to `console/panes/bars/key_labels.py`.
 4. Run `python -m tests.system.docs.tables` to add it to the reference, and test it in `tests/console/keys/`.
 """
 

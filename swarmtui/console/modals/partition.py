@@ -14,8 +14,8 @@ from swarmtui.client.targets import argument_for
 from swarmtui.console.keys.commands import Invocation, KeyTarget, describe_partition_side
 from swarmtui.console.modals.dialog import Dialog
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
-from swarmtui.health.connectivity import WriteAvailability
-from swarmtui.objects.traffic import End, EndKind
+from swarmtui.health.managers.connectivity import WriteAvailability
+from swarmtui.objects.faults.traffic import End, EndKind
 
 TASK_PARTITION_SENTENCES = [
     "Connections between the sides stop. The tasks keep running.",

@@ -13,9 +13,9 @@ from swarmtui.console.model.cluster_snapshot import ConnectionState, CurrentLead
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.node_knowledge import CONDITION_OF_POWER, NodeKnowledge
 from swarmtui.console.model.services import Outages
-from swarmtui.health import partitions
-from swarmtui.health.connectivity import Connectivity
-from swarmtui.health.quorum import QuorumState
+from swarmtui.health.managers import partitions
+from swarmtui.health.managers.connectivity import Connectivity
+from swarmtui.health.managers.quorum import QuorumState
 from swarmtui.objects.membership import TERMS_SKIPPED, majority, node_of
 from swarmtui.objects.states import NodeState
 from swarmtui.wire.node_calls import LinkFault

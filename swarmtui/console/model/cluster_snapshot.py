@@ -21,12 +21,12 @@ from swarmtui.console.model.task_moves import TaskMove
 from swarmtui.console.model.traffic_marks import TrafficMark
 from swarmtui.console.model.write_rate import GRAPH_SECONDS
 from swarmtui.explain.facts import Facts
-from swarmtui.health.connectivity import Connectivity
 from swarmtui.health.faults import ActiveFault
 from swarmtui.health.headline import Headline, headline
+from swarmtui.health.managers.connectivity import Connectivity
+from swarmtui.health.managers.quorum import QuorumState
 from swarmtui.health.notes import HealthNote
 from swarmtui.health.problems import Problem
-from swarmtui.health.quorum import QuorumState
 from swarmtui.objects.records import Node
 from swarmtui.objects.states import Availability
 

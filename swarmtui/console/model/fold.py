@@ -12,15 +12,17 @@ from collections.abc import Iterable
 
 from swarmtui.console.model import observations
 from swarmtui.console.model.capabilities import DOCKER_SWARM, LOCAL_CLUSTER
-from swarmtui.console.model.changes import Changes
 from swarmtui.console.model.cluster_assessment import ClusterAssessment
 from swarmtui.console.model.cluster_snapshot import Banner, ClusterSnapshot, ConnectionState
 from swarmtui.console.model.connection_history import ConnectionHistory
-from swarmtui.console.model.costs import Costs
 from swarmtui.console.model.event_buffer import EventBuffer
+from swarmtui.console.model.happened.changes import Changes
+from swarmtui.console.model.happened.costs import Costs
+from swarmtui.console.model.happened.incident import Incident
+from swarmtui.console.model.happened.incident_tracker import ClusterState, IncidentTracker
+from swarmtui.console.model.happened.reasons import Reasons, collect_facts
+from swarmtui.console.model.happened.rollback_banners import prefer_rollback_banner, rollback_banner
 from swarmtui.console.model.host_knowledge import HostKnowledge
-from swarmtui.console.model.incident import Incident
-from swarmtui.console.model.incident_tracker import ClusterState, IncidentTracker
 from swarmtui.console.model.key_values import KeyUsed, UsedKeys, ValueSeen
 from swarmtui.console.model.leaderships import Leaderships
 from swarmtui.console.model.locks import LocksSeen
@@ -29,9 +31,7 @@ from swarmtui.console.model.node_condition import CONDITION_OF_RAFT_ROLE, NodeCo
 from swarmtui.console.model.node_knowledge import NodeKnowledge
 from swarmtui.console.model.node_rows import node_rows
 from swarmtui.console.model.output_buffer import OutputBuffer
-from swarmtui.console.model.reasons import Reasons, collect_facts
 from swarmtui.console.model.record_cache import RecordCache
-from swarmtui.console.model.rollback_banners import prefer_rollback_banner, rollback_banner
 from swarmtui.console.model.service_table_cache import ServiceTableCache
 from swarmtui.console.model.slow_motion import slow_motion_factor
 from swarmtui.console.model.swarm_assessment import SWARM_PROFILE, SwarmAssessment

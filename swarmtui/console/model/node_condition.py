@@ -7,7 +7,7 @@ from collections.abc import Mapping
 
 import attrs
 
-from swarmtui.health.quorum import PRE_VOTE
+from swarmtui.health.managers.quorum import PRE_VOTE
 from swarmtui.objects.events.data import RaftRole
 
 

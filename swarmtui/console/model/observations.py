@@ -11,7 +11,7 @@ from swarmtui.console.model.key_values import KeyUsed, ValueSeen
 from swarmtui.console.model.locks import LocksSeen
 from swarmtui.docker_swarm.quorum import SwarmManager
 from swarmtui.docker_swarm.usage_gap import UsageGap
-from swarmtui.health.split import SwarmSide
+from swarmtui.health.managers.split import SwarmSide
 from swarmtui.objects.events import Event
 from swarmtui.objects.manifest import NodeEntry
 from swarmtui.wire.host_calls import ConnectionCounts, HostReport

@@ -28,13 +28,13 @@ from swarmtui.objects.addresses import LOOPBACK, first_address, published_addres
 from swarmtui.objects.causes import brief_error, why_no_node_fits
 from swarmtui.objects.constraints import NODE_LABELS, ZONE_LABEL
 from swarmtui.objects.dependencies import waits_for_volume
+from swarmtui.objects.faults.traffic import TaskPlace
 from swarmtui.objects.health import is_paused, is_unhealthy
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.run_state import RunState
 from swarmtui.objects.specs import Placement, ServiceSpec
 from swarmtui.objects.stacks import prefix_of, stack_of
 from swarmtui.objects.states import TaskState
-from swarmtui.objects.traffic import TaskPlace
 from swarmtui.objects.versions import Version, version_label, version_of
 
 HISTORY_SHOWN_MAX = 3  # past attempts shown per slot

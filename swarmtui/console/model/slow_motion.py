@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from swarmtui.objects import older_wording
-from swarmtui.objects.fault_kinds import FaultKind
+from swarmtui.objects.faults.fault_kinds import FaultKind
 from swarmtui.wire.host_calls import HostReport
 
 

@@ -11,7 +11,7 @@ from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.node_knowledge import NodeKnowledge
 from swarmtui.console.model.observations import SwarmSeen
 from swarmtui.docker_swarm.quorum import REACHABLE, UNKNOWN, SwarmQuorum
-from swarmtui.health.quorum import QuorumState
+from swarmtui.health.managers.quorum import QuorumState
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.records import Node
 from swarmtui.objects.states import NodeState

@@ -7,8 +7,8 @@ from collections.abc import Iterable, Mapping, Sequence
 import attrs
 
 from swarmtui.console.model.services import TaskRow
-from swarmtui.objects.fault_kinds import FaultTarget, traits_of
-from swarmtui.objects.traffic import TaskPlace, TrafficRule
+from swarmtui.objects.faults.fault_kinds import FaultTarget, traits_of
+from swarmtui.objects.faults.traffic import TaskPlace, TrafficRule
 from swarmtui.wire.host_calls import FaultReport
 
 CUT = "cut"

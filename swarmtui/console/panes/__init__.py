@@ -1,8 +1,16 @@
 """The console's widgets, and the functions that build their rows.
 
 Each pane turns a view, a width and a height into lines of text spans. A span names its style (an "ink"), which
-`drawing.styles` derives from the theme. The base classes are `line_widget`, which repaints only changed lines,
-`framed_pane`, `list_pane` and `stream_pane`, each extending the one before.
+`drawing.styles` derives from the theme.
+
+bars/      the header, the keys and the command line
+nodes/     the nodes' cards
+raft_log/  the Log pane
+happened/  the pane "What happened"
+services/  the Services and Tasks panes
+output/    the Output pane
+teaching/  lessons and replays
+base/      the base classes
 
 To add a pane, with `console/panes/event_stream.py` as the model:
 

@@ -6,7 +6,7 @@ from typing import ClassVar
 
 from swarmtui.console.drawing.ink import Line, Pen
 from swarmtui.console.model.event_buffer import EVENTS_MAX, event_columns, event_text, filter_events, merge_repeats
-from swarmtui.console.panes.stream_pane import StreamPane
+from swarmtui.console.panes.base.stream_pane import StreamPane
 from swarmtui.console.view import View
 from swarmtui.objects.events import Event, EventKind
 from swarmtui.util.durations import clock_text

@@ -12,7 +12,7 @@ from swarmtui.console.drawing.write_graph import Second, bar_rows, leader_row, s
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
 from swarmtui.console.model.connection_history import ByService
 from swarmtui.console.model.write_rate import GRAPH_SECONDS
-from swarmtui.console.panes.framed_pane import FramedPane
+from swarmtui.console.panes.base.framed_pane import FramedPane
 from swarmtui.console.view import View
 from swarmtui.util.durations import format_duration
 

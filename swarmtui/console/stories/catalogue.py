@@ -54,7 +54,7 @@ from swarmtui.explain.entries import truncations_in
 from swarmtui.explain.event_fields import is_spec_change, new_availability
 from swarmtui.explain.explanation import join_names
 from swarmtui.explain.faults import REPORT_DELAY_S, is_fault_or_repair
-from swarmtui.health.quorum import QuorumHealth
+from swarmtui.health.managers.quorum import QuorumHealth
 from swarmtui.objects import older_wording
 from swarmtui.objects.events import Event, EventKind
 from swarmtui.objects.events.data import (

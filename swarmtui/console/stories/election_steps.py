@@ -53,7 +53,7 @@ from swarmtui.objects.events.data import (
     new_role,
     reason_code,
 )
-from swarmtui.objects.fault_kinds import traits_of
+from swarmtui.objects.faults.fault_kinds import traits_of
 
 CAMPAIGN_STEPS_MAX = 8  # a longer campaign is told without the rivals' pre-votes and votes
 BEFORE_S = 0.001  # subtracted from a step's time to place another step just before it

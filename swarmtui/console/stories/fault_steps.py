@@ -14,7 +14,7 @@ from swarmtui.explain.explanation import join_names
 from swarmtui.explain.faults import REPORT_DELAY_S, is_fault_or_repair
 from swarmtui.objects.events import YOU, Event
 from swarmtui.objects.events.data import FaultAction, HostFault, PowerChange
-from swarmtui.objects.fault_kinds import traits_of
+from swarmtui.objects.faults.fault_kinds import traits_of
 from swarmtui.wire.host_calls import Power
 
 SAME_HEAL_S = 0.1  # the host reports the ends of one command's faults within this time

@@ -18,7 +18,7 @@ from swarmtui.explain.explanation import join_names
 from swarmtui.explain.faults import REPORT_DELAY_S
 from swarmtui.objects.events import Event
 from swarmtui.objects.events.data import EventName, FaultAction, HostFault, new_role
-from swarmtui.objects.fault_kinds import traits_of
+from swarmtui.objects.faults.fault_kinds import traits_of
 
 JUST_BEFORE_S = 0.001
 

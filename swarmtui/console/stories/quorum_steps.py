@@ -20,7 +20,7 @@ from swarmtui.console.stories.story import Phase, Scene, Step
 from swarmtui.explain.event_fields import recipient, starts_pre_vote
 from swarmtui.explain.explanation import join_names, natural_order
 from swarmtui.explain.faults import REPORT_DELAY_S, is_fault_or_repair, why_unreachable
-from swarmtui.health.connectivity import Connectivity
+from swarmtui.health.managers.connectivity import Connectivity
 from swarmtui.objects.events import Event
 from swarmtui.objects.events.data import EventName, RaftRole, ReasonCode, event_name, new_role, reason_code
 from swarmtui.objects.membership import majority

@@ -11,9 +11,9 @@ import attrs
 from swarmtui.console.stories.reports import Reports
 from swarmtui.console.stories.task_facts import NewTask, end_records, end_reports, is_stop, new_tasks, start_reports
 from swarmtui.explain.event_fields import is_spec_change, new_update_state
+from swarmtui.objects.comparing.release_changes import task_changes
 from swarmtui.objects.events import Event
 from swarmtui.objects.events.data import RecordChange, TaskUpdate
-from swarmtui.objects.release_changes import task_changes
 from swarmtui.objects.slots.outcomes import AttemptOutcome, task_outcome
 from swarmtui.objects.states import TaskState, UpdateState
 

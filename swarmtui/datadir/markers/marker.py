@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any, Generic, TypeVar
 
 from swarmtui.datadir.files import PRIVATE_DIRECTORY
-from swarmtui.objects.codec import MalformedObject, decode_json, encode_json
+from swarmtui.objects.encoding.codec import MalformedObject, decode_json, encode_json
 from swarmtui.storage.files import replace_file
 
 T = TypeVar("T")

@@ -15,7 +15,7 @@ import attrs
 from swarmtui.datadir.manifest_file import UnreadableCluster, read_manifest
 from swarmtui.datadir.markers.marker import record_marker
 from swarmtui.datadir.user_state import CLUSTERS_MAX, registered_directory, registry_directory
-from swarmtui.objects.codec import MalformedObject, decode_json
+from swarmtui.objects.encoding.codec import MalformedObject, decode_json
 from swarmtui.objects.moved_ports.table import NO_MOVED_PORTS, PortTable
 from swarmtui.util.errors import ExpectedError
 

@@ -16,7 +16,7 @@ import cryptography.hazmat.backends.openssl.backend  # noqa: F401
 
 import swarmtui.engine.adopted_volumes
 import swarmtui.engine.removal  # noqa: F401
-from swarmtui.objects.codec import converter
+from swarmtui.objects.encoding.codec import converter
 from swarmtui.objects.manifest import NodeBirth
 from swarmtui.objects.operations import Transaction
 

@@ -1,4 +1,4 @@
-"""Applies network faults to tasks. `objects.traffic` defines which traffic a fault affects.
+"""Applies network faults to tasks. `objects.faults.traffic` defines which traffic a fault affects.
 
    task --> published port or bridge --> proxy (finds the caller and the reachable tasks) --> relay --> other task
 

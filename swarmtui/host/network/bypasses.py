@@ -17,9 +17,9 @@ from msgspec import Struct
 
 from swarmtui.host.network.containers import Container
 from swarmtui.host.network.task_index import NoTask, TaskIndex
+from swarmtui.objects.faults.traffic import OUTSIDE, OUTSIDE_PLACE, TaskPlace
 from swarmtui.objects.fixed_ports import is_bound_directly, is_forwarded
 from swarmtui.objects.records import Task
-from swarmtui.objects.traffic import OUTSIDE, OUTSIDE_PLACE, TaskPlace
 from swarmtui.platforms.connections import Ends, sockets_by_process
 from swarmtui.platforms.processes import pids
 from swarmtui.platforms.psutil_errors import UNREADABLE

@@ -9,9 +9,9 @@ from msgspec import Struct
 
 from swarmtui.host.network.containers import Container, ContainersUnknown
 from swarmtui.host.network.task_index import NoTask, TaskIndex
+from swarmtui.objects.faults.traffic import OUTSIDE, OUTSIDE_PLACE, TaskPlace, TrafficRule
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import TaskSpec
-from swarmtui.objects.traffic import OUTSIDE, OUTSIDE_PLACE, TaskPlace, TrafficRule
 from swarmtui.platforms.connections import HIDDEN, Ends, find_socket_owners
 from swarmtui.util.threads import run_in_thread
 

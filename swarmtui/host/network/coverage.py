@@ -13,12 +13,12 @@ from msgspec import Struct
 
 from swarmtui.host.network.references import refers_to
 from swarmtui.objects.addresses import slot_ports
+from swarmtui.objects.faults.traffic import OUTSIDE, TaskPlace, TrafficRule
 from swarmtui.objects.fixed_ports import is_forwarded
 from swarmtui.objects.networks import CONTAINER_MODE, network_owner
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.stacks import prefix_of, stack_of
-from swarmtui.objects.traffic import OUTSIDE, TaskPlace, TrafficRule
 
 CONTAINERS_REMEDY = f"run the caller as a process, or in your test and name it as {OUTSIDE}"
 PORTS_REMEDY = 'publish the port that is called as "PORT:auto" or "PORT:OTHER", and connect to PORT'

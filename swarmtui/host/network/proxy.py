@@ -25,8 +25,8 @@ from swarmtui.host.network.arrivals import Arrivals
 from swarmtui.host.network.callers import Caller, Callers, Candidates
 from swarmtui.host.network.relay import UNAFFECTED, ByteRelay
 from swarmtui.host.network.tally import FaultEffect, FaultTally
+from swarmtui.objects.faults.traffic import Conditions, TaskPlace, TrafficRule, conditions_between
 from swarmtui.objects.records import Task
-from swarmtui.objects.traffic import Conditions, TaskPlace, TrafficRule, conditions_between
 from swarmtui.platforms.silence import has_peer_closed
 from swarmtui.util.notifier import Notifier
 

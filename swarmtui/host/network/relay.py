@@ -19,7 +19,7 @@ from contextlib import suppress
 import trio
 from msgspec import Struct, field
 
-from swarmtui.objects.traffic import Conditions, Delay
+from swarmtui.objects.faults.traffic import Conditions, Delay
 from swarmtui.platforms.send_queue import has_undelivered_data, is_connected
 from swarmtui.platforms.silence import may_have_ignored_data, set_packets_ignored
 from swarmtui.util.notifier import Notifier

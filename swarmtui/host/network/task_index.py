@@ -11,9 +11,9 @@ from collections.abc import Collection
 
 from swarmtui.agent.task.sweep import mark_for
 from swarmtui.host.feed import ManagerView
+from swarmtui.objects.faults.traffic import TaskPlace
 from swarmtui.objects.records import Task
 from swarmtui.objects.states import TaskState
-from swarmtui.objects.traffic import TaskPlace
 from swarmtui.platforms.processes import ANCESTORS_MAX, read_process
 from swarmtui.platforms.task_labels import label_belongs_to, label_for, read_label, read_mark
 

@@ -26,8 +26,8 @@ from swarmtui.host.network.tally import FaultEffect
 from swarmtui.host.network.task_index import TaskIndex, get_place
 from swarmtui.objects.events import EventKind
 from swarmtui.objects.events.data import FaultWarning
+from swarmtui.objects.faults.traffic import OUTSIDE_PLACE, TrafficRule
 from swarmtui.objects.stacks import stack_of
-from swarmtui.objects.traffic import OUTSIDE_PLACE, TrafficRule
 from swarmtui.platforms.connections import Ends
 from swarmtui.util.threads import run_in_thread
 from swarmtui.wire.host_calls import FaultReport

@@ -34,8 +34,8 @@ from swarmtui.host.ports.listening.watch import ListenerWatch
 from swarmtui.host.ports.state import PortState
 from swarmtui.host.ports.targets import PortTarget, is_usable, select_targets, select_unhealthy_targets
 from swarmtui.host.ports.unhealthy_callers import UnhealthyCallers
+from swarmtui.objects.faults.traffic import OUTSIDE_PLACE
 from swarmtui.objects.records import Service, Task
-from swarmtui.objects.traffic import OUTSIDE_PLACE
 from swarmtui.util import loopback
 from swarmtui.util.exception_groups import open_unwrapping_nursery
 from swarmtui.util.notifier import Notifier

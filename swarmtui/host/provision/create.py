@@ -36,7 +36,7 @@ from swarmtui.datadir.markers.home import record_home, track_moved_home
 from swarmtui.datadir.markers.kept_volumes import kept_volumes, record_volume_name, recorded_volume_name
 from swarmtui.datadir.markers.moved_ports import remembered_ports
 from swarmtui.objects.addresses import slot_ports
-from swarmtui.objects.codec import MalformedObject, decode_json, encode_json
+from swarmtui.objects.encoding.codec import MalformedObject, decode_json, encode_json
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.manifest import Manifest, NodeBirth, NodeEntry
 from swarmtui.objects.states import NodeRole

@@ -30,7 +30,7 @@ from swarmtui.datadir.output_directory import remove_output
 from swarmtui.datadir.secrets_keys import share_key
 from swarmtui.datadir.task_copies import refresh_copies
 from swarmtui.host.provision.create import write_node
-from swarmtui.objects.codec import MalformedObject, decode_json, encode_json
+from swarmtui.objects.encoding.codec import MalformedObject, decode_json, encode_json
 from swarmtui.objects.manifest import Manifest, NodeBirth, NodeEntry
 from swarmtui.objects.notations import check_address
 from swarmtui.objects.states import NodeRole

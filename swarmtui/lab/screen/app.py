@@ -19,7 +19,7 @@ from swarmtui.console.drawing.bars import clicked_key
 from swarmtui.console.drawing.ink import needs_ascii
 from swarmtui.console.modals.dialog import Dialog
 from swarmtui.console.modals.text import TextPage
-from swarmtui.console.panes.line_widget import LineWidget
+from swarmtui.console.panes.base.line_widget import LineWidget
 from swarmtui.console.share.app import ShareableApp
 from swarmtui.console.terminal.hangup import leave_on_signals
 from swarmtui.console.terminal.screen_files import unused_paths

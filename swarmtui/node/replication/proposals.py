@@ -20,9 +20,9 @@ from collections.abc import Callable, Sequence
 import attrs
 
 from swarmtui.node.wakeup import Promise, Wakeup
-from swarmtui.objects.codec import MalformedObject, decode, encode
+from swarmtui.objects.encoding.codec import MalformedObject, decode, encode
+from swarmtui.objects.encoding.transactions import Bundle, encode_transactions
 from swarmtui.objects.operations import Result, Transaction, Verdict
-from swarmtui.objects.transactions import Bundle, encode_transactions
 from swarmtui.raft import inputs
 from swarmtui.raft.effects import Accepted, Refused
 from swarmtui.raft.entries import EntryKind

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from swarmtui.objects.codec import MalformedObject
-from swarmtui.objects.transactions import count_transactions
+from swarmtui.objects.encoding.codec import MalformedObject
+from swarmtui.objects.encoding.transactions import count_transactions
 from swarmtui.raft.configuration import InvalidConfiguration, decode_configuration
 from swarmtui.raft.core import RaftCore
 from swarmtui.raft.entries import Entry, EntryKind

@@ -13,10 +13,10 @@ from collections.abc import Callable
 from swarmtui.node.reporting.events import Events
 from swarmtui.node.wakeup import Wakeup
 from swarmtui.objects.causes import with_brief_exit
+from swarmtui.objects.comparing.release_changes import release_changes
 from swarmtui.objects.events import EventKind
 from swarmtui.objects.events.data import RecordChange
 from swarmtui.objects.records import Config, Node, Record, Secret, Service, Task
-from swarmtui.objects.release_changes import release_changes
 from swarmtui.objects.specs import replicas_of, with_forced_update
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.updates import with_brief_message

@@ -252,7 +252,7 @@ class RecordChange(EventData):
     recorded: str = ""  # a task's state
     update: str = ""  # the UpdateState of a service, if only its update's status changed
     brief: str = ""  # the event's text for a narrow column, if it differs
-    changes: list[str] = []  # what a service's tasks get anew, in words, as from `objects.release_changes`
+    changes: list[str] = []  # what a service's tasks get anew, in words, as from `objects.comparing.release_changes`
 
 
 class Assignment(EventData):

@@ -7,7 +7,7 @@ from typing import Any
 
 import msgspec
 
-from swarmtui.objects.codec import MalformedObject, from_plain, plain
+from swarmtui.objects.encoding.codec import MalformedObject, from_plain, plain
 
 TIME_MAX = 1e11  # in epoch seconds; larger values could overflow `datetime`
 

@@ -10,10 +10,10 @@ import random
 import zlib
 from collections.abc import Sequence
 
-from swarmtui.objects import codec
+from swarmtui.objects.encoding import codec
+from swarmtui.objects.encoding.transactions import encode_transactions
 from swarmtui.objects.operations import Put, Result, Transaction
 from swarmtui.objects.records import KeyValue
-from swarmtui.objects.transactions import encode_transactions
 from swarmtui.raft.entries import Entry, EntryKind
 from swarmtui.store import Store
 

@@ -13,9 +13,9 @@ from typing import Protocol
 from swarmtui.node.replication.leader_requests import LeaderRequests, RequestCallback
 from swarmtui.node.replication.proposals import PendingCall, Proposals
 from swarmtui.node.replication.reads import Reads
-from swarmtui.objects import codec
+from swarmtui.objects.encoding import codec
+from swarmtui.objects.encoding.transactions import Bundle
 from swarmtui.objects.operations import Result, Transaction
-from swarmtui.objects.transactions import Bundle
 from swarmtui.raft.changes import Change
 from swarmtui.raft.effects import Accepted, ReadReady, ReadRefused, Refused
 from swarmtui.raft.entries import Entry, EntryKind

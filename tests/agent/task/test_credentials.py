@@ -10,7 +10,7 @@ import attrs
 from swarmtui.agent.task.credentials import make_task_credentials
 from swarmtui.agent.task.environment import TaskEnvironment
 from swarmtui.client.discovery import find_cluster, read_manifest
-from swarmtui.objects.codec import encode_json
+from swarmtui.objects.encoding.codec import encode_json
 from swarmtui.objects.manifest import Manifest
 from tests.agent.fakes import NODE
 

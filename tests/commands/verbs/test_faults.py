@@ -11,10 +11,10 @@ import trio
 from swarmtui.client.errors import NoQuorum
 from swarmtui.commands.framework.errors import CommandFailed, SomeFailed, TryLater, WrongUsage
 from swarmtui.commands.framework.output import Line, Note
+from swarmtui.objects.faults.traffic import TrafficRule
 from swarmtui.objects.operations import Advance, Create, Remove
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.states import TaskState
-from swarmtui.objects.traffic import TrafficRule
 from swarmtui.wire.host_calls import Bypass, FaultReport, Power
 from swarmtui.wire.node_calls import Done, TransferLeadership
 from swarmtui.wire.task_calls import SignalTask

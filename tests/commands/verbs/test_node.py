@@ -7,7 +7,7 @@ import pytest
 
 from swarmtui.commands.framework.errors import CommandFailed, SomeFailed, WrongUsage
 from swarmtui.commands.framework.output import Document, Inspection, Line, Listing
-from swarmtui.health.assessment import Quorum
+from swarmtui.health.managers.assessment import Quorum
 from swarmtui.objects.states import Availability
 from swarmtui.wire.host_calls import PublishedPort
 from tests.commands.fakes import FakeCluster

@@ -11,7 +11,7 @@ from msgspec.structs import replace
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.commands.framework.output import CollectedOutput, Document, Note
 from swarmtui.commands.verbs.swarm_init import RecoveryPlan, describe_recovery, plan_recovery
-from swarmtui.health.assessment import Quorum
+from swarmtui.health.managers.assessment import Quorum
 from swarmtui.health.status import ClusterStatus
 from swarmtui.host.provision.recovery import Epoch
 from swarmtui.host.provision.survey import DirectoryCondition, ManagerSurvey

@@ -3,7 +3,7 @@
 import pytest
 
 from swarmtui.console.modals.confirm import Confirm
-from swarmtui.console.panes.command_line import CommandLine
+from swarmtui.console.panes.bars.command_line import CommandLine
 from swarmtui.interpreter.answer import Answer
 from tests.console.support.driver import settle, wait_for_dialog, wait_for_text
 

@@ -18,7 +18,7 @@ from swarmtui.console.keys.user_keys import parse_custom_keys
 from swarmtui.console.layouts import ScreenLayout, initial_layout
 from swarmtui.console.model.cluster_snapshot import Banner
 from swarmtui.console.model.observations import TaskUsage, UsageSeen
-from swarmtui.console.panes.line_widget import LineWidget
+from swarmtui.console.panes.base.line_widget import LineWidget
 from swarmtui.interpreter.answer import Answer
 from swarmtui.interpreter.grammar import parse
 from swarmtui.objects.image_label import image_label

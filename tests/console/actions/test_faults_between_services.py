@@ -9,7 +9,7 @@ import pytest
 from swarmtui.console.modals.partition import Partition
 from swarmtui.console.modals.text import TextPage
 from swarmtui.host.faults import FaultTable
-from swarmtui.objects.traffic import End, EndKind, TrafficRule
+from swarmtui.objects.faults.traffic import End, EndKind, TrafficRule
 from swarmtui.wire.host_calls import Bypass
 from tests.console.support.cards import task_line
 from tests.console.support.driver import lines_after, on_cluster, settle, shown, wait_for_dialog

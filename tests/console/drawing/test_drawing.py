@@ -11,7 +11,7 @@ from swarmtui.console.drawing.ink import line_width, to_ascii
 from swarmtui.console.drawing.log_boxes import Box, BoxRow, EntryState, legend, legend_of_signs, log_boxes
 from swarmtui.console.drawing.node_card import Card, CardStyle, node_card, wrap_words
 from swarmtui.console.drawing.write_graph import Second, bar_rows, leader_row
-from swarmtui.console.panes.wrapped_lines import wrap_line
+from swarmtui.console.panes.output.wrapped_lines import wrap_line
 from tests.console.support.screen_helpers import text_of
 
 

@@ -25,7 +25,7 @@ from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.observations import HostSeen, MarkSeen, OutputSeen, RecordsSeen
 from swarmtui.console.replay_app import ReplayApp
 from swarmtui.host.faults import FaultTable
-from swarmtui.objects.fault_kinds import FaultKind
+from swarmtui.objects.faults.fault_kinds import FaultKind
 from swarmtui.objects.records import Secret, Task
 from swarmtui.objects.specs import ContainerSpec, TaskSpec
 from swarmtui.wire.host_calls import Power

@@ -9,7 +9,7 @@ from swarmtui.console.facts import BarMode, SelectionFacts
 from swarmtui.console.keys.commands import KeyTarget
 from swarmtui.console.keys.exercise_keys import exercise_keys, offer_keys
 from swarmtui.console.keys.table import DEFAULT_HINTS, KeyHints
-from swarmtui.console.panes.key_bar import KeyBar
+from swarmtui.console.panes.bars.key_bar import KeyBar
 from swarmtui.console.stories.own_changes import OwnChange
 from swarmtui.console.view import View
 from swarmtui.explain.faults import is_fault_or_repair

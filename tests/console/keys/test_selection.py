@@ -10,8 +10,8 @@ from swarmtui.console.keys.commands import KeyTarget, confirmation_for, invocati
 from swarmtui.console.modals.confirm import Confirm
 from swarmtui.console.modals.text import TextPage
 from swarmtui.console.modals.why import WhyPage
-from swarmtui.console.panes.line_widget import LineWidget
-from swarmtui.console.panes.node_selection import Item
+from swarmtui.console.panes.base.line_widget import LineWidget
+from swarmtui.console.panes.nodes.node_selection import Item
 from swarmtui.interpreter.answer import Answer
 from swarmtui.objects.states import TaskState
 from tests.console.support.driver import resize, settle, shown, until, wait_for_dialog

@@ -25,7 +25,7 @@ from swarmtui.console.model.cluster_snapshot import ConnectionState
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.start import open_console
 from swarmtui.explain.causal_order import in_causal_order
-from swarmtui.health.quorum import QuorumHealth
+from swarmtui.health.managers.quorum import QuorumHealth
 from swarmtui.interpreter.typed_line import split_commands
 from tests.console.support.live_console import PATIENCE_S, Console, run_console
 from tests.console.support.story_roles import check_roles

@@ -14,7 +14,7 @@ from swarmtui.console.actions.used_key import key_used_by
 from swarmtui.console.history.recorder import Recorder
 from swarmtui.console.live.value_follower import FIRST_READ_WAIT_S
 from swarmtui.console.model.key_values import ValueSeen
-from swarmtui.console.panes.node_chips import node_chips
+from swarmtui.console.panes.nodes.node_chips import node_chips
 from swarmtui.interpreter.captured_run import run_captured
 from tests.console.support.recordings import loaded_replay
 from tests.console.support.virtual_console import VirtualConsole, watching

@@ -10,7 +10,7 @@ import random
 
 import pytest
 
-from swarmtui.health.quorum import QuorumState
+from swarmtui.health.managers.quorum import QuorumState
 from swarmtui.raft.options import RaftOptions
 from swarmtui.sim.cluster import SimulatedCluster
 from swarmtui.sim.parameters import Parameters

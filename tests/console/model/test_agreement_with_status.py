@@ -6,7 +6,7 @@ import attrs
 import pytest
 
 from swarmtui.console.model.observations import HostSeen, MarkSeen
-from swarmtui.console.panes.badge import health_badge
+from swarmtui.console.panes.bars.badge import health_badge
 from swarmtui.objects.states import TaskState
 from swarmtui.wire.host_calls import PublishedPort
 from tests.console.support.recordings import loaded_replay, record

@@ -14,8 +14,8 @@ from swarmtui.console.keys.commands import Invocation
 from swarmtui.console.model.cluster_snapshot import ConnectionState
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.observations import HostSeen, NodeLost
-from swarmtui.health.partitions import largest_side_size
-from swarmtui.health.quorum import QuorumHealth, QuorumState
+from swarmtui.health.managers.partitions import largest_side_size
+from swarmtui.health.managers.quorum import QuorumHealth, QuorumState
 from swarmtui.objects.older_wording import abbreviate
 from swarmtui.objects.records import Service, UpdateStatus
 from swarmtui.objects.states import TaskState, UpdateState

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from swarmtui.console.panes.badge import health_badge
+from swarmtui.console.panes.bars.badge import health_badge
 from swarmtui.objects.specs import ReplicatedJobMode, RestartPolicy
 from swarmtui.objects.states import RestartCondition
 from tests.console.support.scenes import project_header

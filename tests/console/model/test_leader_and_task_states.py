@@ -9,9 +9,9 @@ from swarmtui.console.model.cluster_snapshot import ConnectionState
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.observations import HostSeen, MarkSeen, NodeLost, RecordsSeen
 from swarmtui.console.model.services import ServiceState
-from swarmtui.console.panes.badge import health_badge
+from swarmtui.console.panes.bars.badge import health_badge
 from swarmtui.explain.services import explain_service
-from swarmtui.health.quorum import QuorumHealth
+from swarmtui.health.managers.quorum import QuorumHealth
 from swarmtui.objects.records import Cluster
 from swarmtui.objects.states import TaskState
 from swarmtui.wire.node_calls import RecordsChanged

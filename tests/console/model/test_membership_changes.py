@@ -6,7 +6,7 @@ import attrs
 
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.observations import NodeLost, NodesSeen
-from swarmtui.console.panes.node_table import node_table
+from swarmtui.console.panes.nodes.node_table import node_table
 from swarmtui.objects.manifest import NodeEntry
 from swarmtui.objects.states import NodeRole
 from swarmtui.wire.host_calls import Power

@@ -13,8 +13,8 @@ from swarmtui.console.model.fold import Model
 from swarmtui.console.model.log_cache import LogCache
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.role_history import RoleHistory, role_cells
-from swarmtui.health.partitions import largest_side_size
-from swarmtui.health.quorum import QuorumHealth, QuorumState
+from swarmtui.health.managers.partitions import largest_side_size
+from swarmtui.health.managers.quorum import QuorumHealth, QuorumState
 from swarmtui.objects.membership import majority
 from swarmtui.wire.node_calls import LogLine, LogLines
 from tests.console.support.fake_cluster import ScriptedCluster

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import attrs
 
-from swarmtui.console.panes.program_list import state_text
+from swarmtui.console.panes.services.program_list import state_text
 from swarmtui.objects.records import TaskStatus
 from swarmtui.objects.states import TaskCause, TaskState
 

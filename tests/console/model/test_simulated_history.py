@@ -9,11 +9,11 @@ from collections.abc import Iterator
 import pytest
 
 from swarmtui.console.history.timeline import Timeline
-from swarmtui.console.model.banner_history import ROWS_MAX
 from swarmtui.console.model.cluster_snapshot import Banner, ClusterSnapshot
 from swarmtui.console.model.exchange import Delivery
 from swarmtui.console.model.fold import Model
-from swarmtui.console.model.incident import SAME_STEP_S
+from swarmtui.console.model.happened.banner_history import ROWS_MAX
+from swarmtui.console.model.happened.incident import SAME_STEP_S
 from swarmtui.console.model.observations import EventSeen, MarkSeen
 from swarmtui.console.stories.election_messages import election_exchanges, elections_in
 from tests.console.support.simulated_run import LATE_S_MAX, SimulatedRun

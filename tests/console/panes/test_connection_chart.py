@@ -10,10 +10,10 @@ import pytest
 from swarmtui.console.drawing.connection_graph import connection_legend, connection_row
 from swarmtui.console.drawing.ink import to_ascii
 from swarmtui.console.model.connection_history import ConnectionTotals
-from swarmtui.console.model.costs import describe_cost
 from swarmtui.console.model.dirty_flags import DirtyFlags
+from swarmtui.console.model.happened.costs import describe_cost
 from swarmtui.console.model.observations import ConnectionsSeen, EventSeen, RecordsSeen
-from swarmtui.console.panes.what_happened import WhatHappenedPane
+from swarmtui.console.panes.happened.what_happened import WhatHappenedPane
 from swarmtui.console.view import View
 from swarmtui.objects.events import Event
 from swarmtui.objects.events.data import TaskSignal

@@ -18,8 +18,8 @@ from swarmtui.console.model.event_buffer import merge_repeats
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.observations import MarkSeen, NodeLost, TaskUsage, UsageSeen
 from swarmtui.console.model.row_filter import RowFilter
-from swarmtui.console.panes.log_figure import log_figure
-from swarmtui.console.panes.node_cards import build_card
+from swarmtui.console.panes.nodes.node_cards import build_card
+from swarmtui.console.panes.raft_log.log_figure import log_figure
 from swarmtui.console.view import View
 from swarmtui.objects.events import Event
 from swarmtui.objects.states import TaskState

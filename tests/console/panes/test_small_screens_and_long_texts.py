@@ -15,7 +15,7 @@ from swarmtui.console.keys.commands import Invocation, confirmation_for
 from swarmtui.console.modals.confirm import Confirm
 from swarmtui.console.modals.text import TextPage
 from swarmtui.console.model.log_cache import Cell, LogRow
-from swarmtui.console.panes.log_table import ENTRY_WIDTH_FAIR, column_widths, log_line
+from swarmtui.console.panes.raft_log.log_table import ENTRY_WIDTH_FAIR, column_widths, log_line
 from swarmtui.interpreter.answer import Answer
 from tests.console.support.driver import resize, settle, shown, until, wait_for_dialog
 

@@ -13,10 +13,10 @@ from swarmtui.console.drawing.log_boxes import EntryState
 from swarmtui.console.keys.commands import Invocation
 from swarmtui.console.model.exchange import Delivery
 from swarmtui.console.model.log_cache import LogCache
-from swarmtui.console.panes.log_figure import log_figure
-from swarmtui.console.panes.node_cards import build_card
-from swarmtui.console.panes.status_line import StatusLine
-from swarmtui.console.panes.story_pane import story_rows
+from swarmtui.console.panes.bars.status_line import StatusLine
+from swarmtui.console.panes.nodes.node_cards import build_card
+from swarmtui.console.panes.raft_log.log_figure import log_figure
+from swarmtui.console.panes.teaching.story_pane import story_rows
 from swarmtui.console.stories.catalogue import NoStory, banner_story, election_story, entry_story
 from swarmtui.console.stories.own_changes import OwnChange
 from swarmtui.console.stories.story import Copy, StoryFrame

@@ -6,7 +6,7 @@ import attrs
 import pytest
 import trio
 
-from swarmtui.console.panes.story_pane import story_rows
+from swarmtui.console.panes.teaching.story_pane import story_rows
 from swarmtui.console.stories.catalogue import entry_story
 from swarmtui.console.stories.story import Phase, Story, StoryFrame
 from tests.console.support.story_console import StoryConsole, story_console, texts

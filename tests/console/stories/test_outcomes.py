@@ -12,7 +12,7 @@ from swarmtui.console.history.opening import opening_observations
 from swarmtui.console.keys.commands import Invocation
 from swarmtui.console.model.log_cache import LogCache
 from swarmtui.console.model.observations import LogSeen
-from swarmtui.console.panes.log_figure import log_figure
+from swarmtui.console.panes.raft_log.log_figure import log_figure
 from swarmtui.console.stories.catalogue import entry_story
 from swarmtui.console.stories.own_changes import OwnChange
 from swarmtui.console.stories.story import Phase, Story

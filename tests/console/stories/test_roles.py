@@ -5,7 +5,7 @@ from __future__ import annotations
 import attrs
 import pytest
 
-from swarmtui.console.panes.story_cards import node_in_frame, story_card
+from swarmtui.console.panes.teaching.story_cards import node_in_frame, story_card
 from swarmtui.console.stories.catalogue import election_story
 from swarmtui.console.stories.story import Phase, Story, StoryFrame
 from swarmtui.objects.events import EventKind

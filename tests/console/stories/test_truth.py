@@ -14,7 +14,7 @@ import trio
 
 from swarmtui.console.drawing.ink import line_width, to_ascii
 from swarmtui.console.model import event_buffer
-from swarmtui.console.panes.story_pane import story_rows
+from swarmtui.console.panes.teaching.story_pane import story_rows
 from swarmtui.console.stories.catalogue import NoStory, election_story, entry_story, fault_story
 from swarmtui.console.stories.entry_facts import entries_at
 from swarmtui.console.stories.reports import Reports

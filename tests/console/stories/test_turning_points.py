@@ -7,7 +7,7 @@ import pytest
 import trio
 
 from swarmtui.client.cluster import connect_to
-from swarmtui.console.panes.story_pane import _caption_text
+from swarmtui.console.panes.teaching.story_pane import _caption_text
 from swarmtui.console.stories.story import Kind, Phase, Story
 from swarmtui.console.stories.turning_points import TURNING_POINTS
 from tests.console.support.story_console import CRASHES, phases, story_console

@@ -2,7 +2,7 @@
 
 from swarmtui.console.drawing.task_boxes import Row, boxes_on_card, boxes_on_line
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
-from swarmtui.console.panes.node_tasks import NodeTasks
+from swarmtui.console.panes.nodes.node_tasks import NodeTasks
 
 
 def row_text(row: Row) -> str:

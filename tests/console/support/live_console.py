@@ -10,7 +10,7 @@ from typing import Any
 from swarmtui.client.discovery import read_manifest
 from swarmtui.console.app import ConsoleApp
 from swarmtui.console.live.cluster_link import ClusterLink
-from swarmtui.health.quorum import QuorumHealth
+from swarmtui.health.managers.quorum import QuorumHealth
 from tests.support.last_seen import last_seen
 from tests.system.cluster.real_cluster import RealCluster
 

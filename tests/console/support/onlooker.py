@@ -31,7 +31,7 @@ from swarmtui.console.model.observations import (
     NodesSeen,
     RecordsSeen,
 )
-from swarmtui.console.panes.log_figure import log_figure
+from swarmtui.console.panes.raft_log.log_figure import log_figure
 from swarmtui.console.view import View
 from swarmtui.node.reporting.events import Events
 from swarmtui.node.reporting.log_lines import log_lines

@@ -7,10 +7,10 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from swarmtui.console.panes.log_figure import log_figure
-from swarmtui.console.panes.log_table import state_text
-from swarmtui.console.panes.node_strip import NodeStrip
-from swarmtui.console.panes.status_line import StatusLine
+from swarmtui.console.panes.bars.status_line import StatusLine
+from swarmtui.console.panes.nodes.node_strip import NodeStrip
+from swarmtui.console.panes.raft_log.log_figure import log_figure
+from swarmtui.console.panes.raft_log.log_table import state_text
 from swarmtui.console.view import View
 
 WIDTH = 180  # wide enough that nothing is abbreviated

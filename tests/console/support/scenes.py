@@ -10,7 +10,7 @@ import attrs
 from swarmtui.console.app import ConsoleApp
 from swarmtui.console.facts import ScreenFacts
 from swarmtui.console.model.observations import TaskUsage, UsageSeen
-from swarmtui.console.panes.status_line import StatusLine
+from swarmtui.console.panes.bars.status_line import StatusLine
 from swarmtui.console.view import View
 from swarmtui.objects.states import TaskState
 from tests.console.support.fake_cluster import ScriptedCluster

@@ -5,7 +5,7 @@ from __future__ import annotations
 import attrs
 
 from swarmtui.host.faults import FaultTable
-from swarmtui.objects.traffic import Delay, End, EndKind, TrafficRule
+from swarmtui.objects.faults.traffic import Delay, End, EndKind, TrafficRule
 
 WEB, TICKER, WEB_2 = End(EndKind.SERVICE, "web"), End(EndKind.SERVICE, "ticker"), End(EndKind.SERVICE, "web", "2")
 CUT = TrafficRule(((WEB,), (TICKER,)))

@@ -17,11 +17,11 @@ from swarmtui.host.fault_events import fault_events
 from swarmtui.host.faults import FaultTable
 from swarmtui.node.reporting.refusals import note_data, role_data
 from swarmtui.objects.events import Event
-from swarmtui.objects.fault_kinds import FaultKind, traits_of
+from swarmtui.objects.faults.fault_kinds import FaultKind, traits_of
+from swarmtui.objects.faults.traffic import End, EndKind, TrafficRule
 from swarmtui.objects.records import Node
 from swarmtui.objects.specs import NodeSpec
 from swarmtui.objects.states import Availability, NodeRole
-from swarmtui.objects.traffic import End, EndKind, TrafficRule
 from swarmtui.raft.effects import Narrate, Role, RoleChanged
 from swarmtui.raft.inputs import CampaignAsked, Received, TransferAsked
 from swarmtui.raft.messages import VoteReply, VoteRequest

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from swarmtui.console.history.timeline import Timeline
 from swarmtui.console.model.exchange import Delivery
 from swarmtui.console.model.node_condition import NodeCondition
-from swarmtui.console.panes.story_cards import node_in_frame
+from swarmtui.console.panes.teaching.story_cards import node_in_frame
 from swarmtui.console.stories.story import Phase, Step, Story, StoryFrame
 from swarmtui.explain.faults import is_dropped
 

@@ -19,8 +19,8 @@ from swarmtui.console.history.timeline import Timeline
 from swarmtui.console.keys.commands import Invocation
 from swarmtui.console.live.log_requests import LogRequests
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
-from swarmtui.console.panes.story_cards import node_in_frame, task_boxes
-from swarmtui.console.panes.story_pane import story_rows
+from swarmtui.console.panes.teaching.story_cards import node_in_frame, task_boxes
+from swarmtui.console.panes.teaching.story_pane import story_rows
 from swarmtui.console.stories.own_changes import OwnChanges
 from swarmtui.console.stories.reports import Reports
 from swarmtui.console.stories.story import Story, StoryFrame

@@ -8,8 +8,8 @@ from typing import NamedTuple
 
 from swarmtui.console.drawing.node_card import Card
 from swarmtui.console.history.timeline import Timeline
-from swarmtui.console.panes.status_line import StatusLine
-from swarmtui.console.panes.story_cards import node_in_frame, story_card
+from swarmtui.console.panes.bars.status_line import StatusLine
+from swarmtui.console.panes.teaching.story_cards import node_in_frame, story_card
 from swarmtui.console.stories.story import Phase, Step, Story, StoryFrame
 from swarmtui.console.view import View
 from swarmtui.objects.events import Event, EventKind

@@ -9,10 +9,10 @@ from collections.abc import Iterator, Sequence
 from swarmtui.console.drawing.task_boxes import TaskBox
 from swarmtui.console.history.timeline import Timeline
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
-from swarmtui.console.panes.story_cards import node_in_frame, task_boxes
+from swarmtui.console.panes.teaching.story_cards import node_in_frame, task_boxes
 from swarmtui.console.stories.story import Kind, Phase, Step, Story, StoryFrame, TaskStage
 from swarmtui.console.stories.turning_points import COMMIT_STAGES
-from swarmtui.health.quorum import QuorumHealth
+from swarmtui.health.managers.quorum import QuorumHealth
 from tests.console.support.story_truth import Wiretap
 from tests.system.virtual.world import World
 

@@ -7,7 +7,7 @@ from textual.driver import Driver
 
 from swarmtui.console.model.output_buffer import OutputBuffer
 from swarmtui.console.model.services import ServiceState
-from swarmtui.console.panes.badge import health_badge
+from swarmtui.console.panes.bars.badge import health_badge
 from swarmtui.health.problems import HealthFacts, find_problems
 from swarmtui.health.troubles import Trouble, TroubleKind
 from swarmtui.wire.task_calls import OutputLine, OutputLines

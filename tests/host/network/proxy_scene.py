@@ -17,10 +17,10 @@ import trio
 
 from swarmtui.agent.task.sweep import MARK, mark_for
 from swarmtui.host.faults import FaultTable
+from swarmtui.objects.faults.traffic import TrafficRule
 from swarmtui.objects.records import Service, Task, TaskStatus
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.states import TaskState
-from swarmtui.objects.traffic import TrafficRule
 from swarmtui.platforms import sock_diag
 from swarmtui.platforms.task_labels import label_for, set_label
 from swarmtui.wire.host_calls import FaultReport

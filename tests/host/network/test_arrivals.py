@@ -12,7 +12,7 @@ import trio
 
 from swarmtui.host.faults import FaultTable
 from swarmtui.host.node_control import NodeControl
-from swarmtui.objects.traffic import OUTSIDE, TrafficRule
+from swarmtui.objects.faults.traffic import OUTSIDE, TrafficRule
 from swarmtui.wire.host_calls import Heal, SetTraffic
 from tests.host.published import PublishedService, published_service
 from tests.objects.traffic_samples import sides

@@ -20,11 +20,11 @@ from swarmtui.host.network.between_containers.faults import POLL_INTERVAL_S, RET
 from swarmtui.host.network.between_containers.peers import Sender
 from swarmtui.host.network.containers import Address, Container
 from swarmtui.host.network.coverage import Coverage
+from swarmtui.objects.faults.traffic import Delay, End, EndKind, TaskPlace, TrafficRule
 from swarmtui.objects.networks import NetworkAttachment, NetworkSpec
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import ContainerSpec, ServiceSpec, TaskSpec
 from swarmtui.objects.states import Runtime
-from swarmtui.objects.traffic import Delay, End, EndKind, TaskPlace, TrafficRule
 from tests.agent.fakes import make_task
 
 

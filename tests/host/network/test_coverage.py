@@ -5,10 +5,10 @@ from __future__ import annotations
 import pytest
 
 from swarmtui.host.network.coverage import Coverage
+from swarmtui.objects.faults.traffic import OUTSIDE, OUTSIDE_PLACE, Delay, TaskPlace, TrafficRule
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import ContainerSpec, Dependency, EndpointSpec, PortConfig, ServiceSpec, TaskSpec
 from swarmtui.objects.states import PublishMode, Runtime
-from swarmtui.objects.traffic import OUTSIDE, OUTSIDE_PLACE, Delay, TaskPlace, TrafficRule
 from tests.objects.traffic_samples import sides
 
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from swarmtui.host.faults import FaultTable, InvalidFault
-from swarmtui.objects.codec import decode_json, encode_json
-from swarmtui.objects.traffic import Conditions, Delay, End, EndKind, TaskPlace, TrafficRule, conditions_between
+from swarmtui.objects.encoding.codec import decode_json, encode_json
+from swarmtui.objects.faults.traffic import Conditions, Delay, End, EndKind, TaskPlace, TrafficRule, conditions_between
 from tests.objects.traffic_samples import CUT, DB, SLOW, WEB1, WEB2, WORKER, sides
 
 EMPTY = FaultTable(("n1", "n2", "n3"))

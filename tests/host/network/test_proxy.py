@@ -15,9 +15,9 @@ import pytest
 import trio
 
 from swarmtui.host.ports import forwarding
+from swarmtui.objects.faults.traffic import OUTSIDE, Delay, TrafficRule
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import ContainerSpec, PortConfig, Runtime, ServiceSpec, TaskSpec
-from swarmtui.objects.traffic import OUTSIDE, Delay, TrafficRule
 from swarmtui.wire.host_calls import Bypass
 from tests.host.network.proxy_scene import QUIET_S, Scene, send_and_close
 from tests.host.network.proxy_scene import scene as scene

@@ -17,7 +17,7 @@ import trio
 import trio.testing
 
 from swarmtui.host.network.relay import CHUNK_BYTES, UNAFFECTED, ByteRelay
-from swarmtui.objects.traffic import Conditions, Delay
+from swarmtui.objects.faults.traffic import Conditions, Delay
 from swarmtui.platforms.send_queue import has_undelivered_data, is_connected
 from swarmtui.util import loopback
 from tests.support.tiers import linux_only

@@ -24,7 +24,7 @@ from swarmtui.host.provision.create import (
     repair_node,
 )
 from swarmtui.host.provision.node_directories import forget_node, make_node, reconcile_manifest
-from swarmtui.objects.codec import decode_json
+from swarmtui.objects.encoding.codec import decode_json
 from swarmtui.objects.manifest import Manifest, NodeBirth, NodeEntry
 from swarmtui.objects.states import NodeRole
 from swarmtui.platforms.free_ports import free_port, is_free

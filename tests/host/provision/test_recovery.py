@@ -20,10 +20,10 @@ from swarmtui.host.provision.recovery import (
     survey_managers,
 )
 from swarmtui.host.provision.survey import DirectoryCondition
-from swarmtui.objects.codec import encode
+from swarmtui.objects.encoding.codec import encode
+from swarmtui.objects.encoding.transactions import encode_transactions
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.operations import Put, Transaction
-from swarmtui.objects.transactions import encode_transactions
 from swarmtui.raft.effects import HardState, Write
 from swarmtui.raft.entries import Entry, EntryKind
 from swarmtui.storage.directory import open_node_directory

@@ -14,13 +14,13 @@ from swarmtui.datadir.manifest_file import read_manifest
 from swarmtui.host.provision.create import ClusterExists, CreationFailed, create_cluster
 from swarmtui.host.provision.recovery import replay_log
 from swarmtui.host.provision.restore import StateWriter, build_cluster_file, initial_state, read_backup, read_copy
-from swarmtui.objects.codec import encode
+from swarmtui.objects.encoding.codec import encode
+from swarmtui.objects.encoding.transactions import encode_transactions
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.operations import Create, Put, Transaction
 from swarmtui.objects.records import Cluster, KeyValue, Lease, Node, Secret, Service, Task
 from swarmtui.objects.specs import NodeSpec, ServiceSpec
 from swarmtui.objects.states import Availability, TaskState
-from swarmtui.objects.transactions import encode_transactions
 from swarmtui.raft.effects import HardState, Write
 from swarmtui.raft.entries import Entry, EntryKind
 from swarmtui.storage.backup import BackupWriter, Head

@@ -7,11 +7,11 @@ import pytest
 from swarmtui.manager.nodes import Orphaner
 from swarmtui.manager.orchestrator.enforcer import Enforcer
 from swarmtui.manager.reconciler import Moment, Reconciler
-from swarmtui.objects import codec
+from swarmtui.objects.encoding import codec
+from swarmtui.objects.encoding.transactions import encode_transactions
 from swarmtui.objects.operations import Advance, Remove, Transaction
 from swarmtui.objects.records import Node, Task, TaskStatus
 from swarmtui.objects.states import TaskState
-from swarmtui.objects.transactions import encode_transactions
 from tests.manager.minicluster import MiniCluster
 
 

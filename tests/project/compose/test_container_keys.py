@@ -10,7 +10,7 @@ import pytest
 
 from swarmtui.agent.containers.options import with_proxies
 from swarmtui.commands.query.inspect_json import task_spec_json
-from swarmtui.objects.codec import decode, encode
+from swarmtui.objects.encoding.codec import decode, encode
 from swarmtui.objects.specs import Dependency, ServiceSpec
 from swarmtui.project.compose.service import ServiceInputs
 from swarmtui.project.export.cluster_toml import as_toml

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import asyncio
 
-from swarmtui.health.quorum import QuorumHealth
+from swarmtui.health.managers.quorum import QuorumHealth
 from tests.system.cluster.real_cluster import RealCluster
 from tests.system.docs.labels import labelled
 from tests.system.docs.pictures import IMAGES, Console, console_of, demo_files, running

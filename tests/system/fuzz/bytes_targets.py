@@ -8,11 +8,11 @@ from functools import cache
 from pathlib import Path
 
 from swarmtui.agent.launcher import frames as launcher_frames
-from swarmtui.objects import codec
+from swarmtui.objects.encoding import codec
+from swarmtui.objects.encoding.transactions import encode_transactions
 from swarmtui.objects.operations import Create, Put, Require, Transaction
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import ServiceSpec
-from swarmtui.objects.transactions import encode_transactions
 from swarmtui.parsing.tables import InvalidClusterFile
 from swarmtui.project.cluster_file import parse_cluster_file
 from swarmtui.raft.configuration import (

@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections import defaultdict, deque
 from contextlib import suppress
 
-from swarmtui.objects import codec
+from swarmtui.objects.encoding import codec
+from swarmtui.objects.encoding.transactions import encode_transactions
 from swarmtui.objects.operations import (
     Advance,
     Create,
@@ -20,7 +21,6 @@ from swarmtui.objects.operations import (
 from swarmtui.objects.records import KeyValue, Node, Service, Task, TaskStatus
 from swarmtui.objects.specs import EndpointSpec, NodeSpec, PortConfig, ReplicatedMode, ServiceSpec
 from swarmtui.objects.states import Availability, TaskState
-from swarmtui.objects.transactions import encode_transactions
 from swarmtui.raft.core import RaftCore
 from swarmtui.raft.entries import Entry, EntryKind
 from swarmtui.raft.errors import InvariantViolation

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import attrs
 
-from swarmtui.objects.codec import encode_json
+from swarmtui.objects.encoding.codec import encode_json
 from swarmtui.objects.manifest import Manifest, NodeBirth, NodeEntry
 from swarmtui.objects.states import NodeRole
 from swarmtui.storage.backup import BackupRefused, BackupWriter, Head, check_backup, read_state

@@ -180,20 +180,20 @@ MUTATIONS = (
     Mutation(
         name="entry-of-any-number-of-transactions",
         rule="a claimed count never exceeds what the input can hold",
-        file="swarmtui/objects/transactions.py",
+        file="swarmtui/objects/encoding/transactions.py",
         old="""    if count > min(TRANSACTIONS_MAX, len(array) - _ARRAY_HEAD.size):
         expected =""",
         new="""    if False:
         expected =""",
-        tests=("tests/objects/test_transactions.py",),
+        tests=("tests/objects/encoding/test_transactions.py",),
     ),
     Mutation(
         name="entries-of-before-not-read",
         rule="entries in the older format are still read",
-        file="swarmtui/objects/transactions.py",
+        file="swarmtui/objects/encoding/transactions.py",
         old="    if data[:1] == _OLD_FORMAT:\n        return _decode_format_1(data)\n",
         new="",
-        tests=("tests/objects/test_transactions.py",),
+        tests=("tests/objects/encoding/test_transactions.py",),
     ),
     Mutation(
         name="frozen-rows-are-replaced",

@@ -15,7 +15,7 @@ from swarmtui.console.history.replay import Replay
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.observations import RecordsSeen
 from swarmtui.console.spec_text import change_lines, spec_lines
-from swarmtui.health.quorum import QuorumHealth
+from swarmtui.health.managers.quorum import QuorumHealth
 from swarmtui.objects.records import Service, Task
 
 pytestmark = pytest.mark.slow

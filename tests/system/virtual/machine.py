@@ -26,7 +26,7 @@ from swarmtui.host.provision.node_directories import reconcile_manifest
 from swarmtui.node.node import RunningNode
 from swarmtui.node.power_pipe import Handover
 from swarmtui.node.run import build_node, run_with_journal
-from swarmtui.objects.codec import from_plain
+from swarmtui.objects.encoding.codec import from_plain
 from swarmtui.storage.directory import open_node_directory
 from swarmtui.store import Store
 from tests.system.virtual.disk import open_virtual_disk

@@ -1,4 +1,4 @@
-"""Every kind of fault is complete. `objects/fault_kinds.py` has the steps for adding one."""
+"""Every kind of fault is complete. `objects/faults/fault_kinds.py` has the steps for adding one."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from swarmtui.commands.registry import REGISTRY
 from swarmtui.console.keys.commands import KEYS_BY_COMMAND
 from swarmtui.explain.faults import is_dropped
 from swarmtui.objects.events.data import FaultAction, HostFault
-from swarmtui.objects.fault_kinds import FAULT_KINDS, FaultKind, FaultTarget, traits_of
+from swarmtui.objects.faults.fault_kinds import FAULT_KINDS, FaultKind, FaultTarget, traits_of
 from swarmtui.objects.records import Node
 from swarmtui.objects.states import NodeState
 from swarmtui.wire.host_calls import Power

@@ -14,9 +14,9 @@ from swarmtui.commands.framework.output import Line
 from swarmtui.commands.query.problems import describe_stack, result_fields
 from swarmtui.docker_swarm.errors import NoSwarmLeader, SwarmError
 from swarmtui.health.headline import headline
+from swarmtui.health.managers.quorum import QuorumHealth
 from swarmtui.health.notes import HealthNote
 from swarmtui.health.problems import Problem, ProblemKind
-from swarmtui.health.quorum import QuorumHealth
 from swarmtui.health.slot_progress import SlotProgress
 
 FINISH_ORDERED_ADVICE = "deploy again with --ordered to finish"

@@ -16,7 +16,7 @@ from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 from swarmtui.host.network.between_containers.peers import Sender
 from swarmtui.host.network.between_containers.seen import Count, SeenConnections
 from swarmtui.host.network.containers import LIST_TIMEOUT_S, Container
-from swarmtui.objects.traffic import TrafficRule
+from swarmtui.objects.faults.traffic import TrafficRule
 from swarmtui.platforms import proc_net
 from swarmtui.platforms.containers import container_of_process
 from swarmtui.util.threads import run_in_thread

@@ -9,7 +9,7 @@ from swarmtui.engine.api import Engine
 from swarmtui.engine.blocked_peers import HELPER_IMAGE, set_blocked_peers
 from swarmtui.host.network.between_containers.cut_connections import CutConnections
 from swarmtui.host.network.between_containers.peers import Sender
-from swarmtui.objects.traffic import TrafficRule
+from swarmtui.objects.faults.traffic import TrafficRule
 
 
 class Cuts:

@@ -13,7 +13,7 @@ from swarmtui.engine.api import Engine
 from swarmtui.engine.delayed_peers import DELAY_IMAGE, Address, DelayHelper, open_delay_helper
 from swarmtui.host.network.between_containers.peers import Sender
 from swarmtui.host.network.between_containers.seen import Count, SeenConnections
-from swarmtui.objects.traffic import Delay, TrafficRule
+from swarmtui.objects.faults.traffic import Delay, TrafficRule
 
 
 class _RunningHelper(Struct):

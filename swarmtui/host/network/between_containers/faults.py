@@ -28,9 +28,9 @@ from swarmtui.host.network.between_containers.delays import Delays
 from swarmtui.host.network.between_containers.peers import Sender
 from swarmtui.host.network.between_containers.seen import Count
 from swarmtui.host.network.containers import Address, Container, ContainersUnknown
+from swarmtui.objects.faults.traffic import TaskPlace, TrafficRule
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import ContainerSpec
-from swarmtui.objects.traffic import TaskPlace, TrafficRule
 
 POLL_INTERVAL_S = 1.0
 RETRY_S = 5.0  # the delay before a failed update is retried

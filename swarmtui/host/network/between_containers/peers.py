@@ -7,7 +7,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from msgspec import Struct
 
 from swarmtui.host.network.containers import Container
-from swarmtui.objects.traffic import Delay, TaskPlace, TrafficRule
+from swarmtui.objects.faults.traffic import Delay, TaskPlace, TrafficRule
 
 
 class Sender(Struct, frozen=True):

@@ -8,7 +8,7 @@ import trio
 from msgspec import Struct
 
 from swarmtui.host.network.between_containers.peers import Sender
-from swarmtui.objects.traffic import TaskPlace, TrafficRule
+from swarmtui.objects.faults.traffic import TaskPlace, TrafficRule
 
 CONNECTIONS_MAX = 100_000  # counting stops here
 

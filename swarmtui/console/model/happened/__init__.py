@@ -1,0 +1,1 @@
+"""Writes the rows of "What happened", which the code calls banners. Start with `incident_tracker`."""

@@ -1,0 +1,1 @@
+"""Draws the Output pane. Start with `output_view`."""

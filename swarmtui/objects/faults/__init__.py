@@ -1,0 +1,1 @@
+"""Describes the faults that the host can inject: their kinds, slow motion, and their effect on traffic."""
