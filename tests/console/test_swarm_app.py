@@ -326,6 +326,24 @@ def test_three_real_managers_lose_their_leader_and_then_the_quorum(tmp_path):
 
 
 @pytest.mark.slow
+def test_a_paused_update_names_its_cause_once(console, fake_swarm):
+    async def scene(screen):
+        with fake_swarm.changed:
+            service = fake_swarm.find("services", "solo")
+            bad = copy.deepcopy(service["Spec"])
+            bad["TaskTemplate"]["ContainerSpec"]["Image"] = "box:2"
+            fake_swarm.update_service(service, bad)
+            task = fake_swarm.tasks_of("solo")[-1]
+            fake_swarm.set_task(task, "failed", "task: non-zero exit (1)")
+            message = f"update paused due to failure or early termination of task {task['ID']}"
+            service["UpdateStatus"] |= {"State": "paused", "Message": message, "StartedAt": "2020-01-01T00:00:00Z"}
+        text = await screen.shows("update paused at 0/1: solo.1: exit 1")
+        assert "exit 1: exit 1" not in text
+
+    console(scene)
+
+
+@pytest.mark.slow
 def test_a_rollback_is_reported_with_the_exit_that_caused_it(console, fake_swarm):
     async def scene(screen):
         with fake_swarm.changed:

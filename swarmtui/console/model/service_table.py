@@ -262,7 +262,9 @@ def _add_trouble_to_row(row: ServiceRow, verdict: ServiceVerdict, trouble: Troub
         text = _with_brief_errors(text, service, tasks)
         update = row.update
         if update is not None and service.update_status is not None and trouble.kind is TroubleKind.PAUSED:
-            causes = (update.cause, missing_cause(service, service.update_status.message, verdict.convergence))
+            causes = [update.cause]
+            if not service.update_status.failure:  # a known failure already has its cause
+                causes.append(missing_cause(service, service.update_status.message, verdict.convergence))
             update = replace(update, cause=_with_brief_errors(": ".join(filter(None, causes)), service, tasks))
             text = update.text
         advice = as_console_advice("; ".join(filter(None, (row.instead_of_rollback, end_advice(verdict.slots)))))
