@@ -9,7 +9,7 @@ from swarmtui.commands.docker_swarm.reader import read_view
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.query.running_task import enterable_tasks
-from swarmtui.commands.query.targets import NodeTarget, TargetKind, has_process, node_names, resolve
+from swarmtui.commands.query.targets import NodeTarget, TargetKind, TaskTarget, has_process, node_names, resolve
 from swarmtui.docker_swarm.client import DockerSwarm
 from swarmtui.docker_swarm.errors import NoSwarmLeader
 
@@ -26,7 +26,11 @@ async def locate_container(context: Context, word: str) -> tuple[str, str]:
     assert not isinstance(target, NodeTarget)
     tasks = [task for task in enterable_tasks(view, target) if has_process(task) and task.status.container_id]
     if not tasks:
-        raise CommandFailed(f"{word} is not running; see: swarmtui ps")
+        service_name = target.task.service_name if isinstance(target, TaskTarget) else target.service.name
+        raise CommandFailed(
+            f"{word} is not running; see: swarmtui ps; "
+            f"to run a command in a new container, use: swarmtui run {service_name} COMMAND"
+        )
     contexts = await context.swarm.find_contexts({task.node_id for task in tasks})
     for task in tasks:
         if task.node_id in contexts:

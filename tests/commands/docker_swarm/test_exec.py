@@ -46,6 +46,14 @@ def test_a_task_that_cannot_be_entered_gets_the_reason(fake_swarm, fake_nodes, m
     assert "idle is not running; see: swarmtui --docker n1,n4 ps" in shell("--write exec idle env", expect=1).err
 
 
+@pytest.mark.parametrize("target", ["queue", "queue.1"])
+def test_a_crashed_service_gets_the_advice_to_use_run(fake_swarm, fake_nodes, monkeypatch, target):
+    fake_swarm.add_service("queue")
+    fake_swarm.set_task(fake_swarm.tasks_of("queue")[0], "failed", "task: non-zero exit (1)")
+    error = Shell("n1", monkeypatch)(f"--write exec {target} env", expect=1).err
+    assert "swarmtui --docker n1 --write run queue COMMAND" in error
+
+
 def test_without_a_leader_the_docker_commands_of_the_responding_contexts_are_named(fake_nodes, monkeypatch):
     fake_nodes[0].lose_leader()
     fake_nodes[1].disconnect()
