@@ -19,6 +19,7 @@ from swarmtui.health.troubles import Trouble, TroubleKind, needs_forced_retry, w
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.slots.crash_loops import end_advice, failure_hint, list_exits
 from swarmtui.objects.slots.lifecycle import has_ended
+from swarmtui.objects.stacks import stack_of
 from swarmtui.objects.states import RestartCondition
 
 KEEP_MIGRATION_ADVICE = "set the migration's deploy.update_config.failure_action to continue"
@@ -80,9 +81,10 @@ def rollback_refusal(service: Service) -> str:
     """Say why a rollback could start no task, or return ""."""
     if not service.missing_for_rollback:
         return ""
+    stack = stack_of(service.spec.labels) or "STACK"
     return (
         f"cannot roll back {service.name}, because {_describe_missing(service)}; nothing was changed; "
-        "deploy the earlier release again, with: swarmtui stack deploy STACK"
+        f"deploy the earlier release again, with: swarmtui stack deploy {stack}"
     )
 
 

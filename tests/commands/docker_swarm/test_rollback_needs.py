@@ -4,6 +4,7 @@ import copy
 
 import pytest
 
+from swarmtui.objects.stacks import STACK_LABEL
 from tests.commands.docker_swarm.shell import writes
 
 KINDS = ("secret", "config")
@@ -36,6 +37,12 @@ def test_a_rollback_to_a_removed_value_is_refused(shell, fake_swarm, kind, comma
     assert f"the previous spec uses {kind} token, which has been removed" in said
     assert "swarmtui --docker prod --write stack deploy" in said
     assert not writes(fake_swarm)
+
+
+def test_a_refused_rollback_names_the_stack_to_deploy(shell, fake_swarm):
+    rotate(fake_swarm, "secret")()
+    fake_swarm.find("services", "solo")["Spec"]["Labels"] = {STACK_LABEL: "shop"}
+    assert shell("--write service rollback solo", expect=1).err.endswith("--write stack deploy shop\n")
 
 
 @pytest.mark.parametrize("kind", KINDS)

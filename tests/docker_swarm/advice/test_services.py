@@ -54,7 +54,7 @@ def test_a_release_whose_secret_was_removed_is_deployed_again(operator, tmp_path
     assert "uses secret app_token, which has been removed" in said
     assert operator.swarm.running_tasks("app_web") == tasks
     write_release("made-up-one")
-    operator.follow(said, "again, with:", STACK="app")
+    operator.follow(said, "again, with:")
     assert operator.type("--write exec app_web cat /run/secrets/token") == "made-up-one"
 
 
