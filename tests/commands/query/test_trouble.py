@@ -219,6 +219,19 @@ async def test_up_fails_for_a_port_that_another_program_has(run_command, empty, 
     assert trio.current_time() < 5
 
 
+async def test_up_does_not_call_the_services_other_port_taken(run_command, empty, tmp_path, autojump_clock):
+    (tmp_path / "cluster.toml").write_text(FILE + 'ports = ["8080:auto", "8081:auto"]\n')
+    taken = PublishedPort(8080, "web", 2, trouble="Address already in use; tried again every second")
+    ports = (taken, PublishedPort(8081, "web", 2, listening=True))
+    empty.after_connect = lambda cluster: setattr(cluster.host, "published", ports)
+    empty.holders[8080] = PortHolder(7, "python3", "/shop")
+    empty.holders[8081] = PortHolder(8, "python3", cluster=tmp_path / ".swarmtui", is_host=True)
+    with pytest.raises(SomeFailed):
+        await run_command("up -d")
+    notes = [text for text in texts(run_command.out) if "is taken by" in text]
+    assert notes == ["port 8080 is taken by python3, process 7, in /shop"]
+
+
 def test_the_process_that_listens_on_a_port_is_found():
     with socket.create_server(("127.0.0.1", free_port())) as server:
         port = server.getsockname()[1]
