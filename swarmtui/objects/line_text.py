@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
+import codecs
+
 LINE_LENGTH_MAX = 200  # characters
 TRANSACTIONS_SHOWN = 3
 VALUE_LENGTH_MAX = 40  # characters
 
 
 def describe_value(value: bytes) -> str:
+    start = value[: (VALUE_LENGTH_MAX + 1) * 4]  # a character takes up to 4 bytes in UTF-8
     try:
-        text = value[: VALUE_LENGTH_MAX * 4].decode()  # a character takes up to 4 bytes in UTF-8
+        text, _ = codecs.utf_8_decode(start, "strict", start == value)  # the start may end inside a character
     except UnicodeDecodeError:
         return f"{len(value)} bytes"
     if not text.isprintable():
