@@ -29,7 +29,7 @@ PIPE_BYTES = 64 * 1024  # all that a pipe holds, so one read ends with a whole l
 
 
 class ToldCaller(Struct, frozen=True):
-    """A process that has connected to `port`. `label` is that of its task (`launcher.task_labels`), or 0."""
+    """A process that has connected to `port`. `label` is that of its task (`platforms.task_labels`), or 0."""
 
     port: int
     label: int = 0

@@ -2,7 +2,7 @@
 
 If a node and its launcher are killed together, the tasks' descendants can live on under PID 1. A starting node, `up`,
 `down` and a task that needs their volume kill them. A process is killed, with its descendants, only if it runs as this
-user and has `SWARMTUI_TASK=<cluster id>/<node id>/<task id>` or the equivalent label (`launcher.task_labels`). psutil
+user and has `SWARMTUI_TASK=<cluster id>/<node id>/<task id>` or the equivalent label (`platforms.task_labels`). psutil
 checks the start time before each signal, in case the PID was reused.
 """
 

@@ -5,6 +5,7 @@ facts            gathers those from one snapshot of the store, and changes nothi
 steps            what a plan consists of
 records          translates a decision to the service's stored fields
 carry_out        performs the steps, and plans again after a conflict
+held_back        the changes that are not applied, because a dependency's port is taken
 file_specs       compares a stored service with the file
 orphans          --remove-orphans, also for `down`
 notes            what the user is told afterwards

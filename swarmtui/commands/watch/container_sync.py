@@ -1,6 +1,6 @@
 """Implements `sync` of `develop.watch`: copies changed files into running containers and deletes removed ones.
 
-Containers that start later get the files from their node (`objects.synced_files`).
+Containers that start later get the files from their node (`agent.containers.synced_files`).
 """
 
 from __future__ import annotations

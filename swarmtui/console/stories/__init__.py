@@ -1,7 +1,7 @@
 """Turns what the nodes reported into stories: a write, a change of tasks or a takeover, as a few steps each.
 
-This is pure logic. `story_player` plays a story, and `panes.story_pane` draws it. A lesson's messages and the diagram
-of an election use the same exchanges.
+This is pure logic. `story_player` plays a story, and `panes.teaching.story_pane` draws it. A lesson's messages and the
+diagram of an election use the same exchanges.
 
 story              the steps, and what the cards show after each
 reports            what a story is made from

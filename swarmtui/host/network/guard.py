@@ -65,7 +65,7 @@ class CallerProcess:
     """A caller that this user can inspect. `marks`, `labels` and `pids` are those of the process and its ancestors."""
 
     marks: Collection[str] = ()  # their values of SWARMTUI_TASK: `cluster/node/task`
-    labels: Collection[int] = ()  # the same as numbers, in case that variable is lost (`launcher.task_labels`)
+    labels: Collection[int] = ()  # the same as numbers, in case that variable is lost (`platforms.task_labels`)
     container_id: str = ""  # "" if it runs in no container
     pids: Collection[int] = ()
 

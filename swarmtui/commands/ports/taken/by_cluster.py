@@ -23,17 +23,17 @@ async def find_other_cluster(context: Context, port: int, directory: Path) -> Po
 
 
 async def find_taken_by_clusters(context: Context, services: Iterable[ServiceSpec], directory: Path) -> list[TakenPort]:
-    """Return the services' fixed TCP ports that another cluster holds than the one in this `.swarmtui/`."""
+    """Return the services' TCP ports that another cluster holds than the one in this `.swarmtui/`. Skip ranges."""
     taken_ports = []
     for spec in services:
-        for config in _fixed_tcp_ports(spec):
+        for config in _single_tcp_ports(spec):
             holder = await find_other_cluster(context, config.published_port, directory)
             if holder is not None:
                 taken_ports.append(TakenPort(spec.name, config.published_port, holder))
     return taken_ports
 
 
-def _fixed_tcp_ports(spec: ServiceSpec) -> list[PortConfig]:
+def _single_tcp_ports(spec: ServiceSpec) -> list[PortConfig]:
     return [config for config in spec.endpoint_spec.ports if config.protocol == "tcp" and not config.published_range]
 
 
@@ -44,7 +44,7 @@ def other_cluster_advice(taken: TakenPort, spec: ServiceSpec, *, is_running: boo
     run_both = free_ports_advice(is_running=is_running)
     if first_step:
         run_both = f"{first_step}, and then {run_both}"
-    config = next(config for config in _fixed_tcp_ports(spec) if config.published_port == taken.port)
+    config = next(config for config in _single_tcp_ports(spec) if config.published_port == taken.port)
     if fixed_target_port(config):
         run_both = f"{auto_port_hint(config)}, and {run_both}"
     return f"{run_both}; or {stop_other}"

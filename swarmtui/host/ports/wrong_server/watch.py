@@ -96,7 +96,7 @@ class WrongServerWatch:
                 nursery.start_soon(self._follow_told_callers)
                 while True:
                     changed = self._changed.upcoming
-                    self._update_lost_ports()
+                    self._update_watched_ports()
                     await changed.wait()
                     await trio.sleep(TASK_BATCH_S)
 
@@ -106,7 +106,7 @@ class WrongServerWatch:
 
     # ------------------------------------------------------------------------------------------------------- the ports
 
-    def _update_lost_ports(self) -> None:
+    def _update_watched_ports(self) -> None:
         table = self._read_table()
         taken = [*self._taken_ports(), *self._taken_ports_of_failed_tasks()]
         had_watched_ports = bool(self._watched_ports)
@@ -212,7 +212,7 @@ class WrongServerWatch:
     async def refresh(self) -> None:
         """Bring the report up to date."""
         if self._watched_ports or self._sightings or self._taken_ports():  # no event tells of a new listener at ::1
-            self._update_lost_ports()
+            self._update_watched_ports()
             await self._poller.request().wait()
 
     def report(self) -> tuple[WrongConnection, ...]:
