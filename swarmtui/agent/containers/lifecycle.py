@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import contextlib
 import signal as signals
-import time
 from collections.abc import Callable
 
 import attrs
@@ -23,6 +22,7 @@ from swarmtui.agent.containers.naming import rename_container
 from swarmtui.agent.containers.networks import Networking, prepare_networking
 from swarmtui.agent.containers.options import create_container
 from swarmtui.agent.containers.outages import retry_while_engine_down
+from swarmtui.agent.containers.output_check import OutputCheck
 from swarmtui.agent.containers.pre_start import PreStart
 from swarmtui.agent.containers.probe import make_container_probe
 from swarmtui.agent.containers.request import ContainerPlan
@@ -84,8 +84,9 @@ class ContainerWorkload:
         self._discovery = Discovery(engine, env, plan, {})
         self._ended = trio.Event()
         self._wait_scope = trio.CancelScope()
+        self._output_check = OutputCheck(plan.check)
         # The container does not exist yet, so the probe gets a function that returns its ID.
-        self._probe = make_container_probe(plan, engine, lambda: self._id, launcher)
+        self._probe = make_container_probe(plan, engine, lambda: self._id, self._output_check)
         self._probe_lock = trio.Lock()
         self._pre_start = PreStart(engine, launcher, env, on_progress)
         self._hooks = HookRunner(engine, self._streams)
@@ -162,9 +163,6 @@ class ContainerWorkload:
         # Creating a container fills its empty volumes from the image, with their owner. That would undo a step's work.
         await retry_while_engine_down(self._engine, self._on_progress, self._create)
         async with self._pre_start.before_start(self._plan):
-            self._probe = make_container_probe(
-                self._plan, self._engine, lambda: self._id, self._launcher, output_since=time.time()
-            )
             await self._record_and_start()
 
     async def _record_and_start(self) -> None:
@@ -180,7 +178,7 @@ class ContainerWorkload:
     async def _take_over_slot(self) -> None:
         """Take over the slot's stopped container if it can be reused. The plan then has that container's ports."""
         self._plan, self._reused = await self._stopped_containers.take_over_slot(self._engine, self._plan)
-        self._probe = make_container_probe(self._plan, self._engine, lambda: self._id, self._launcher)  # for new ports
+        self._probe = make_container_probe(self._plan, self._engine, lambda: self._id, self._output_check)  # new ports
 
     async def _create_and_start(self) -> None:
         """Create the container, attach to its output and start it, skipping what is already done."""
@@ -376,7 +374,7 @@ class ContainerWorkload:
         return await self._engine.wait_for_oom_event(self._id, state.started_at)
 
     async def _copy_output(self, copied: trio.Event) -> None:
-        await self._streams.copy_output()
+        await self._streams.copy_output(self._output_check.add)
         copied.set()
 
     async def _watch_network_changes(self) -> None:

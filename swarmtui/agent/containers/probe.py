@@ -9,9 +9,9 @@ from functools import partial
 
 import trio
 
+from swarmtui.agent.containers.output_check import OutputCheck
 from swarmtui.agent.containers.request import ContainerPlan
-from swarmtui.agent.launcher.client import LauncherLink
-from swarmtui.agent.processes.probes import Probe, make_builtin_probe
+from swarmtui.agent.processes.probes import Probe, make_port_probe
 from swarmtui.agent.task.port_probes import NotConnected, NothingListens
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 from swarmtui.objects.health import CheckKind
@@ -41,7 +41,7 @@ _KILL_SCRIPT = SIGNAL_MARKED + 'signal_marked 9 "$@"'
 
 
 def make_container_probe(
-    plan: ContainerPlan, engine: Engine, container: Callable[[], str], launcher: LauncherLink, output_since: float = 0.0
+    plan: ContainerPlan, engine: Engine, container: Callable[[], str], output_check: OutputCheck
 ) -> Probe:
     """Return the function that runs the container's health check. `container` returns the container's ID."""
     test = plan.check.test if plan.check is not None else ()
@@ -52,11 +52,10 @@ def make_container_probe(
             return _ContainerProbe(engine, container, (SHELL, "-c", line)).run
         case (CheckKind.COMMAND, *argv):
             return _ContainerProbe(engine, container, tuple(argv)).run
+        case (CheckKind.OUTPUT, _):
+            return output_check.run
         case _:
-            take_unstored = partial(launcher.take_unstored_output, plan.task.id)
-            return make_builtin_probe(
-                test, partial(_connect, plan), plan.output, take_unstored, loopback.HANG_UP_S, output_since
-            )
+            return make_port_probe(test, partial(_connect, plan), loopback.HANG_UP_S)
 
 
 async def _connect(plan: ContainerPlan, check_port: int) -> tuple[trio.SocketStream, int]:

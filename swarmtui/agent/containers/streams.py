@@ -9,6 +9,7 @@ The launcher reads the pipes, so the output is throttled like that of a process.
 from __future__ import annotations
 
 import os
+from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 
@@ -49,12 +50,14 @@ class ContainerStreams:
         os.close(err_read)
         self._pipes = {1: trio.lowlevel.FdStream(out_write), 2: trio.lowlevel.FdStream(err_write)}
 
-    async def copy_output(self) -> None:
-        """Copy the output into the pipes, until it ends or either side is gone."""
+    async def copy_output(self, on_output: Callable[[int, bytes], None] | None = None) -> None:
+        """Copy the output into the pipes, until it ends or either side is gone. `on_output` gets each piece too."""
         if self._output is None:  # The container exited while the engine was unreachable.
             return
         with suppress(EngineAway, trio.BrokenResourceError):
             async for stream, data in self._output:
+                if on_output is not None:
+                    on_output(stream, data)
                 if stream in self._pipes:
                     async with self._write_lock:
                         if stream == STDOUT and data:

@@ -83,33 +83,28 @@ def make_probe(task_id: str, program: Program, ports: ProcessPorts, directory: P
     return make_builtin_probe(program.test, ports.connect, directory, partial(launcher.take_unstored_output, task_id))
 
 
-def make_builtin_probe(
-    test: tuple[str, ...],
-    connect: Connect,
-    directory: Path,
-    take_unstored: TakeUnstored,
-    open_for_s: float = 0.0,
-    output_since: float = 0.0,
-) -> Probe:
-    """Return a `tcp`, `http` or `output` probe. A `tcp` probe passes if its connection stays open for `open_for_s`.
+def make_builtin_probe(test: tuple[str, ...], connect: Connect, directory: Path, take_unstored: TakeUnstored) -> Probe:
+    """Return a `tcp`, `http` or `output` probe."""
+    match test:
+        case (CheckKind.OUTPUT, text):
+            return _OutputProbe(directory / OUTPUT_NAME, text, take_unstored).run
+    return make_port_probe(test, connect)
 
-    An `output` probe ignores the stored lines from before the Unix time `output_since`, which are those of steps.
-    """
+
+def make_port_probe(test: tuple[str, ...], connect: Connect, open_for_s: float = 0.0) -> Probe:
+    """Return a `tcp` or `http` probe. A `tcp` probe passes if its connection stays open for `open_for_s`."""
     match test:
         case (CheckKind.TCP, *rest):
             return partial(check_tcp, connect, rest[0] if rest else "0", open_for_s)
         case (CheckKind.HTTP, address):
             return partial(check_http, connect, address)
-        case (CheckKind.OUTPUT, text):
-            return _OutputProbe(directory / OUTPUT_NAME, text, take_unstored, output_since).run
     raise ValueError(f"invalid health check {test}")
 
 
 class _OutputProbe:
     """A health check that passes from the moment that the task has printed a given text, even on a full disk."""
 
-    def __init__(self, path: Path, text: str, take_unstored: TakeUnstored, since: float) -> None:
-        self._since = since
+    def __init__(self, path: Path, text: str, take_unstored: TakeUnstored) -> None:
         self._path = path
         self._text = text
         self._take_unstored = take_unstored
@@ -140,7 +135,7 @@ class _OutputProbe:
             self._reader = OutputReader(self._path)
             self._reader.seek_tail(OUTPUT_LINES)
         while lines := self._reader.read_chunk()[0]:
-            if any(self._search.feed(line) for line in lines if line.time >= self._since):
+            if any(map(self._search.feed, lines)):
                 self._reader.close()
                 return True
         return False

@@ -9,10 +9,11 @@ from pathlib import Path
 import pytest
 import trio
 
-from swarmtui.agent.task.executor import TaskAction, TaskFailed
+from swarmtui.agent.task.executor import TaskAction, TaskFailed, ignore_progress
 from swarmtui.agent.task_runner import TaskRunner
+from swarmtui.objects.health import CheckKind
 from swarmtui.objects.quantities import SECOND_NS
-from swarmtui.objects.specs import Hook
+from swarmtui.objects.specs import HealthConfig, Hook
 from swarmtui.objects.states import TaskState
 from tests.agent.containers.helpers import container, executor, stored_lines
 from tests.support.real_engine.container_engine import OwnEngine, why_unavailable
@@ -99,3 +100,18 @@ async def test_an_exit_does_not_quote_a_hook(tmp_path: Path, engine: OwnEngine) 
         pass
     assert runner.status.error == "task: non-zero exit (3)"
     assert stored_lines(tmp_path) == [("stdout", "noise")]
+
+
+@pytest.mark.parametrize(("word", "failure"), [("loading", "it has not printed 'ready' yet"), ("ready", "")])
+async def test_only_the_program_passes_an_output_check(
+    tmp_path: Path, engine: OwnEngine, word: str, failure: str
+) -> None:
+    hook = Hook(("sh", "-c", "echo not ready yet; touch /tmp/up; sleep 300"))
+    check = HealthConfig((CheckKind.OUTPUT, "ready"))
+    task = container(f"echo {word} >&2; {UNTIL_UP}", post_start=(hook,), healthcheck=check)
+    async with executor(tmp_path, engine) as containers:
+        workload = await containers.prepare(task, {}, ignore_progress)
+        await workload.start()
+        await workload.wait()
+        assert ("stdout", "not ready yet") in stored_lines(tmp_path)
+        assert await workload.probe() == failure
