@@ -7,7 +7,7 @@ from typing import Any
 import attrs
 from hypothesis import strategies as st
 
-from swarmtui.objects.specs import ContainerSpec, Mount
+from swarmtui.objects.specs import ContainerSpec, Mount, Placement, TaskSpec
 
 _ENGINE_OPTIONS = st.fixed_dictionaries(
     {},
@@ -19,16 +19,21 @@ _ENGINE_OPTIONS = st.fixed_dictionaries(
 )
 
 
-def _with_engine_options(cls: type) -> st.SearchStrategy[Any]:
-    """Hypothesis cannot infer the values of `engine_options`, which are any JSON."""
+_OTHER_FIELDS = st.dictionaries(st.from_type(str), _ENGINE_OPTIONS, max_size=2)
+
+
+def _with_json_fields(cls: type, **json_fields: st.SearchStrategy[Any]) -> st.SearchStrategy[Any]:
+    """Hypothesis cannot infer the values of fields that hold any JSON."""
     inferred = dict.fromkeys(attrs.fields_dict(cls), ...)
-    return st.builds(cls, **{**inferred, "engine_options": _ENGINE_OPTIONS})
+    return st.builds(cls, **{**inferred, **json_fields})
 
 
 def stored(cls: Any) -> st.SearchStrategy[Any]:
-    """Return `st.from_type(cls)`. Importing this function registers the strategies that container specs need."""
+    """Return `st.from_type(cls)`. Importing this function registers the strategies that specs need."""
     return st.from_type(cls)
 
 
-st.register_type_strategy(ContainerSpec, _with_engine_options)
-st.register_type_strategy(Mount, _with_engine_options)
+for _spec in (ContainerSpec, Mount):
+    st.register_type_strategy(_spec, lambda cls: _with_json_fields(cls, engine_options=_ENGINE_OPTIONS))
+for _spec in (Placement, TaskSpec):
+    st.register_type_strategy(_spec, lambda cls: _with_json_fields(cls, other_fields=_OTHER_FIELDS))

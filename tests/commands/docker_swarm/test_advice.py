@@ -48,7 +48,8 @@ def test_no_context_is_advised_if_none_answers(fake_nodes, monkeypatch):
 
 def test_advice_does_not_repeat_a_credential(shell):
     error = shell("service create --name a -e MODE=fast -e PASSWORD=hunter2 box", expect=1).err
-    assert "MODE=fast" in error
+    assert 'MODE="${HIDDEN_1?}"' in error
+    assert "fast" not in error
     assert "hunter2" not in error
 
 
