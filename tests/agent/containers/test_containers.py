@@ -243,7 +243,8 @@ async def test_a_container_is_restarted_after_its_engine_restarts(
         await until(
             lambda: progress.texts[-1] == "reconnected to the container engine" and not progress.trouble, "its return"
         )
-        await until(lambda: len(stored_lines(tmp_path)) == 3, "it to be up again, with what it had written")
+        # If the container stops just as the hook starts, the engine's error is the hook's output.
+        await until(lambda: stored_lines(tmp_path).count(("stdout", "up")) == 3, "it to be up again, with its log")
         with trio.fail_after(30):
             await workload.wait_until_started()
         await workload.stop()
