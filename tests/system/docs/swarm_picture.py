@@ -50,7 +50,7 @@ def main() -> None:
             stack = f"--label={STACK_LABEL}={name.partition('_')[0]}"
             create = ("service", "create", "--detach", "--no-resolve-image", f"--name={name}", stack)
             real.docker(*create, *options, image, "sh", "-c", PROGRAM)
-        swarm = DockerSwarm(real.context)
+        swarm = DockerSwarm(",".join(node.name for node in real.nodes))
         trio.run(swarm.open)
         asyncio.run(draw(real, swarm))
         trio.run(swarm.aclose)
