@@ -60,7 +60,7 @@ GENERATORS = {
     "system/virtual/taken_ports/test_histories.py": ("test_no_history_of_many_reaches_the_other_server",),
     "system/virtual/test_clients.py": ("test_clients_work_beside_a_failing_minority",),
     "system/fuzz/test_targets.py": ("test_a_target_handles_random_and_mutated_input",),
-    "console/panes/test_cards_of_failing_programs.py": ("test_no_card_shows_a_dead_process_as_running",),
+    "console/panes/nodes/test_cards_of_failing_programs.py": ("test_no_card_shows_a_dead_process_as_running",),
     "system/virtual/test_scenarios.py": ("test_a_scenario_has_exactly_the_expected_effects",),
     "system/virtual/programs/test_endings.py": ("test_no_last_line_of_a_random_run_contradicts_the_next_status",),
     "system/virtual/programs/test_cases.py": ("test_a_random_case_passes",),
