@@ -30,7 +30,7 @@ from swarmtui.objects.events import EventKind
 from swarmtui.objects.events.data import PortNotice
 from swarmtui.objects.moved_ports.table import NO_MOVED_PORTS, PortTable
 from swarmtui.objects.records import Task
-from swarmtui.objects.slots.lifecycle import creation_order
+from swarmtui.objects.slots.lifecycle import creation_order, is_running
 from swarmtui.objects.stacks import stack_of
 from swarmtui.objects.states import TaskState
 from swarmtui.platforms import sock_diag
@@ -243,7 +243,14 @@ def _is_own_listener(index: TaskIndex, pid: int) -> bool:
 
 
 def _unreplaced_tasks(tasks: Collection[Task]) -> dict[str, Task]:
-    """Return them by ID. A successor counts only once it starts, or a task that keeps exiting would get no note."""
+    """Return them by ID. A successor counts only once it starts, or a task that keeps exiting would get no note.
+
+    A task that still runs has not been replaced, although it is not the newest after a rollback.
+    """
     started = sorted((task for task in tasks if task.status.state >= TaskState.STARTING), key=creation_order)
     newest = {task.name: creation_order(task) for task in started}
-    return {task.id: task for task in tasks if task.name not in newest or creation_order(task) >= newest[task.name]}
+
+    def has_successor(task: Task) -> bool:
+        return task.name in newest and creation_order(task) < newest[task.name]
+
+    return {task.id: task for task in tasks if is_running(task) or not has_successor(task)}

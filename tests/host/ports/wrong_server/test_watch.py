@@ -63,6 +63,9 @@ class Checkout:
         fields = {"service_id": "web", "service_name": "web", "slot": 1, "node_id": "n1"}
         self.view.tasks[id] = Task(id=id, status=TaskStatus(state), spec_version=len(self.view.tasks), **fields)
 
+    def stop_task(self, id: str) -> None:
+        self.view.tasks[id] = attrs.evolve(self.view.tasks[id], desired_state=TaskState.SHUTDOWN)
+
     def move_port(self) -> None:
         write_port_table(self.directory, CLUSTER_ID, PortTable(changes=(MovedPort("db", self.port, NEW_PORT),)))
         self.watch.on_change()
@@ -151,6 +154,7 @@ async def test_the_note_ends_when_a_successor_starts_or_long_after_the_last_conn
     pool = await checkout.start(POOL, "first")
     assert await checkout.named_tasks() == ["web.1"]
     pool.communicate()
+    checkout.stop_task("first")
     checkout.add_task("second", TaskState.READY)
     assert await checkout.named_tasks() == ["web.1"]
     checkout.add_task("second")
@@ -162,6 +166,15 @@ async def test_the_note_ends_when_a_successor_starts_or_long_after_the_last_conn
     pool.communicate()
     monkeypatch.setattr(watch, "NOTE_S", 0.0)
     assert await checkout.named_tasks() == []
+
+
+async def test_a_task_that_a_rollback_kept_is_named_although_the_failed_one_is_newer(checkout):
+    checkout.add_task("second", TaskState.FAILED)
+    checkout.stop_task("second")
+    await with_lost_port(checkout)
+    await checkout.start(HOLDER)
+    await checkout.start(POOL, "first")
+    assert await checkout.named_tasks() == ["web.1"]
 
 
 async def test_another_server_may_be_used_after_stop_or_with_no_deps(checkout):
