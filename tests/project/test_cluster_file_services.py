@@ -198,7 +198,7 @@ def test_the_default_image_label_changes_only_with_the_task_template():
         ("command = 'x {{.Task.Slto}}'", "did you mean {{.Task.Slot}}?"),
         ("command = ['x', '{{upper .Task.Slot}}']", "services.web.command: unknown template {{upper .Task.Slot}}"),
         ("command = 'x {{.Task.Slot'", "template is missing its closing }}, as in {{.Task.Slot}}"),
-        ("command = 'x'\nenvironment = { A = '{{.X}}' }", "services.web.environment: unknown template {{.X}}"),
+        ("command = 'x'\nenvironment = { A = '{{.X}}' }", "environment: in the variable A: unknown template {{...}}"),
         ("command = 'x'\nenvironment = 3", "services.web.environment: must be a table or a list"),
         (
             "command = 'x'\nenvironment = ['=1']",

@@ -20,7 +20,7 @@ from swarmtui.objects.quantities import parse_duration_ns
 from swarmtui.objects.secret_references import CONFIG, SECRET, reference_errors
 from swarmtui.objects.specs import ContainerSpec, EndpointSpec, ServiceSpec, TaskSpec
 from swarmtui.objects.states import MountType, Runtime
-from swarmtui.objects.templates import VOLUME_VARIABLE_PREFIX, as_template, check_template, volumes_in
+from swarmtui.objects.templates import VOLUME_VARIABLE_PREFIX, as_template, check_template, check_variable, volumes_in
 from swarmtui.parsing.command_text import read_argv, read_container_argv, read_program
 from swarmtui.parsing.env_file import read_env_file, read_raw_env_file
 from swarmtui.parsing.tables import (
@@ -182,15 +182,15 @@ def _with_common_keys(table: FileTable, spec: ContainerSpec, *, is_container: bo
     """Return `spec` with the settings that processes and containers have in common."""
     directory = table.text("working_dir", "")
     texts = (
-        ("command", spec.args),
-        ("entrypoint", spec.command),
-        ("environment", spec.env),
-        ("working_dir", (directory,)),
+        ("command", spec.args, check_template),
+        ("entrypoint", spec.command, check_template),
+        ("environment", spec.env, check_variable),
+        ("working_dir", (directory,), check_template),
     )
-    for key, words in texts:
+    for key, words, check in texts:
         for text in words:
             try:
-                check_template(text)
+                check(text)
             except ValueError as error:
                 table.refuse(key, str(error))
     return attrs.evolve(
