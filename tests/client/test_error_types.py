@@ -11,7 +11,7 @@ from swarmtui.client import Conflict, LockHeld, LockLost, NoHost, NoQuorum, NotR
 from tests.client.fake_swarm import connected
 
 
-@pytest.mark.filterwarnings("ignore::swarmtui.client.errors.PlainKeyWarning")
+@pytest.mark.filterwarnings("ignore::swarmtui.client.PlainKeyWarning")
 async def test_waiting_for_a_lock_raises_no_host_when_the_cluster_stops(world, cluster, nursery, virtual_network):
     async def stop_once_queued() -> None:
         while len(list(world.store.keys("locks/"))) < 2:

@@ -8,8 +8,7 @@ import pytest
 import trio
 import trio.testing
 
-from swarmtui.client import Cluster, LockHeld, LockLost, Refused, TryAgain, Unknown
-from swarmtui.client.errors import PlainKeyWarning
+from swarmtui.client import Cluster, LockHeld, LockLost, PlainKeyWarning, Refused, TryAgain, Unknown
 from swarmtui.client.locks.claim import LockClaim
 from swarmtui.client.locks.lease import GRACE_S as DEFAULT_GRACE_S
 from swarmtui.client.locks.lease import RENEWALS_PER_TTL, default_ttl_s, renewal_interval_s
@@ -19,7 +18,7 @@ from swarmtui.objects.records import KeyValue, Lease
 from tests.client.fake_swarm import connected, until
 
 # Several tests let a plain key stand in for another holder.
-pytestmark = pytest.mark.filterwarnings("ignore::swarmtui.client.errors.PlainKeyWarning")
+pytestmark = pytest.mark.filterwarnings("ignore::swarmtui.client.PlainKeyWarning")
 
 TTL_S = 1.0
 GRACE_S = 0.2
