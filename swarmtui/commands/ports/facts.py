@@ -76,7 +76,7 @@ def _find_undeclared_port(
 ) -> UndeclaredPort | None:
     for shared in shared_ports:
         name = shared.holder.bound_by
-        if name in service_names:
+        if name in service_names and shared.may_change_data:
             declared = next((change.old for change in table.tcp_changes if change.service == name), 0)
             return UndeclaredPort(shared, declared)
     return None

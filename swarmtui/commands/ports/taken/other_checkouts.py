@@ -40,6 +40,7 @@ class SharedPort(Struct, frozen=True):
     setting: str
     port: int
     holder: OtherCheckout
+    may_change_data: bool  # false if only the health check has the port
 
 
 async def find_shared_ports(
@@ -57,9 +58,15 @@ async def find_shared_ports(
     uses = []
     for spec in services:
         variables = table.with_new_variables(spec.task_template, inherited)
-        uses += [(spec.name, setting, port) for port, setting in settings_with_local_ports(spec, variables)]
-    holders = await _find_holders(context, project.base, others, {port for _, _, port in uses})
-    return [SharedPort(name, setting, port, holders[port]) for name, setting, port in uses if port in holders]
+        without_check = set(settings_with_local_ports(spec, variables, with_health_check=False))
+        for port, setting in settings_with_local_ports(spec, variables):
+            uses.append((spec.name, setting, port, (port, setting) in without_check))
+    holders = await _find_holders(context, project.base, others, {port for _, _, port, _ in uses})
+    return [
+        SharedPort(name, setting, port, holders[port], may_change_data)
+        for name, setting, port, may_change_data in uses
+        if port in holders
+    ]
 
 
 def describe_shared_ports(shared_ports: Sequence[SharedPort], project: LoadedProject, *, is_running: bool) -> list[str]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import shutil
 import socket
 import subprocess
+import sys
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -209,6 +210,23 @@ def test_the_flag_refuses_a_port_that_cannot_move_only_while_it_is_taken(checkou
     write_compose_file(second, f"{port}:{port}")
     (second.directory / ".env").unlink()
     assert f"port {port} of db cannot move" in second.run("up", "-d", "--free-ports", "db").stderr
+
+
+def test_the_flag_only_warns_of_a_port_that_a_health_check_alone_has(checkout: Worktree) -> None:
+    bound = free_port()
+    main = checkout("shop")
+    (main.directory / "compose.yaml").write_text(
+        f"""
+        services:
+          worker:
+            command: [sh, -c, '"$$0" -S db.py {bound}; exec sleep 300', {sys.executable!r}]
+            healthcheck: {{test: [CMD, echo, "http://localhost:{bound}/"]}}
+        """
+    )
+    second = checkout("second")
+    main.run("up", "-d")
+    main.run("run", "-e", f"DATABASE_URL=db://localhost:{bound}", "worker", "--", *WRITE)  # waits until it listens
+    assert "the health check has a port of the other checkout" in second.run("up", "-d", "--free-ports").stderr
 
 
 def test_cleaning_up_after_a_removed_worktree_spares_the_main_checkout(checkout: Worktree, tmp_path: Path) -> None:
