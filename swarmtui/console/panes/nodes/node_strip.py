@@ -108,9 +108,9 @@ class NodeStrip(FramedPane, can_focus=True):
         )
 
     def _draw_line(self, snapshot: ClusterSnapshot, width: int) -> DrawnStrip:
-        nodes = _display_order(snapshot, is_crowded=line_hides_trouble(snapshot.nodes, width))
         title = "nodes" if snapshot.key_values is None else short_key(snapshot.key_values.key)
         chips = node_chips(snapshot, INLINE_CHIP_WIDTH_MAX)
+        nodes = _display_order(snapshot, is_crowded=line_hides_trouble(title, snapshot.nodes, width, chips))
         return draw_line(title, nodes, self._shown_cursor(), width, chips=chips)
 
     def _draw_cards(self, snapshot: ClusterSnapshot, sides: Sides, width: int, height: int) -> DrawnStrip:

@@ -78,7 +78,7 @@ def draw_cards(
     lines += cluster_rows(cards, width, rows.tasks, captions, band)
 
     if workers := [node for node in snapshot.nodes if node.name not in names]:
-        if line_hides_trouble(workers, width):
+        if line_hides_trouble("workers", workers, width):
             workers = broken_first(workers)
         worker_line = draw_line("workers", workers, cursor, width, len(lines), tasks)
         lines += worker_line.lines

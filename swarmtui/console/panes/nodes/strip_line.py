@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
+from rich.cells import cell_len
 from textual.geometry import Region
 
 from swarmtui.console.drawing.ink import Pen, Span, line_width, one_line
@@ -32,7 +33,7 @@ def draw_line(
     """Draw as many nodes as fit, and count the rest. If `tasks` are given, they share the room that is left."""
     names = [node.name for node in nodes]
     entries = [_node_spans(node, is_selected=node.name == cursor.highlighted_node) for node in nodes]
-    if line_hides_trouble(nodes, width):
+    if line_hides_trouble(title, nodes, width, chips):
         entries = _grouped_entries(nodes, entries)
     for node, entry in zip(nodes, entries, strict=True):
         if chips and node.name in chips:
@@ -70,10 +71,15 @@ def _first_position(names: Sequence[str], widths: Sequence[int], name_to_show: s
     return 0 if fits else position
 
 
-def line_hides_trouble(nodes: Sequence[NodeRow], width: int) -> bool:
+def line_hides_trouble(
+    title: str, nodes: Sequence[NodeRow], width: int, chips: Mapping[str, Chip] | None = None
+) -> bool:
     """Whether some of the nodes are broken, and one line has no room for all of them."""
-    entries = (_node_spans(node, is_selected=False) for node in nodes)
-    return any(map(is_broken, nodes)) and sum(map(line_width, entries)) > width - len(" workers  ▸ ")
+    if not any(map(is_broken, nodes)):
+        return False
+    nodes_width = sum(line_width(_node_spans(node, is_selected=False)) for node in nodes)
+    chips_width = sum(line_width(inline_chip(chip)) for chip in (chips or {}).values())
+    return cell_len(f" {title}  ▸ ") + nodes_width + chips_width > width
 
 
 def _grouped_entries(nodes: Sequence[NodeRow], entries: Sequence[list[Span]]) -> list[list[Span]]:

@@ -56,6 +56,18 @@ def test_nodes_without_cards_have_chips_too(managers, size, keys):
     on_cluster(scene, managers, 0, size)
 
 
+@pytest.mark.parametrize(("key", "managers"), [("shade", 7), ("config/shop/front-page/shade", 5)])
+def test_chips_do_not_push_a_broken_manager_off_the_line(key, managers):
+    async def scene(app, cluster, pilot):
+        await lines_after(app, cluster, pilot)
+        report_values(app, cluster, key)
+        cluster.apply_command("pause", f"n{managers}")
+        await lines_after(app, cluster, pilot)
+        assert f"1 paused: n{managers}" in await press(app, pilot, "2")
+
+    on_cluster(scene, managers, 0, (80, 16))
+
+
 def test_a_click_selects_the_task_below_a_chip(ui):
     async def scene(app, cluster, pilot):
         report_values(app, cluster, "config/shop/front-page/shade")
