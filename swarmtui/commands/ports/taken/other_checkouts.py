@@ -81,8 +81,10 @@ def describe_shared_ports(shared_ports: Sequence[SharedPort], project: LoadedPro
         advice = "change it, unless that is what you want"
         if project.ports is None and all(shared.port in own_ports for shared in group):
             advice = free_ports_advice(is_running=is_running)
-        problem = f"{setting} has a port of the other checkout in {checkout}, so {names} may use that checkout's data"
-        warnings.append(f"{problem}; {advice}")
+        risk = "use that checkout's data"
+        if not any(shared.may_change_data for shared in group):
+            risk = "count as healthy because of that checkout's server"
+        warnings.append(f"{setting} has a port of the other checkout in {checkout}, so {names} may {risk}; {advice}")
     return warnings
 
 

@@ -226,7 +226,9 @@ def test_the_flag_only_warns_of_a_port_that_a_health_check_alone_has(checkout: W
     second = checkout("second")
     main.run("up", "-d")
     main.run("run", "-e", f"DATABASE_URL=db://localhost:{bound}", "worker", "--", *WRITE)  # waits until it listens
-    assert "the health check has a port of the other checkout" in second.run("up", "-d", "--free-ports").stderr
+    warning = second.run("up", "-d", "--free-ports").stderr
+    assert "the health check has a port of the other checkout" in warning
+    assert "so worker may count as healthy because of that checkout's server" in warning
 
 
 def test_cleaning_up_after_a_removed_worktree_spares_the_main_checkout(checkout: Worktree, tmp_path: Path) -> None:
