@@ -26,8 +26,8 @@ the file `broken` exists.
 VERSION_0_10 (commit 7274f3d9, still format 2): the same project and history as VERSION_0_9.
 
 VERSION_0_11 (commit d72eef31), VERSION_0_12 (9ba4e1a6), VERSION_0_13 (d7df2a96), VERSION_0_14 (6a04a133),
-VERSION_0_15 (a408788f), VERSION_0_16 (5e2995f4), VERSION_0_17 (87d35125) and VERSION_0_18 (b337cb310), still format 2:
-the same again.
+VERSION_0_15 (a408788f), VERSION_0_16 (5e2995f4), VERSION_0_17 (87d35125), VERSION_0_18 (b337cb310) and VERSION_0_19
+(4d430dcc6), still format 2: the same again.
 """
 
 from __future__ import annotations
@@ -109,6 +109,7 @@ VERSION_0_15 = StoredCluster("version-0.15.0", "estuary", LAST_PORT + 12)
 VERSION_0_16 = StoredCluster("version-0.16.0", "inlet", LAST_PORT + 13)
 VERSION_0_17 = StoredCluster("version-0.17.0", "sound", LAST_PORT + 14)
 VERSION_0_18 = StoredCluster("version-0.18.0", "strait", LAST_PORT + 15)
+VERSION_0_19 = StoredCluster("version-0.19.0", "channel", LAST_PORT + 16)
 
 
 def expected(real: RealCluster, name: str) -> Any:
