@@ -29,8 +29,9 @@ MASKED_LENGTH_MIN = 4  # Shorter strings would match by chance.
 class TaskSecrets:
     """The secrets of one node's tasks. The leader's responses to `request` must be passed to `on_response`."""
 
-    def __init__(self, tasks: Path, request: Callable[[str, str], Awaitable[None]]) -> None:
+    def __init__(self, tasks: Path, request: Callable[[str, str], Awaitable[None]], *other_places: Path) -> None:
         self._tasks_directory = tasks
+        self._other_places = other_places  # to which an executor may move a task's secrets
         self._request = request
         self._lock = trio.Lock()
         self._response_sender, self._responses = trio.open_memory_channel[ValueGiven](1)
@@ -56,9 +57,8 @@ class TaskSecrets:
 
     async def remove(self, task: Task) -> None:
         if self._secret_lines.pop(task.id, None) is not None:
-            await run_in_thread(
-                partial(shutil.rmtree, self._tasks_directory / task.id / SECRETS_NAME, ignore_errors=True)
-            )
+            for tasks in (self._tasks_directory, *self._other_places):
+                await run_in_thread(partial(shutil.rmtree, tasks / task.id / SECRETS_NAME, ignore_errors=True))
 
     def mask(self, task: Task, text: str) -> str:
         """Mask the task's secrets in a status text, because statuses may quote output and are replicated."""

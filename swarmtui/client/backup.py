@@ -11,7 +11,7 @@ import trio
 from swarmtui.client.errors import ClientError, NoLeader, NoQuorum, NotReached, Refused
 from swarmtui.client.replicated_state import ReplicatedState
 from swarmtui.client.routing.hedged_requests import HedgedRequest
-from swarmtui.client.secrets import read_secrets_key
+from swarmtui.client.secrets import read_keyring
 from swarmtui.storage.backup import BackupRefused, BackupWriter, Head, Saved
 from swarmtui.wire.node_calls import NodeReport, StatePiece, StreamState
 from swarmtui.wire.rules import NO_QUORUM
@@ -34,7 +34,7 @@ async def save_backup(
     `node` selects the manager; by default the leader is tried first. With `stale`, no quorum is needed and the most
     up-to-date manager is tried first. Raises NoQuorum, NoLeader, Refused, NotReached.
     """
-    key = read_secrets_key(state.connections).encode() if with_secrets else b""
+    key = read_keyring(state.connections).encode() if with_secrets else b""
     if node:
         names = [node]
     elif stale:

@@ -27,6 +27,7 @@ from msgspec import Struct
 from swarmtui.client.errors import NoCluster
 from swarmtui.datadir import directory_identity, manifest_file
 from swarmtui.datadir.directory_identity import Origin, judge_origin, read_origin_facts
+from swarmtui.datadir.files import is_writable_only_by_us
 from swarmtui.datadir.host_info import is_same_directory, running_host
 from swarmtui.datadir.layout import CLUSTER_FILE_NAME, DIRECTORY_NAME
 from swarmtui.datadir.markers.home import COPIED_NAME, MOVED_NAME
@@ -235,7 +236,7 @@ def nearest_cluster(start: Path) -> Path | None:
 
 def check_trusted(directory: Path) -> None:
     """Raise UntrustedCluster if the directory may hold a cluster and another user could have written to it."""
-    is_exposed = os.path.isdir(directory) and not directory_identity.is_writable_only_by_us(directory)
+    is_exposed = os.path.isdir(directory) and not is_writable_only_by_us(directory)
     if is_exposed and _may_hold_cluster(directory):
         raise UntrustedCluster(directory)
 
@@ -270,7 +271,7 @@ def holds_cluster(directory: Path) -> bool:
     try:
         return manifest_file.has_manifest(directory)
     except PermissionError:
-        if directory.name == DIRECTORY_NAME and directory_identity.is_writable_only_by_us(directory):
+        if directory.name == DIRECTORY_NAME and is_writable_only_by_us(directory):
             raise NoCluster(f"cannot read {directory}: Permission denied; swarmtui created it with chmod 700") from None
         return False
 

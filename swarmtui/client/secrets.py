@@ -33,7 +33,7 @@ from swarmtui.objects.specs import FileReference, ServiceSpec
 from swarmtui.objects.updates import apply_resume, with_spec
 
 if TYPE_CHECKING:
-    from swarmtui.storage.secrets_key import SecretsKey
+    from swarmtui.storage.secrets_key import Keyring
 
 V = TypeVar("V", bound=Secret | Config)
 Data = bytes | bytearray | str
@@ -72,11 +72,13 @@ class Values(Generic[V]):
     async def update(self, name: str, data: Data) -> Sequence[Service]:
         """Set a new value, start a rolling update of the services that use it, and return them without waiting."""
         current = await self.inspect(name)
-        return await self._store_and_roll_out(current.name, self._new_record(current.name, data, current.labels))
+        return await self._store_and_roll_out(
+            current.name, self._new_record(current.name, data, current.labels, current)
+        )
 
     async def stage(self, name: str, data: Data, *, labels: Mapping[str, str] | None = None) -> V | None:
         """Create or update a value without updating any service (see `roll_out`). Returns None if no new version is
-        needed: the value is unchanged, or it completes a secret that was restored without one."""
+        needed: the value is unchanged, or it completes a secret whose key is lost."""
         for _ in range(ATTEMPTS_MAX):
             generations, _ = await self._read_generations(name)
             newest = generations[-1] if generations else None
@@ -91,7 +93,7 @@ class Values(Generic[V]):
     async def is_staged(self, name: str, data: Data, *, labels: Mapping[str, str] | None = None) -> bool:
         """Whether this is already the newest value, so that `stage` would change nothing."""
         generations, _ = await self._read_generations(name)
-        return bool(generations) and _has_same_content(generations[-1], self._new_record(name, data, labels or {}))
+        return bool(generations) and staging_operation(self, generations[-1], name, data, labels or {}) is None
 
     async def roll_out(self, name: str, *, skip: Collection[str] = ()) -> Sequence[Service]:
         """Start a rolling update of the services that use an older value, except those in `skip`, and return them."""
@@ -163,7 +165,10 @@ class Values(Generic[V]):
     def _contention_error(self, name: str) -> Conflict:
         return Conflict(None, None, f"too many concurrent changes to {self._kind} {name} or its services; try again")
 
-    def _new_record(self, name: str, data: Data, labels: Mapping[str, str]) -> V:
+    def _new_record(
+        self, name: str, data: Data, labels: Mapping[str, str], previous: Secret | Config | None = None
+    ) -> V:
+        """Return a record for the value. A secret gets the key of `previous`, so that their fingerprints compare."""
         value = _to_bytes(data)
         try:
             check_secret_or_config_name(name)
@@ -173,14 +178,16 @@ class Values(Generic[V]):
             raise Refused(Verdict.INVALID, f"{self._kind} {name} is larger than {BYTES_MAX[self._kind]} bytes")
         record: Secret | Config
         if self._cls is Secret:
-            record = self._with_data(Secret(id=new_id(), name=name, labels=dict(labels)), value)
+            record = self._with_data(Secret(id=new_id(), name=name, labels=dict(labels)), value, previous)
         else:
             record = Config(id=new_id(), name=name, labels=dict(labels), data=bytes(value))
         assert isinstance(record, self._cls)
         return record
 
-    def _with_data(self, secret: Secret, value: bytes | bytearray) -> Secret:
-        key = read_secrets_key(self._state.connections)
+    def _with_data(self, secret: Secret, value: bytes | bytearray, previous: Secret | Config | None = None) -> Secret:
+        keyring = read_keyring(self._state.connections)
+        previous_key = keyring.key_of(previous.fingerprint) if isinstance(previous, Secret) else None
+        key = previous_key or keyring.keys[0]
         return attrs.evolve(secret, data=key.encrypt(secret.id, value), fingerprint=key.fingerprint(secret.name, value))
 
 
@@ -188,36 +195,41 @@ def staging_operation(
     values: Values[Any], newest: Secret | Config | None, name: str, data: Data, labels: Mapping[str, str]
 ) -> Create | Update | None:
     """Return the write after which this is the newest value, or None if it already is. Raises Refused."""
-    record = values._new_record(name, data, labels)
+    record = values._new_record(name, data, labels, newest)
     if newest is None:
         return Create(record)
-    if isinstance(newest, Secret) and not newest.fingerprint:
-        # This secret was restored without its data, so fill that in and keep its ID. A new ID would update the services
-        # that use the secret, and run finished jobs again.
+    if isinstance(newest, Secret) and is_value_lost(values, newest):
+        # Fill in the value and keep the ID. A new ID would update the services that use the secret, and run finished
+        # jobs again.
         return Update(values._with_data(newest, _to_bytes(data)), version=newest.version)
     if _has_same_content(newest, record):
         return None
     return Create(attrs.evolve(record, generation=newest.generation + 1))
 
 
+def is_value_lost(values: Values[Any], secret: Secret) -> bool:
+    """Whether the cluster lacks the key that encrypted the secret. Raises Refused."""
+    return read_keyring(values._state.connections).key_of(secret.fingerprint) is None
+
+
 def _to_bytes(data: Data) -> bytes | bytearray:
     return data.encode(errors="surrogateescape") if isinstance(data, str) else data
 
 
-def read_secrets_key(connections: NodeConnections) -> SecretsKey:
-    """Return the cluster's key for secrets. Raises Refused."""
-    from swarmtui.datadir.secrets_keys import find_key
+def read_keyring(connections: NodeConnections) -> Keyring:
+    """Return the cluster's keys for secrets, of which there is at least one. Raises Refused."""
+    from swarmtui.datadir.secrets_keys import find_keys
 
     try:
-        key = find_key(Layout(connections.directory), connections.manifest)
+        keyring = find_keys(Layout(connections.directory))
     except OSError as error:
         raise Refused("key", f"cannot read {error.filename}: {error.strerror}") from None
-    if key is None:
+    if not keyring.keys:
         raise Refused(
             "key",
             f"{connections.directory} has no key for secrets; a restart creates one: swarmtui down && swarmtui up",
         )
-    return key
+    return keyring
 
 
 def find_value(kind: str, argument: str, values: Sequence[V]) -> V:

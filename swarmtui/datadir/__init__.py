@@ -10,10 +10,12 @@ volume_lock                  keeps `down --volumes` from deleting what a `run` i
 credentials, certificates    loading and renewing certificates
 task_copies                  the copies of private files for tasks that run as another user
 secrets_keys                 the key that encrypts secrets
+private_files                the directory outside the project that holds certificates, keys and the tasks' files
 members                      whether a manager was removed from the cluster
 temporary_clusters           the clusters that `swarmtui.start` runs for a project
 old_port_uses                the connections to the development cluster that came from such a cluster, or may have
 port_watchers                the connections to a cluster that came from another checkout
 markers/                     decisions that pass between commands, the host and agents outside Raft
+output_link                  finds a cluster's output directory
 output_directory, scratch    where task output and temporary files go; user_state is the per-user directory
 """

@@ -16,12 +16,13 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
+from swarmtui.datadir.files import PRIVATE_DIRECTORY
 from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.task_copies import refresh_copies
 from swarmtui.objects.manifest import Manifest, NodeEntry
 from swarmtui.objects.states import NodeRole
 from swarmtui.storage.files import replace_file
-from swarmtui.wire.authority import Authority, needs_renewal
+from swarmtui.wire.authority import Authority, create_authority, is_issued_to, needs_renewal
 from swarmtui.wire.certificates import Credentials, NotCertified, load_credentials
 from swarmtui.wire.roles import CLIENT_ROLES, PeerRole
 
@@ -68,8 +69,25 @@ def renew_certificates(layout: Layout, manifest: Manifest, now: float, on_error:
             else:
                 renewed.append(holder)
                 if role is PeerRole.TASK:
-                    refresh_copies(path, path.parent)
+                    refresh_copies(path, layout.node(name))
     return renewed
+
+
+def provide_node_files(layout: Layout, node: NodeEntry) -> None:
+    """Make the node's part of the private directory, with certificates for its present ID and role.
+
+    Raises OSError or NotCertified.
+    """
+    node_layout = layout.node(node.name)
+    if not node_layout.directory.is_dir():
+        return  # a lost directory is recreated or refused when the node starts
+    for directory in (node_layout.private.parent, node_layout.private, node_layout.tasks):
+        directory.mkdir(mode=PRIVATE_DIRECTORY, exist_ok=True)
+    roles = {node_layout.certificate: certificate_role(node), node_layout.task_certificate: PeerRole.TASK}
+    for path, role in roles.items():
+        if not is_issued_to(path, role, node.id):
+            with _renewal_lock(layout):
+                replace_file(path, read_authority(layout).issue(role, node.id, node.name).pem)
 
 
 @contextmanager
@@ -150,3 +168,12 @@ def _load_credentials_from_pem(pem: bytes, authority: Path) -> Credentials:
         file.touch(mode=0o600)
         file.write_bytes(pem)
         return load_credentials(file, authority)
+
+
+def make_unrelated_credentials(cluster_id: str, role: str) -> Credentials:
+    """Return credentials that no server accepts, with which a client can find out that a cluster is not running."""
+    authority = create_authority(cluster_id)
+    with tempfile.TemporaryDirectory() as private:
+        file = Path(private) / "ca.pem"
+        file.write_bytes(authority.certificate_pem)
+        return _load_credentials_from_pem(authority.issue(PeerRole(role)).pem, file)

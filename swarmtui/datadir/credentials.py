@@ -6,6 +6,7 @@ import os
 from pathlib import Path
 from time import time as wall_time
 
+from swarmtui.datadir.host_info import running_host
 from swarmtui.datadir.layout import Layout
 from swarmtui.wire.certificates import Credentials, NotCertified, load_credentials
 from swarmtui.wire.roles import CLIENT_ROLES
@@ -30,6 +31,16 @@ def load_role_credentials(directory: Path, role: str, *, now: float | None = Non
     from swarmtui.datadir.certificates import reissue_credentials  # imported late, because `cryptography` is slow
 
     return reissue_credentials(layout, role, now)
+
+
+def load_client_credentials(directory: Path, cluster_id: str, role: str) -> Credentials:
+    """Like `load_role_credentials`, but also for a stopped cluster whose private directory is gone."""
+    has_authority = os.path.exists(Layout(directory).authority_certificate)
+    if has_authority or role not in CLIENT_ROLES or running_host(directory) is not None:
+        return load_role_credentials(directory, role)
+    from swarmtui.datadir.certificates import make_unrelated_credentials  # `cryptography` is slow to import
+
+    return make_unrelated_credentials(cluster_id, role)
 
 
 def _can_issue_certificate(layout: Layout, role: str) -> bool:

@@ -10,9 +10,7 @@ with another ID is a copy if the original still exists. Otherwise it was moved b
 from __future__ import annotations
 
 import enum
-import os
 import pwd
-import stat
 from contextlib import suppress
 from itertools import islice
 from pathlib import Path
@@ -171,12 +169,6 @@ def _project_survives(directory: Path, candidates: list[Path]) -> bool:
     if home is None or home.project is None or home.project == directory_id(directory.parent):
         return False
     return home.project.is_unique and any(directory_id(other.parent) == home.project for other in candidates)
-
-
-def is_writable_only_by_us(directory: Path) -> bool:
-    """Whether this user owns the directory and no other user can write to it."""
-    status = directory.stat()
-    return status.st_uid == os.getuid() and not status.st_mode & (stat.S_IWGRP | stat.S_IWOTH)
 
 
 def user_name(uid: int) -> str:

@@ -2,16 +2,20 @@
 
 from __future__ import annotations
 
+import os
 from pathlib import Path
 
 from msgspec import Struct
 
+from swarmtui.datadir.output_link import OUTPUT_PATH_NAME, find_output
 from swarmtui.objects.manifest import NodeEntry, raft_directory
 
 CLUSTER_FILE_NAME = "cluster.toml"  # next to `.swarmtui/`, unless the user names another file
 DIRECTORY_NAME = ".swarmtui"
 NEW_DIRECTORY_NAME = ".swarmtui.new"  # `.swarmtui/` while it is being created; deleted if it is found unlocked
 OLD_DIRECTORY_NAME = ".swarmtui.old"  # the previous `.swarmtui/`, while it is being replaced
+PRIVATE_NAME = ".private"  # in the output directory
+AUTHORITY_CERTIFICATE = "ca/ca.pem"
 
 
 class Layout(Struct, frozen=True):
@@ -24,12 +28,29 @@ class Layout(Struct, frozen=True):
         return self.directory / "cluster.json"
 
     @property
+    def locked_keys(self) -> Path:
+        """The directory with the key for secrets, encrypted once for each user's key (`secrets_keys`)."""
+        return self.directory / "keys"
+
+    @property
+    def private(self) -> Path:
+        """The directory of certificates, keys and tasks' files, which is outside the project (`private_files`).
+
+        A directory that has the authority's certificate is its own private directory. That is true of a task's
+        credentials, of a cluster that 0.19.0 or earlier ran last, and of one that cannot write outside its project.
+        """
+        if os.path.exists(self.directory / AUTHORITY_CERTIFICATE):
+            return self.directory
+        output = find_output(self.directory)
+        return self.directory if output is None else output / PRIVATE_NAME
+
+    @property
     def authority(self) -> Path:
-        return self.directory / "ca"
+        return self.authority_certificate.parent
 
     @property
     def authority_certificate(self) -> Path:
-        return self.authority / "ca.pem"
+        return self.private / AUTHORITY_CERTIFICATE
 
     @property
     def authority_key(self) -> Path:
@@ -55,7 +76,7 @@ class Layout(Struct, frozen=True):
     @property
     def output_path(self) -> Path:
         """The file that names the directory for task output, which is outside the project."""
-        return self.directory / "output-path"
+        return self.directory / OUTPUT_PATH_NAME
 
     @property
     def nodes(self) -> Path:
@@ -63,7 +84,7 @@ class Layout(Struct, frozen=True):
 
     def certificate(self, role: str) -> Path:
         """Return the path of `admin.pem`, `observer.pem` or `host.pem`: a certificate with its key."""
-        return self.directory / f"{role}.pem"
+        return self.private / f"{role}.pem"
 
     def node(self, name: str) -> NodeLayout:
         return NodeLayout(self.nodes / name)
@@ -75,9 +96,18 @@ def locate(directory: Path) -> Layout:
 
 
 class NodeLayout(Struct, frozen=True):
-    """Paths inside `.swarmtui/nodes/NAME/`."""
+    """The paths of the node whose directory is `.swarmtui/nodes/NAME/`."""
 
     directory: Path
+
+    @property
+    def cluster(self) -> Layout:
+        return Layout(self.directory.parent.parent)
+
+    @property
+    def private(self) -> Path:
+        """The node's part of `Layout.private`."""
+        return self.cluster.private / self.directory.parent.name / self.directory.name
 
     @property
     def node_json(self) -> Path:
@@ -85,16 +115,16 @@ class NodeLayout(Struct, frozen=True):
 
     @property
     def certificate(self) -> Path:
-        return self.directory / "node.pem"
+        return self.private / "node.pem"
 
     @property
     def task_certificate(self) -> Path:
         """The certificate for the node's tasks, which grants access only to `kv`."""
-        return self.directory / "task.pem"
+        return self.private / "task.pem"
 
     @property
     def authority_certificate(self) -> Path:
-        return self.directory / "ca.pem"
+        return self.cluster.authority_certificate
 
     def raft_path(self, node: NodeEntry) -> Path:
         """Return the directory of the log and snapshots for the node's current Raft membership."""
@@ -102,6 +132,11 @@ class NodeLayout(Struct, frozen=True):
 
     @property
     def tasks(self) -> Path:
+        return self.private / "tasks"
+
+    @property
+    def tasks_in_project(self) -> Path:
+        """The place for the files of a task whose user or container engine cannot reach `tasks`."""
         return self.directory / "tasks"
 
     @property

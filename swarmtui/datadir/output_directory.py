@@ -3,6 +3,7 @@ project, where no file watcher sees it.
 
     PROJECT/.swarmtui/output-path     the path of the output directory
     STATE/output/RANDOM/.owner        the path of that `.swarmtui/` when the cluster last started
+    STATE/output/RANDOM/.private/     certificates, keys and the tasks' files (`private_files`)
     STATE/output/RANDOM/              the host's journal
     STATE/output/RANDOM/NODE/         a node's journal
     STATE/output/RANDOM/NODE/TASK/    one task's output
@@ -11,59 +12,55 @@ A moved project keeps its output directory. A copied project has the same `outpu
 while the original owns it. A cluster without an output directory keeps its output in `.swarmtui/`.
 
 A deleted project looks the same as one that was moved and has not started since. The output of both is therefore kept,
-up to a limit. Output is disposable, so no function here raises OSError. All of them block.
+up to a limit. Output is disposable, so only `claim_output` raises OSError. All functions here block.
 """
 
 from __future__ import annotations
 
+import errno
 import os
 import secrets
 import shutil
 from contextlib import suppress
 from pathlib import Path
 
-from swarmtui.datadir.directory_identity import is_writable_only_by_us
-from swarmtui.datadir.files import PRIVATE_DIRECTORY
-from swarmtui.datadir.host_info import is_same_directory
+from swarmtui.datadir.files import PRIVATE_DIRECTORY, is_writable_only_by_us
 from swarmtui.datadir.layout import Layout
+from swarmtui.datadir.output_link import OWNER_NAME, find_output, is_claimed, read_owner
 from swarmtui.datadir.user_state import state_directory
 from swarmtui.storage.files import replace_file
 from swarmtui.storage.journal import NEWER, OLDER
 
-OWNER_NAME = ".owner"  # the leading dot avoids a clash with a node's name
 ORPHANS_MAX = 20  # An orphan is an output directory whose cluster was deleted or moved.
 ORPHAN_BYTES_MAX = 256 * 1024 * 1024  # the total output kept for clusters that are gone
 ORPHAN_AGE_MAX_S = 30 * 24 * 3600.0
 
 
-def find_output(directory: Path) -> Path | None:
-    """Return the output directory of this `.swarmtui/`, or None if it has none of its own."""
-    output = _read_path(Layout(directory).output_path)
+def claim_output(directory: Path) -> Path:
+    """Give a starting cluster its output directory, and return that. Raises OSError."""
+    output = find_output(directory)
     if output is None:
-        return None
-    owner = _read_path(output / OWNER_NAME)
-    if owner is None:
-        return None
-    if not is_same_directory(owner, directory) and _is_claimed(output):
-        return None
-    with suppress(OSError):
-        if is_writable_only_by_us(output):
-            return output
-    return None
-
-
-def claim_output(directory: Path) -> None:
-    """Give a starting cluster its output directory, if the state directory is writable."""
-    with suppress(OSError):
-        output = find_output(directory)
-        if output is None:
-            output = _output_root() / secrets.token_hex(8)
-            for path in (state_directory(), _output_root(), output):
-                path.mkdir(mode=PRIVATE_DIRECTORY, parents=True, exist_ok=True)
-            _write_path(Layout(directory).output_path, output)
+        output = _output_root() / secrets.token_hex(8)
+        for path in (state_directory(), _output_root(), output):
+            path.mkdir(mode=PRIVATE_DIRECTORY, parents=True, exist_ok=True)
+        if not is_writable_only_by_us(output):
+            output.rmdir()
+            raise PermissionError(errno.EPERM, "the file system does not support permissions", str(output))
+        _write_path(Layout(directory).output_path, output)
+    try:
         _write_path(output / OWNER_NAME, directory.absolute())
-        for task in output.glob("*/*/"):
-            # Delete the output of tasks whose files the node has deleted.
+    except OSError as error:
+        if error.errno not in (errno.ENOSPC, errno.EDQUOT) or read_owner(output) != directory.absolute():
+            raise
+    return output
+
+
+def prune_task_output(directory: Path) -> None:
+    """Delete the output of tasks whose files their node has deleted."""
+    if (output := find_output(directory)) is None:
+        return
+    with suppress(OSError):
+        for task in output.glob("[!.]*/*/"):
             if not (Layout(directory).node(task.parent.name).tasks / task.name).exists():
                 shutil.rmtree(task, ignore_errors=True)
 
@@ -94,7 +91,7 @@ def remove_output_left_by(directory: Path) -> None:
     """Delete the output of the clusters that were in this `.swarmtui/` and are gone."""
     with suppress(OSError):
         for output in _output_root().iterdir():
-            if _read_path(output / OWNER_NAME) == directory and not _is_claimed(output):
+            if read_owner(output) == directory and not is_claimed(output):
                 shutil.rmtree(output, ignore_errors=True)
 
 
@@ -104,7 +101,7 @@ def prune_orphans(now: float) -> None:
     with suppress(OSError):
         for output in _output_root().iterdir():
             with suppress(OSError):  # another cluster may be deleting the same output
-                if not _is_claimed(output):
+                if not is_claimed(output):
                     orphans.append((*_last_use_and_size(output), output))
     kept_count = 0
     kept_bytes = 0
@@ -120,24 +117,9 @@ def _output_root() -> Path:
     return state_directory() / "output"
 
 
-def _is_claimed(output: Path) -> bool:
-    """Whether the cluster that owns this output directory still exists and still uses it."""
-    owner = _read_path(output / OWNER_NAME)
-    owners_output = None if owner is None else _read_path(Layout(owner).output_path)
-    return owners_output is not None and is_same_directory(owners_output, output)
-
-
 def _last_use_and_size(output: Path) -> tuple[float, int]:
     statuses = [path.lstat() for path in (output, *output.rglob("*"))]
     return max(status.st_mtime for status in statuses), sum(status.st_size for status in statuses)
-
-
-def _read_path(file: Path) -> Path | None:
-    try:
-        data = file.read_bytes()
-    except OSError:
-        return None
-    return Path(os.fsdecode(data)) if data.startswith(b"/") and b"\0" not in data else None
 
 
 def _write_path(file: Path, path: Path) -> None:

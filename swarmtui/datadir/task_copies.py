@@ -9,6 +9,7 @@ import os
 from contextlib import suppress
 from pathlib import Path
 
+from swarmtui.datadir.layout import NodeLayout
 from swarmtui.storage.files import replace_file
 
 
@@ -19,8 +20,9 @@ def copy_for_user(original: Path, task_directory: Path, uid: int) -> Path:
     return copy
 
 
-def refresh_copies(original: Path, node_directory: Path) -> None:
+def refresh_copies(original: Path, node: NodeLayout) -> None:
     """Update the copies that a node's tasks have of a file that was just replaced."""
-    for copy in node_directory.glob(f"tasks/*/{original.name}"):
+    places = {node.tasks, node.tasks_in_project}
+    for copy in [copy for tasks in places for copy in tasks.glob(f"*/{original.name}")]:
         with suppress(OSError):  # the task may have just been removed
             copy_for_user(original, copy.parent, copy.stat().st_uid)

@@ -21,6 +21,11 @@ def state_directory() -> Path:
     return directory if directory.is_absolute() else NOWHERE
 
 
+def user_key_path() -> Path:
+    """Return the file of the user's key (`secrets_keys`). With `sudo`, two users may share a state directory."""
+    return state_directory() / f"user-{os.getuid()}.key"
+
+
 def registry_directory() -> Path:
     """Return the directory in which `up` registers each cluster (`client.discovery`)."""
     return state_directory() / "clusters"

@@ -13,6 +13,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Awaitable, Callable
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 from time import time as wall_time
@@ -21,13 +22,13 @@ import attrs
 import trio
 
 from swarmtui.agent.task.sweep import find_marked
-from swarmtui.datadir.certificates import Renewals
+from swarmtui.datadir.certificates import Renewals, provide_node_files
 from swarmtui.datadir.credentials import load_role_credentials
 from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.members import why_removed
-from swarmtui.datadir.output_directory import claim_output, journal_directory, prune_orphans
+from swarmtui.datadir.output_directory import journal_directory, prune_orphans, prune_task_output
+from swarmtui.datadir.private_files import provide_private_files
 from swarmtui.datadir.process_identity import ProcessName
-from swarmtui.datadir.secrets_keys import share_key
 from swarmtui.datadir.temporary_clusters import project_directory
 from swarmtui.engine.pin_tags import pin_repository
 from swarmtui.host.answers import CallHandlers
@@ -53,6 +54,7 @@ from swarmtui.host.ports.published import PublishedPorts
 from swarmtui.host.ports.targets import is_usable
 from swarmtui.host.ports.wrong_server.watch import WrongServerWatch
 from swarmtui.host.provision.create import repair_node
+from swarmtui.host.provision.node_directories import read_node_entry
 from swarmtui.host.retries import retry_with_backoff
 from swarmtui.host.running_managers import RunningManagers
 from swarmtui.host.served_directory import PresenceFiles, ServedDirectory
@@ -72,6 +74,7 @@ from swarmtui.util.notifier import Notifier
 from swarmtui.util.threads import run_in_thread
 from swarmtui.version import __version__
 from swarmtui.wire.admission import RefusedInput
+from swarmtui.wire.certificates import NotCertified
 from swarmtui.wire.connection import Connection
 from swarmtui.wire.host_calls import TASK_POLL_WAIT_S, HostReport
 from swarmtui.wire.listener import serve
@@ -99,6 +102,7 @@ class Host:
         self.layout = Layout(directory)
         self.events = events
         self.node_registry = NodeRegistry(self.layout, manifest, events)
+        provide_private_files(self.layout, manifest)
         self._credentials = load_role_credentials(directory, "host")
         self._node_client = NodeClient(self._credentials)
         self._feed = Feed(manifest.managers, self._node_client, self._on_records_changed)
@@ -157,8 +161,9 @@ class Host:
             lambda: self._node_client.read_services(self.manifest.managers),
         )
         self._directory = ServedDirectory(directory)
+        self._private_directory = ServedDirectory(self.layout.private)
         self._presence_files = PresenceFiles(self.layout, self._emit)
-        claim_output(directory)
+        prune_task_output(directory)
         journal = Journal(journal_directory(directory), manifest.raft.disk_reserve_bytes)
         self._journal = HostJournal(journal, events, self._journal_facts, lambda: self._feed.newest_view)
         self._started_at = wall_time()
@@ -218,6 +223,7 @@ class Host:
         if new_path is not None or self._directory.is_in_place():
             Layout(new_path or self.layout.directory).host_info.unlink(missing_ok=True)
         self._directory.close()
+        self._private_directory.close()
 
     def _background_jobs(self) -> dict[str, Callable[[], Awaitable[object]]]:
         """Return the jobs that run while the cluster directory exists, keyed by the name used in error messages."""
@@ -333,15 +339,15 @@ class Host:
         )
 
     def _prepare_node(self, node: NodeEntry) -> ErrorWithAdvice | None:
-        """Prepare a node's directory, key and certificates for a start. Return why it cannot start, if it cannot."""
+        """Prepare a node's directory and certificates for a start. Return why it cannot start, if it cannot."""
         if not self._directory.is_in_place():
             return ErrorWithAdvice(f"{self.layout.directory} was renamed or deleted")
         error = repair_node(self.layout, node, self.manifest)
         if not error and node.role is NodeRole.MANAGER:
             error = why_removed(self.layout, self.manifest, node)
-        if not error and node.role is NodeRole.MANAGER:
-            self._try_write(lambda: share_key(self.layout, self.manifest))
         if not error:
+            with suppress(OSError, NotCertified):  # the node reports a certificate that it cannot load
+                provide_node_files(self.layout, read_node_entry(self.layout.node(node.name)) or node)
             self._renewals.renew(self.manifest, wall_time())
         return error
 
@@ -382,6 +388,9 @@ class Host:
         while not self._shutdown.done.is_set():
             if not self._directory.is_in_place():
                 return
+            if not self._private_directory.is_in_place() and not self.is_shutting_down:
+                self._emit("the certificates in the state directory were deleted; start the cluster with swarmtui up")
+                self.shut_down()  # no command could reach the cluster any more
             self._presence_files.restore_missing(self.manifest)
             self._renewals.renew_if_due(self.manifest, wall_time())
             self._startup.withdraw_late_request()

@@ -96,6 +96,7 @@ class NodeSupervisor:
     ) -> None:
         self.node = node
         self._layout = layout
+        self._task_places = (layout.tasks, layout.tasks_in_project)  # `tasks` is not found once the project is deleted
         self._spawn_process = spawn
         self._check = check
         self._files_lock = files_lock
@@ -262,7 +263,7 @@ class NodeSupervisor:
         status = await run.process.wait()
         await run.process.pipe.aclose()
         power, why = self._interpret_exit(status)
-        remove_secrets(self._layout.tasks)  # before the node can be started again
+        remove_secrets(*self._task_places)  # before the node can be started again
         self._run = None
         run.ended.set()
         self._set_power(power, why, status=status)

@@ -14,6 +14,7 @@ from functools import partial
 import trio
 
 from swarmtui.agent.agent import Agent
+from swarmtui.datadir.layout import NodeLayout
 from swarmtui.node.addresses import ManagerAddresses
 from swarmtui.node.agent_session import AgentConnector
 from swarmtui.node.answers import Answers
@@ -137,7 +138,8 @@ class RunningNode:
         return provide_value(side.store, self._directory.path, node_id, request) if side is not None else None
 
     def _read_credentials(self) -> Credentials:
-        return load_credentials(self._directory.path / "node.pem", self._directory.path / "ca.pem")
+        layout = NodeLayout(self._directory.path)
+        return load_credentials(layout.certificate, layout.authority_certificate)
 
     # ---- lifetime ----
 
@@ -155,7 +157,7 @@ class RunningNode:
             nursery.cancel_scope.cancel()
 
     async def _listen(self, task_status: trio.TaskStatus[str] = trio.TASK_STATUS_IGNORED) -> None:
-        cluster_directory = self._directory.path.parent.parent  # a node's directory is nodes/NAME within it
+        cluster = NodeLayout(self._directory.path).cluster
         try:
             await serve(
                 self.entry.address,
@@ -163,7 +165,7 @@ class RunningNode:
                 self._serve,
                 faults=self._faults,
                 on_refused=self._refusals.report,
-                admin_pem=cluster_directory / "admin.pem",
+                admin_pem=cluster.certificate("admin"),
                 task_status=task_status,
             )
         except OSError as error:

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from pathlib import Path
 
+from swarmtui.datadir.layout import NodeLayout
 from swarmtui.objects.dispatch import ValueGiven, ValueWanted
 from swarmtui.objects.records import Config, Secret, Task
 from swarmtui.objects.secret_references import SECRET, references_of
-from swarmtui.storage.secrets_key import KEY_FILE, SecretsKey
+from swarmtui.storage.secrets_key import KEY_FILE, Keyring
 from swarmtui.store import Store
 
 
@@ -16,7 +17,7 @@ class _Unavailable(Exception):
 
 
 def provide_value(store: Store, directory: Path, node_id: str, request: ValueWanted) -> ValueGiven | None:
-    """Return the requested secret or config, decrypted with the key in this manager's `directory`.
+    """Return the requested secret or config, decrypted with the cluster's key. `directory` is this manager's.
 
     If this store shows no live task on the node that references the value, return None, so that nothing is sent. This
     manager may be a deposed leader that does not know the task yet, and a refusal would make the task fail.
@@ -39,17 +40,14 @@ def _plaintext(record: Secret | Config | None, directory: Path) -> bytes:
         raise _Unavailable("was removed")
     if isinstance(record, Config):
         return record.data
+    authority = NodeLayout(directory).cluster.authority
     try:
-        key = SecretsKey.read(directory)
+        keyring = Keyring.read(authority)
+        value = keyring.decrypt(record.id, record.data)
     except OSError as error:
-        raise _Unavailable(f"cannot be decrypted: {directory / KEY_FILE}: {error.strerror}") from None
-    if key is None:
-        leader = directory.name
-        raise _Unavailable(f"cannot be decrypted: {leader} has lost its {KEY_FILE}; run: swarmtui restart {leader}")
-    try:
-        value = key.decrypt(record.id, record.data)
-    except OSError as error:
-        raise _Unavailable(f"cannot be decrypted: {error}") from None
+        raise _Unavailable(f"cannot be decrypted: {authority / KEY_FILE}: {error.strerror or error}") from None
+    if not keyring.keys:
+        raise _Unavailable(f"cannot be decrypted: {authority / KEY_FILE} is gone; run: swarmtui down && swarmtui up")
     if value is None:
         advice = f"set it again with: swarmtui secret update {record.name} FILE"
         raise _Unavailable(f"was encrypted with a key that this cluster does not have; {advice}")

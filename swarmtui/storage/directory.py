@@ -56,10 +56,6 @@ class NodeDirectory:
         """Reload `node.json` after the host has changed it. Raises ForeignDirectory or NewerFormat."""
         self.birth = _read_identity(self.path / BIRTH_FILE)
 
-    @property
-    def tasks(self) -> Path:
-        return self.path / "tasks"
-
     def close(self) -> None:
         if self._lock >= 0:
             os.close(self._lock)

@@ -99,6 +99,16 @@ def needs_renewal(file: Path, now: float) -> bool:
     return not valid_from <= now < valid_from + (valid_until - valid_from) / 2
 
 
+def is_issued_to(file: Path, role: PeerRole, node_id: str) -> bool:
+    """Whether the file holds a certificate for this role and node."""
+    try:
+        subject = x509.load_pem_x509_certificate(file.read_bytes()).subject
+    except (ValueError, OSError):
+        return False
+    has_role = _single_attribute(subject, NameOID.ORGANIZATIONAL_UNIT_NAME) == role
+    return has_role and _single_attribute(subject, NameOID.COMMON_NAME) == node_id
+
+
 def _subject(cluster_id: str, role: str, common_name: str, name: str) -> x509.Name:
     attributes = [
         x509.NameAttribute(NameOID.ORGANIZATION_NAME, cluster_id),

@@ -14,8 +14,8 @@ import trio
 import swarmtui
 from swarmtui.agent.agent import Agent
 from swarmtui.agent.task.executor import Exit, Workload
-from swarmtui.datadir.certificates import read_authority
-from swarmtui.datadir.layout import Layout, NodeLayout
+from swarmtui.datadir.certificates import provide_node_files
+from swarmtui.datadir.layout import Layout
 from swarmtui.host.provision.create import write_node
 from swarmtui.node.agent_session import AgentConnector
 from swarmtui.node.node import RunningNode
@@ -81,14 +81,14 @@ async def run_node(directory: Path) -> None:
 
 
 async def main(directory: Path, count: int) -> None:
-    authority = read_authority(Layout(directory))
     async with trio.open_nursery() as nursery, swarmtui.connect(directory) as cluster:
         nursery.start_soon(die_when_pipe_closes, 0)
         for number in range(1, count + 1):
             port = free_port(excluded=lambda port: False)
             entry = NodeEntry(id=new_id(), name=f"light{number}", role=NodeRole.WORKER, address=f"127.0.0.1:{port}")
-            own = NodeLayout(directory.parent / entry.name)
-            write_node(own, entry, cluster.manifest.with_node(entry), authority, joins=True)
+            own = Layout(directory).node(entry.name)
+            write_node(own, entry, cluster.manifest.with_node(entry), joins=True)
+            provide_node_files(Layout(directory), entry)
             await cluster.transact(Transaction((Create(node_record(entry)),)))
             nursery.start_soon(run_node, own.directory)
 

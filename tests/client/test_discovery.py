@@ -216,6 +216,9 @@ def test_a_cluster_of_a_newer_version_is_refused_but_stays_registered(tmp_path, 
 
 
 async def test_a_missing_certificate_raises_no_cluster(tmp_path):
+    directory = make_cluster(tmp_path, "dev")
+    (directory / "ca").mkdir()
+    (directory / "ca" / "ca.pem").touch()
     with pytest.raises(NoCluster, match="cannot read the observer certificate"):
-        async with connect(make_cluster(tmp_path, "dev"), role="observer"):
+        async with connect(directory, role="observer"):
             pytest.fail("connected")

@@ -32,7 +32,7 @@ class Cluster:
 
     def ends(self) -> set[float]:
         """Return when the certificates expire, in days since the cluster's creation."""
-        files = [path for path in self.layout.directory.rglob("*.pem") if not path.name.startswith("ca")]
+        files = [path for path in self.layout.private.rglob("*.pem") if not path.name.startswith("ca")]
         assert len(files) == 7
         begun = self.manifest.created_at
         return {round((identity_of_pem(file.read_bytes()).until - begun) / DAY_S) for file in files}

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import shutil
 import time
+from contextlib import suppress
 from pathlib import Path
 
 import pytest
@@ -12,7 +13,14 @@ import pytest
 from swarmtui.agent.task.directory import TaskDirectory
 from swarmtui.datadir import output_directory
 from swarmtui.datadir.layout import Layout
-from swarmtui.datadir.output_directory import claim_output, find_output, journal_directory, prune_orphans, remove_output
+from swarmtui.datadir.output_directory import (
+    claim_output,
+    journal_directory,
+    prune_orphans,
+    prune_task_output,
+    remove_output,
+)
+from swarmtui.datadir.output_link import find_output
 
 
 @pytest.fixture(autouse=True)
@@ -23,8 +31,11 @@ def state(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 def start(project: Path) -> Path:
     directory = project / ".swarmtui"
+    Layout(directory).node("n1").directory.mkdir(parents=True, exist_ok=True)
+    with suppress(OSError):
+        claim_output(directory)
     Layout(directory).node("n1").tasks.mkdir(parents=True, exist_ok=True)
-    claim_output(directory)
+    prune_task_output(directory)
     return directory
 
 
@@ -120,8 +131,8 @@ def test_output_is_deleted_with_its_task_or_its_node(tmp_path: Path) -> None:
     remove_output(directory, "n1")
     assert not file.parent.exists()
     write(directory)
-    shutil.rmtree(Layout(directory).node("n1").directory)
-    claim_output(directory)
+    shutil.rmtree(Layout(directory).node("n1").tasks)
+    prune_task_output(directory)
     assert not file.parent.exists()
 
 
@@ -133,7 +144,7 @@ def test_a_path_that_names_no_output_directory_is_not_deleted(tmp_path: Path) ->
 
 
 @pytest.mark.parametrize(
-    ("limit", "value"), [("ORPHANS_MAX", 2), ("ORPHAN_BYTES_MAX", 250_000), ("ORPHAN_AGE_MAX_S", 250)]
+    ("limit", "value"), [("ORPHANS_MAX", 2), ("ORPHAN_BYTES_MAX", 290_000), ("ORPHAN_AGE_MAX_S", 250)]
 )
 def test_only_the_newest_output_of_deleted_projects_is_kept(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, limit: str, value: int

@@ -47,15 +47,16 @@ def test_a_duplicate_generation_or_an_unencrypted_secret_is_refused(log) -> None
 
 def test_a_node_gets_only_the_secrets_that_its_live_tasks_reference(log, tmp_path) -> None:
     def answer(node: str = "n1", task: str = "t1", id: str = "x1") -> ValueGiven | None:
-        return provide_value(log.store, tmp_path, node, ValueWanted("session", task, id))
+        return provide_value(log.store, tmp_path / "nodes" / "n1", node, ValueWanted("session", task, id))
 
     key = SecretsKey()
     log.do(*(Create(Secret(id=id, name=id, data=key.encrypt(id, b"value"))) for id in ("x1", "x2")))
     log.do(Create(Task(id="t1", service_id="s1", service_name="api", node_id="n1", spec=TEMPLATE)))
-    assert "has lost its secrets.key" in answer().refused
-    (tmp_path / KEY_FILE).write_bytes(SecretsKey().encode())
+    assert "secrets.key is gone" in answer().refused
+    (tmp_path / "ca").mkdir()
+    (tmp_path / "ca" / KEY_FILE).write_bytes(SecretsKey().encode())
     assert "a key that this cluster does not have" in answer().refused
-    (tmp_path / KEY_FILE).write_bytes(key.encode())
+    (tmp_path / "ca" / KEY_FILE).write_bytes(key.encode())
     assert answer().data == b"value"
     assert [answer(node="n2"), answer(task="t2"), answer(id="x2")] == [None] * 3
     log.do(Advance("t1", TaskStatus(TaskState.FAILED)))

@@ -14,7 +14,7 @@ from pathlib import Path
 import pytest
 
 from swarmtui.client.journals import FetchedJournal
-from swarmtui.datadir.output_directory import find_output
+from swarmtui.datadir.output_link import find_output
 from swarmtui.objects.events import Event
 from swarmtui.storage.journal import NEWER, read_journal
 

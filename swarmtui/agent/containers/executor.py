@@ -24,9 +24,12 @@ from swarmtui.agent.task.directory import TaskDirectory
 from swarmtui.agent.task.environment import TaskEnvironment, expand_templates
 from swarmtui.agent.task.executor import OnProgress, TaskRejected
 from swarmtui.agent.task.ports import Ports
+from swarmtui.agent.task.secret_files import SECRETS_NAME
+from swarmtui.datadir.layout import NodeLayout
 from swarmtui.engine.address import NoEngine, find_engine
 from swarmtui.engine.api import Engine, EngineRefused
 from swarmtui.engine.labels import RENEWAL, VERSION, container_name
+from swarmtui.engine.shared_paths import can_mount
 from swarmtui.objects.health import CheckKind, merge_health_checks
 from swarmtui.objects.image_pins import describe_lost_image
 from swarmtui.objects.records import Task
@@ -43,7 +46,7 @@ class ContainerExecutor:
         self._launcher = launcher
         self._ports = ports
         self._run_id = secrets.token_hex(8)
-        self._tasks_directory = env.directory / "tasks"
+        self._tasks_directory = NodeLayout(env.directory).tasks
         self._engine: Engine | None = None
         self._stopped_containers = StoppedContainers(env)
 
@@ -60,6 +63,9 @@ class ContainerExecutor:
         reference, image_id, image = await retry_while_engine_down(
             engine, on_progress, functools.partial(self._resolve_image, engine, task, on_progress)
         )
+        mounted = await retry_while_engine_down(
+            engine, on_progress, functools.partial(self._make_mountable_directory, engine, directory, reference)
+        )
         ports = self._choose_ports(task)
         release = functools.partial(self._release_ports, ports)
         try:
@@ -69,7 +75,7 @@ class ContainerExecutor:
                 config["Labels"][VERSION] = version_digest(declared_task, image_id)
                 config["Labels"][RENEWAL] = task.container_token or "none"
                 await pull_step_images_early(engine, self._env, task, config["Labels"], on_progress)
-            add_secrets(config, task, directory.path, image)
+            add_secrets(config, task, mounted.path, image)
             add_slot_volumes(config, task, self._env, image)
         except BaseException:
             release()
@@ -78,7 +84,7 @@ class ContainerExecutor:
             task,
             container_name(task, self._env.manifest),
             config,
-            directory.path,
+            mounted.path,
             ports,
             merge_health_checks(check, _image_health_check(image)),
             image_id,
@@ -88,6 +94,16 @@ class ContainerExecutor:
         return ContainerWorkload(
             plan, engine, self._launcher, self._env, on_progress, release, self._stopped_containers
         )
+
+    async def _make_mountable_directory(self, engine: Engine, directory: TaskDirectory, image: str) -> TaskDirectory:
+        """Return the directory from which the task's secrets are mounted. Raises TaskRejected and EngineAway."""
+        secret_files = directory.path / SECRETS_NAME
+        if not secret_files.is_dir() or await can_mount(engine, secret_files, image):
+            return directory
+        try:
+            return await run_in_thread(directory.move_files_to, NodeLayout(self._env.directory).tasks_in_project)
+        except OSError as error:
+            raise TaskRejected(f"cannot write the task's secrets: {error.strerror or error}") from None
 
     async def _resolve_image(
         self, engine: Engine, task: Task, on_progress: OnProgress

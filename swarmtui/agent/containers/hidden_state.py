@@ -1,6 +1,6 @@
 """Hides `.swarmtui/` from containers that mount one of its parent directories.
 
-`.swarmtui/` holds the cluster's keys, so a container that ran `chown -R` on its mount would lock the user out. An empty
+`.swarmtui/` holds the cluster's data, so a container that ran `chown -R` on its mount would lock the user out. An empty
 tmpfs is therefore mounted over it. The tmpfs is writable, so that `chown` still succeeds. A container that explicitly
 mounts `.swarmtui/`, or a path inside it, sees the real files.
 """

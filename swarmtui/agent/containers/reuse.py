@@ -22,6 +22,7 @@ from swarmtui.agent.containers.request import ContainerPlan
 from swarmtui.agent.containers.sharing import has_outdated_mounts
 from swarmtui.agent.task.environment import TaskEnvironment
 from swarmtui.agent.task.secret_files import SECRETS_NAME, refill_files, set_aside_emptied
+from swarmtui.datadir.layout import NodeLayout
 from swarmtui.datadir.markers.recreate import container_token
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 from swarmtui.engine.labels import CLUSTER, SLOT, slot_key
@@ -32,7 +33,7 @@ from swarmtui.objects.records import Task
 from swarmtui.objects.secret_references import without_values
 from swarmtui.platforms.free_ports import is_free
 
-LINKS_NAME = "containers"  # in the node's directory
+LINKS_NAME = "containers"  # beside the directory of the node's tasks
 _SHARED_NAMESPACES = ("NetworkMode", "PidMode", "IpcMode")
 
 
@@ -59,9 +60,9 @@ class StoppedContainers:
 
     def __init__(self, env: TaskEnvironment) -> None:
         self._env = env
-        self._links_directory = env.directory / LINKS_NAME
         self._containers_by_task: dict[str, _StartedContainer] = {}  # keyed by the ID of each task that it was given to
-        shutil.rmtree(self._links_directory, ignore_errors=True)
+        for node_directory in (env.directory, NodeLayout(env.directory).private):
+            shutil.rmtree(node_directory / LINKS_NAME, ignore_errors=True)
 
     async def take_over_slot(self, engine: Engine, plan: ContainerPlan) -> tuple[ContainerPlan, ReusedContainer | None]:
         """Return the plan to start, and the container to reuse, if any. Remove the slot's other stopped containers.
@@ -90,7 +91,7 @@ class StoppedContainers:
         else:
             reused = None
             slot_container = _StartedContainer(
-                _mount_through_symlink(plan, self._links_directory / plan.task.id), settings
+                _mount_through_symlink(plan, plan.directory.parent.with_name(LINKS_NAME) / plan.task.id), settings
             )
         self._containers_by_task[plan.task.id] = slot_container
         return slot_container.plan, reused

@@ -5,6 +5,7 @@ from __future__ import annotations
 import errno
 import functools
 import math
+import shutil
 import signal as signals
 from collections.abc import Mapping
 from contextlib import suppress
@@ -21,10 +22,13 @@ from swarmtui.agent.task.credentials import make_task_credentials
 from swarmtui.agent.task.directory import TaskDirectory
 from swarmtui.agent.task.environment import Program, TaskEnvironment, make_program
 from swarmtui.agent.task.executor import Exit, OnProgress, TaskAction, TaskFailed, TaskRejected, ignore_progress
+from swarmtui.agent.task.other_user import can_reach, task_account
 from swarmtui.agent.task.ports import Ports, fixed_task_port
 from swarmtui.agent.task.sweep import MARK
 from swarmtui.agent.task.volume_claims import WritableVolume
+from swarmtui.datadir.layout import NodeLayout
 from swarmtui.datadir.markers.shell_variables import save_shell_variables, with_saved_shell
+from swarmtui.datadir.user_state import state_directory
 from swarmtui.objects.health import enabled_health_check, needs_task_port
 from swarmtui.objects.notations import check_signal
 from swarmtui.objects.quantities import SECOND_NS
@@ -42,7 +46,8 @@ class ProcessExecutor:
         self._env = env
         self._launcher = launcher
         self._ports = ports or Ports(*env.manifest.task_ports)
-        self._tasks_directory = env.directory / "tasks"
+        self._tasks_directory = NodeLayout(env.directory).tasks
+        self._tasks_in_project = NodeLayout(env.directory).tasks_in_project
 
     async def prepare(
         self, task: Task, addresses: Mapping[str, str], on_progress: OnProgress = ignore_progress
@@ -57,7 +62,8 @@ class ProcessExecutor:
         try:
             directory = TaskDirectory(self._tasks_directory, task.id)
             output = directory.make_with_output()
-            make_task_credentials(self._env, directory.private, task.spec.container_spec.user)
+            readable = self._make_readable_directory(task, directory)
+            make_task_credentials(self._env, readable.private, task.spec.container_spec.user)
             stop_signal = signals.Signals[check_signal(task.spec.container_spec.stop_signal)]
         except ValueError as error:
             raise TaskRejected(str(error)) from None
@@ -68,7 +74,7 @@ class ProcessExecutor:
         port = self._choose_port(task)
         release = functools.partial(self._ports.release, port)
         try:
-            program = make_program(task, self._env, port, directory.private, addresses)
+            program = make_program(task, self._env, port, readable.private, addresses)
         except BaseException:
             release()
             raise
@@ -78,6 +84,13 @@ class ProcessExecutor:
         return ProcessWorkload(
             task.id, program, output, port, task.ports, check, stop, _task_limits(task), self._launcher, release
         )
+
+    def _make_readable_directory(self, task: Task, directory: TaskDirectory) -> TaskDirectory:
+        """Return the directory for the files that the task reads. Its user may be shut out of root's home."""
+        account = task_account(task.spec.container_spec.user)
+        if account is None or can_reach(account, directory.path, state_directory()):
+            return directory
+        return directory.move_files_to(self._tasks_in_project)
 
     def _choose_port(self, task: Task) -> int:
         """Return $PORT, or 0 if the task needs none."""
@@ -93,6 +106,7 @@ class ProcessExecutor:
         except ValueError:
             return
         await run_in_thread(directory.remove)
+        await run_in_thread(functools.partial(shutil.rmtree, self._tasks_in_project / task_id, ignore_errors=True))
 
 
 def _task_limits(task: Task) -> Limits:

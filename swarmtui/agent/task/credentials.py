@@ -16,6 +16,7 @@ from pathlib import Path
 
 from swarmtui.agent.task.environment import CREDENTIALS_NAME, TaskEnvironment
 from swarmtui.agent.task.other_user import allow_traversal, task_account
+from swarmtui.datadir.layout import NodeLayout
 from swarmtui.datadir.task_copies import copy_for_user
 from swarmtui.objects.encoding.codec import encode_json
 from swarmtui.storage.files import replace_file
@@ -35,7 +36,8 @@ def make_task_credentials(env: TaskEnvironment, private: Path, user: str = "") -
     The certificate is omitted if the node has none. A cluster from an older version gets one at its next `up`.
     Raises TaskRejected if the task's `user` does not exist.
     """
-    originals = [env.state_directory / MANIFEST_NAME, env.directory / CERTIFICATE_NAME]
+    node = NodeLayout(env.directory)
+    originals = [env.state_directory / MANIFEST_NAME, node.task_certificate]
     account = task_account(user)
     if account is not None and account.uid != os.geteuid():
         originals = [copy_for_user(path, private.parent, account.uid) if path.is_file() else path for path in originals]
@@ -44,17 +46,17 @@ def make_task_credentials(env: TaskEnvironment, private: Path, user: str = "") -
     task_credentials = credentials_directory(private)
     for directory in (task_credentials, task_credentials / "ca"):
         directory.mkdir(mode=0o700, exist_ok=True)
-    if not _make_relative_link(task_credentials / MANIFEST_NAME, manifest):
+    if not _make_link(task_credentials / MANIFEST_NAME, manifest):
         replace_file(task_credentials / MANIFEST_NAME, encode_json(env.manifest).encode(), durable=False)
-    _make_relative_link(task_credentials / CERTIFICATE_NAME, certificate)
-    authority = env.directory / AUTHORITY_NAME
+    _make_link(task_credentials / CERTIFICATE_NAME, certificate)
+    authority = node.authority_certificate
     if authority.is_file():
         replace_file(task_credentials / "ca" / AUTHORITY_NAME, authority.read_bytes(), durable=False)
 
 
-def _make_relative_link(link: Path, original: Path) -> bool:
-    """Create a relative link, so that the project can be moved. Return False if `original` does not exist."""
+def _make_link(link: Path, original: Path) -> bool:
+    """Create the link. Return False if `original` does not exist."""
     link.unlink(missing_ok=True)
     if original.is_file():
-        link.symlink_to(os.path.relpath(original, link.parent))
+        link.symlink_to(original.absolute())
     return link.is_symlink()

@@ -1,4 +1,4 @@
-"""The layout of a task's directory, `tasks/ID/` under its node's directory.
+"""The layout of a task's directory, `nodes/NAME/tasks/ID/` in the cluster's private directory.
 
     status.json     the status that must survive a restart of the node: STARTING or a terminal state
     shell.json      the PATH that a process got, which `up` compares with its own (`markers.shell_variables`)
@@ -7,7 +7,9 @@
     cluster.json, task.pem    only for a task that runs as another user (`datadir.task_copies`)
 
 The task's `output.jsonl` goes to the cluster's output directory (`datadir.output_directory`). It is stored here only if
-that is not writable, or if the task ran under 0.6.0 or earlier. These functions block; callers run them in a thread.
+that is not writable, or if the task ran under 0.6.0 or earlier.
+If the task's user or container engine cannot reach this directory, `private/`, `secrets/` and the copies go to the
+same place in `.swarmtui/`. These functions block; callers run them in a thread.
 """
 
 from __future__ import annotations
@@ -21,8 +23,10 @@ from pathlib import Path
 import attrs
 
 from swarmtui.agent.launcher.output import OUTPUT_NAME
+from swarmtui.agent.task.secret_files import SECRETS_NAME
+from swarmtui.datadir import layout
 from swarmtui.datadir.files import PRIVATE_DIRECTORY, PRIVATE_FILE
-from swarmtui.datadir.output_directory import find_output
+from swarmtui.datadir.output_link import find_output
 from swarmtui.objects.records import TaskStatus
 from swarmtui.objects.states import TaskState
 from swarmtui.storage.files import replace_file
@@ -62,12 +66,21 @@ class TaskDirectory:
     def _external_output_path(self) -> Path | None:
         """Return the task's place in the cluster's output directory, or None if the cluster has no such directory."""
         node = self.tasks.parent
-        output = find_output(node.parent.parent)  # `node` is .swarmtui/nodes/NAME
+        private = node.parent.parent  # `node` is nodes/NAME in it
+        output = private.parent if private.name == layout.PRIVATE_NAME else find_output(private)
         return None if output is None else output / node.name / self.task_id
 
     def make(self) -> None:
         for directory in (self.tasks, self.path, self.private):
             directory.mkdir(mode=PRIVATE_DIRECTORY, exist_ok=True)
+
+    def move_files_to(self, tasks: Path) -> TaskDirectory:
+        """Return a second directory, below `tasks`, for the files that the task itself reads. Raises OSError."""
+        second = TaskDirectory(tasks, self.task_id)
+        second.make()
+        if second != self and (self.path / SECRETS_NAME).is_dir():
+            shutil.move(self.path / SECRETS_NAME, second.path / SECRETS_NAME)
+        return second
 
     def make_with_output(self) -> Path:
         """Create the task's directory and its output directory, and return the latter."""

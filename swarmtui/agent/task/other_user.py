@@ -9,6 +9,7 @@ import grp
 import os
 import pwd
 import shutil
+import stat
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 
@@ -78,13 +79,21 @@ def chown_volumes(volumes: Iterable[Path], account: Account) -> None:
             os.chown(volume, account.uid, account.gid)
 
 
-def hand_over(account: Account, directory: Path, ancestor: Path) -> None:
-    """Make `account` the owner of `directory`, and let it traverse the path from `ancestor` down. Raises OSError."""
+def hand_over(account: Account, directory: Path, *ancestors: Path) -> None:
+    """Make `account` the owner of `directory`, and let it traverse the path from `ancestors` down. Raises OSError."""
     if account.uid != os.geteuid() and directory.is_dir():
         for path in (*directory.rglob("*"), directory):
             os.chown(path, account.uid, account.gid, follow_symlinks=False)
-        parents = [parent for parent in directory.parents if parent.is_relative_to(ancestor)]
+        parents = [parent for parent in directory.parents if any(map(parent.is_relative_to, ancestors))]
         allow_traversal({directory.parent, *parents})
+
+
+def can_reach(account: Account, directory: Path, ancestor: Path) -> bool:
+    """Whether `account` can traverse the path to `directory`, once `hand_over` has opened it from `ancestor` down."""
+    parents = directory.resolve().parents
+    others = [parent.stat() for parent in parents if not parent.is_relative_to(ancestor.resolve())]
+    is_open = all(status.st_mode & stat.S_IXOTH or status.st_uid == account.uid for status in others)
+    return is_open or account.uid == os.geteuid()
 
 
 def allow_traversal(directories: Iterable[Path]) -> None:

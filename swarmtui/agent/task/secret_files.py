@@ -54,11 +54,12 @@ def refill_files(emptied: Path, directory: Path) -> None:
         path.chmod(mode)
 
 
-def remove_secrets(tasks: Path) -> None:
+def remove_secrets(*places: Path) -> None:
     """Delete the secrets of all tasks of a node. None of them may be running."""
-    with suppress(OSError):
-        for directory in list(tasks.glob(f"*/{SECRETS_NAME}")):
-            shutil.rmtree(directory, ignore_errors=True)
+    for tasks in places:
+        with suppress(OSError):
+            for directory in list(tasks.glob(f"*/{SECRETS_NAME}")):
+                shutil.rmtree(directory, ignore_errors=True)
 
 
 def with_real_paths(value: str, spec: ContainerSpec, directory: Path) -> str:

@@ -12,6 +12,7 @@ import errno
 import subprocess
 from collections.abc import AsyncIterator, Mapping, Sequence
 from pathlib import Path
+from tempfile import TemporaryDirectory
 from typing import Any
 
 import attrs
@@ -29,11 +30,13 @@ from swarmtui.commands.interactive.attach import TaskUnreachable
 from swarmtui.commands.interactive.containers import connect_to_engine
 from swarmtui.commands.interactive.one_off import CannotRun, Project, one_off_task
 from swarmtui.datadir.host_info import running_host
+from swarmtui.datadir.layout import DIRECTORY_NAME, Layout
 from swarmtui.datadir.scratch import scratch_directory
 from swarmtui.engine.address import NoEngine, find_engine
 from swarmtui.engine.api import Engine
 from swarmtui.engine.labels import CLUSTER, NODE, TASK
 from swarmtui.engine.removal import remove_containers
+from swarmtui.engine.shared_paths import can_mount
 from swarmtui.objects.notations import merge_env
 from swarmtui.objects.specs import PortConfig, ServiceSpec
 from swarmtui.platforms.ports import bind_error, has_listener
@@ -62,7 +65,7 @@ async def create_one_off_container(
     ports = tuple(port for port in requested_ports if _can_publish(port))
     try:
         task = with_expanded_mounts(task, env)
-        with scratch_directory(project.base, "run") as private:
+        with contextlib.ExitStack() as scratch:
             async with connect_to_engine(find_engine(shell)) as engine:
                 image = await ensure_images(engine, task.spec.container_spec, shell, on_progress)
                 config = _apply_request(make_config(task, env, "", ports, image), request, labels)
@@ -70,6 +73,7 @@ async def create_one_off_container(
                     # This container does not stand in for the service. So it gets slot 0, or a host name such as
                     # `db-{{.Task.Slot}}` would be that of the first replica.
                     config["Hostname"] = make_config(attrs.evolve(task, slot=0), env, "", (), image)["Hostname"]
+                private = await _make_mountable_directory(engine, project, config["Image"], scratch)
                 write_files(Path(private, SECRETS_NAME), project.files)
                 add_secrets(config, task, Path(private), image)
                 name = f"{env.manifest.name or 'swarmtui'}.{service.name}.run.{task.id}"
@@ -90,6 +94,16 @@ async def create_one_off_container(
                     yield engine, container
     except (NoEngine, TaskUnreachable, TaskRejected, OSError) as error:
         raise CannotRun(str(error)) from None
+
+
+async def _make_mountable_directory(engine: Engine, project: Project, image: str, scratch: contextlib.ExitStack) -> str:
+    """Return a temporary directory for the secrets. It is in the project only if the engine sees no other."""
+    private = Layout(project.base.absolute() / DIRECTORY_NAME).private
+    if private.is_dir():
+        directory = scratch.enter_context(TemporaryDirectory(prefix="swarmtui-run-", dir=private))
+        if not project.files or await can_mount(engine, Path(directory), image):
+            return directory
+    return scratch.enter_context(scratch_directory(project.base, "run"))
 
 
 def _can_publish(port: PortConfig) -> bool:

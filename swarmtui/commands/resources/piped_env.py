@@ -7,6 +7,9 @@ from pathlib import Path
 
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.selection.variables import unfilled_pipe_error
+from swarmtui.datadir.host_info import running_host
+from swarmtui.datadir.layout import Layout
+from swarmtui.datadir.manifest_file import read_manifest
 from swarmtui.datadir.markers.piped_env import forget_piped_env, read_piped_env, save_piped_env
 from swarmtui.objects.file_labels import reads_dot_env
 from swarmtui.objects.specs import ServiceSpec
@@ -37,6 +40,10 @@ def _copy_pipe(directory: Path, pipe: Path) -> None:
     except OSError:
         return  # nobody writes to it now, so an earlier copy stays
     try:
+        if running_host(directory) is None:
+            from swarmtui.datadir.private_files import provide_private_files  # slow to import
+
+            provide_private_files(Layout(directory), read_manifest(directory))
         save_piped_env(directory, pipe, text)
     except OSError as error:
         raise CommandFailed(f"cannot write to {directory}: {error.strerror}") from None

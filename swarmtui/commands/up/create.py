@@ -159,9 +159,12 @@ def _warn_of_lost_secrets(context: Context, project: LoadedProject) -> None:
         return
     sources = project.file.sources if project.file is not None else ()
     provided_names = {source.name for source in sources if not source.external}
+    cause = "the backup was saved without --with-secrets"
+    if project.backup.is_copy:
+        cause = "its key is in the state directory of the original"
     for name in project.backup.lost_secrets:
         if name not in provided_names:
-            problem = f"secret {name} has no value because the backup was saved without --with-secrets"
+            problem = f"secret {name} has no value because {cause}"
             context.out.show(Note(f"{problem}; set it again with: swarmtui secret update {name} FILE"))
 
 

@@ -88,12 +88,21 @@ async def run_ls(kind: str, context: Context, arguments: Arguments) -> None:
     records = select_values(tables.values, arguments.repeated(FILTER))
     context.out.show(value_listing(kind, records, tables.services, tables.row_format(context, arguments)))
     for record in records:
-        if isinstance(record, Secret) and not record.fingerprint and not arguments.get(QUIET):
+        if isinstance(record, Secret) and not arguments.get(QUIET) and _is_lost(context, record):
             note = (
-                f"{record.name} was restored without its key; "
+                f"{record.name} was encrypted with a key that this cluster does not have; "
                 f"set it again with: swarmtui secret update {record.name} FILE"
             )
             context.out.show(Note(note))
+
+
+def _is_lost(context: Context, secret: Secret) -> bool:
+    from swarmtui.client.secrets import is_value_lost  # slow to import
+
+    try:
+        return is_value_lost(context.cluster.secrets, secret)
+    except Refused:  # this client may not read the keys
+        return False
 
 
 async def run_docker_ls(kind: str, context: Context, arguments: Arguments) -> None:

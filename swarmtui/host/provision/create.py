@@ -16,7 +16,6 @@ A worker's directory may be recreated, but never a manager's: a voter that forgo
 
 from __future__ import annotations
 
-import fcntl
 import os
 import shlex
 import shutil
@@ -26,15 +25,20 @@ from pathlib import Path
 from time import time as wall_time
 from typing import TYPE_CHECKING
 
-from swarmtui.datadir.certificates import certificate_role, read_authority
 from swarmtui.datadir.cluster_records import ClusterRecord, is_remainder
-from swarmtui.datadir.directory_identity import is_writable_only_by_us
-from swarmtui.datadir.files import PRIVATE_DIRECTORY, create_private_file, sync_directories
+from swarmtui.datadir.files import (
+    PRIVATE_DIRECTORY,
+    create_private_file,
+    is_writable_only_by_us,
+    lock_directory,
+    sync_directories,
+)
 from swarmtui.datadir.layout import DIRECTORY_NAME, NEW_DIRECTORY_NAME, OLD_DIRECTORY_NAME, Layout, NodeLayout
 from swarmtui.datadir.manifest_file import encode_manifest
 from swarmtui.datadir.markers.home import record_home, track_moved_home
 from swarmtui.datadir.markers.kept_volumes import kept_volumes, record_volume_name, recorded_volume_name
 from swarmtui.datadir.markers.moved_ports import remembered_ports
+from swarmtui.datadir.private_files import provide_private_files
 from swarmtui.objects.addresses import slot_ports
 from swarmtui.objects.encoding.codec import MalformedObject, decode_json, encode_json
 from swarmtui.objects.identifiers import new_id
@@ -49,8 +53,6 @@ from swarmtui.storage.log import RaftStorage
 from swarmtui.storage.segments import SEGMENT_BYTES_MIN
 from swarmtui.util.errors import ErrorWithAdvice
 from swarmtui.version import __version__
-from swarmtui.wire.authority import Authority, create_authority
-from swarmtui.wire.roles import CLIENT_ROLES, PeerRole
 
 if TYPE_CHECKING:  # importing this at run time would slow down the start of the host
     from swarmtui.project.cluster_file import ClusterFile
@@ -120,6 +122,9 @@ def create_cluster(
             step("sync the name")
             REAL.sync_directory(base)
             _delete_replaced(old_directory, layout.directory)
+            step("private files")
+            with suppress(OSError):  # the host tries again, and reports the error
+                provide_private_files(layout, manifest)
             return manifest
     except PermissionError as error:
         path = error.filename or base
@@ -133,7 +138,7 @@ def create_cluster(
 
 
 def _refuse_without_permissions(directory: Path) -> None:
-    """Raise CreationFailed if the file system cannot keep the directory private, because it will hold keys."""
+    """Raise CreationFailed if the file system cannot keep the directory private, because it controls the cluster."""
     if not is_writable_only_by_us(directory):
         raise CreationFailed(
             f"the file system of {directory.parent} does not support owners and permissions, "
@@ -181,33 +186,19 @@ def _write_files(layout: Layout, manifest: Manifest, step: Step) -> None:
     create_private_file(layout.directory / ".gitignore", b"*\n")
     step("cluster.json")
     create_private_file(layout.manifest, encode_manifest(manifest))
-    step("authority")
-    authority = create_authority(manifest.id)
-    layout.authority.mkdir(mode=PRIVATE_DIRECTORY)
-    create_private_file(layout.authority_certificate, authority.certificate_pem)
-    create_private_file(layout.authority_key, authority.key_pem)
-    for role in CLIENT_ROLES:
-        step(f"{role}.pem")
-        create_private_file(layout.certificate(role), authority.issue(role).pem)
     layout.nodes.mkdir(mode=PRIVATE_DIRECTORY)
     for node in manifest.nodes:
         step(f"nodes/{node.name}")
-        write_node(layout.node(node.name), node, manifest, authority)
+        write_node(layout.node(node.name), node, manifest)
 
 
-def write_node(
-    layout: NodeLayout, node: NodeEntry, manifest: Manifest, authority: Authority, *, joins: bool = False
-) -> None:
-    """Write a new node's directory: its identity, its certificates and, for a manager, its Raft log.
+def write_node(layout: NodeLayout, node: NodeEntry, manifest: Manifest, *, joins: bool = False) -> None:
+    """Write a new node's directory: its identity and, for a manager, its Raft log.
 
     The log starts with the initial configuration, or empty if the node `joins` an existing cluster.
     """
     layout.directory.mkdir(mode=PRIVATE_DIRECTORY)
-    layout.tasks.mkdir(mode=PRIVATE_DIRECTORY)
     create_private_file(layout.node_json, encode_json(NodeBirth(node_id=node.id, manifest=manifest)).encode())
-    create_private_file(layout.authority_certificate, authority.certificate_pem)
-    create_private_file(layout.certificate, authority.issue(certificate_role(node), node.id, node.name).pem)
-    create_private_file(layout.task_certificate, authority.issue(PeerRole.TASK, node.id, node.name).pem)
     if node.role is NodeRole.MANAGER:
         first_entry = None if joins else initial_raft_configuration(manifest)
         RaftStorage.create(layout.raft_path(node), node.member_id, first_entry, segment_bytes=SEGMENT_BYTES_MIN)
@@ -246,7 +237,7 @@ def repair_node(layout: Layout, node: NodeEntry, manifest: Manifest) -> ErrorWit
     new_layout = NodeLayout(node_layout.directory.with_name(f".{node.name}.new"))
     if new_layout.directory.exists():
         shutil.rmtree(new_layout.directory)
-    write_node(new_layout, node, manifest, read_authority(layout))
+    write_node(new_layout, node, manifest)
     sync_directories(new_layout.directory)
     if node_layout.directory.exists():
         shutil.rmtree(node_layout.directory)
@@ -355,9 +346,5 @@ def _lock_directory(base: Path) -> Iterator[None]:
     """Lock the directory, waiting for any other creation in it to finish."""
     if not base.is_dir():
         raise CreationFailed(f"no such directory: {base}")
-    descriptor = os.open(base, os.O_RDONLY | os.O_CLOEXEC)
-    try:
-        fcntl.flock(descriptor, fcntl.LOCK_EX)
+    with lock_directory(base):
         yield
-    finally:
-        os.close(descriptor)

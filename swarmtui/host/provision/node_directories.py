@@ -1,8 +1,8 @@
 """Updates the files on disk when a node is added, removed, readdressed, promoted or demoted, in this order:
 
-   add        write and sync a temporary directory, rename it to nodes/NAME/, write cluster.json
-   promote    create an empty raft-N/, write a manager's certificate and the secrets key, node.json, cluster.json
-   demote     write a worker's certificate, delete the secrets key, write node.json, cluster.json
+   add        write and sync a temporary directory, rename it to nodes/NAME/, write certificates, cluster.json
+   promote    create an empty raft-N/, write a manager's certificate, node.json, cluster.json
+   demote     write a worker's certificate, node.json, cluster.json
    readdress  write node.json, cluster.json
    remove     write cluster.json, delete the directory
 
@@ -21,13 +21,12 @@ from contextlib import contextmanager
 
 import attrs
 
-from swarmtui.datadir.certificates import certificate_role, read_authority
+from swarmtui.datadir.certificates import provide_node_files
 from swarmtui.datadir.files import make_private, sync_directories
 from swarmtui.datadir.layout import Layout, NodeLayout
 from swarmtui.datadir.manifest_file import encode_manifest
 from swarmtui.datadir.markers.home import record_home
 from swarmtui.datadir.output_directory import remove_output
-from swarmtui.datadir.secrets_keys import share_key
 from swarmtui.datadir.task_copies import refresh_copies
 from swarmtui.host.provision.create import write_node
 from swarmtui.objects.encoding.codec import MalformedObject, decode_json, encode_json
@@ -38,7 +37,6 @@ from swarmtui.platforms.free_ports import NoFreePort, free_port
 from swarmtui.storage.errors import StorageError
 from swarmtui.storage.files import REAL, replace_file
 from swarmtui.storage.log import RaftStorage
-from swarmtui.storage.secrets_key import KEY_FILE
 from swarmtui.wire.certificates import NotCertified
 
 
@@ -69,10 +67,11 @@ def make_node(layout: Layout, manifest: Manifest, entry: NodeEntry) -> tuple[Man
         for leftover in (new_layout.directory, node_layout.directory):
             if leftover.exists():
                 shutil.rmtree(leftover)
-        write_node(new_layout, entry, new_manifest, read_authority(layout), joins=True)
+        write_node(new_layout, entry, new_manifest, joins=True)
         sync_directories(new_layout.directory)
         new_layout.directory.rename(node_layout.directory)
         REAL.sync_directory(layout.nodes)
+        provide_node_files(layout, entry)
         write_manifest(layout, new_manifest)
     return new_manifest, entry
 
@@ -82,8 +81,9 @@ def forget_node(layout: Layout, manifest: Manifest, entry: NodeEntry) -> Manifes
     new_manifest = manifest.without_node(entry.id)
     with _convert_errors(f"cannot remove {entry.name}"):
         write_manifest(layout, new_manifest)
-    directory = layout.node(entry.name).directory
-    shutil.rmtree(directory, ignore_errors=True)
+    node_layout = layout.node(entry.name)
+    for directory in (node_layout.private, node_layout.directory):
+        shutil.rmtree(directory, ignore_errors=True)
     remove_output(layout.directory, entry.name)
     for marker in layout.nodes.glob(f".{entry.name}.*"):
         marker.unlink(missing_ok=True)  # the marker files that storage keeps beside the directory
@@ -109,17 +109,10 @@ def change_role(
     new_entry = attrs.evolve(entry, role=role, promotions=promotions, role_version=version)
     node_layout = layout.node(entry.name)
     with _convert_errors(f"{entry.name} cannot become a {role}"):
-        if (entry.role, entry.promotions) != (role, promotions):
-            if role is NodeRole.MANAGER and not _has_role_on_disk(node_layout, new_entry):
-                _make_empty_log(node_layout, new_entry)
-            if node_layout.directory.is_dir():  # a lost directory is recreated or refused when the node starts
-                replace_file(
-                    node_layout.certificate,
-                    read_authority(layout).issue(certificate_role(new_entry), entry.id, entry.name).pem,
-                )
-            share_key(layout, manifest.with_node(new_entry))
-            if role is NodeRole.WORKER:
-                (node_layout.directory / KEY_FILE).unlink(missing_ok=True)
+        is_changed = (entry.role, entry.promotions) != (role, promotions)
+        if is_changed and role is NodeRole.MANAGER and not _has_role_on_disk(node_layout, new_entry):
+            _make_empty_log(node_layout, new_entry)
+        provide_node_files(layout, new_entry)
         return _save_entry(layout, manifest, new_entry)
 
 
@@ -153,7 +146,7 @@ def read_node_entry(layout: NodeLayout) -> NodeEntry | None:
 def write_manifest(layout: Layout, manifest: Manifest) -> None:
     replace_file(layout.manifest, encode_manifest(manifest))
     for node in manifest.nodes:
-        refresh_copies(layout.manifest, layout.node(node.name).directory)
+        refresh_copies(layout.manifest, layout.node(node.name))
 
 
 # -------------------------------------------------------------------------------------------------------------- helpers

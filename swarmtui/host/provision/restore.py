@@ -15,22 +15,24 @@ snapshot, and terms start over.
 
 from __future__ import annotations
 
+import shutil
 from collections.abc import Collection, Mapping
 from pathlib import Path
 from time import time as wall_time
 
 import attrs
 
-from swarmtui.datadir.files import create_private_file
 from swarmtui.datadir.layout import Layout, NodeLayout
 from swarmtui.datadir.manifest_file import UnreadableCluster, has_manifest, read_manifest
-from swarmtui.datadir.secrets_keys import find_key
+from swarmtui.datadir.private_files import store_restored_keys
+from swarmtui.datadir.secrets_keys import collect_keys
 from swarmtui.host.provision.create import CreationFailed, initial_raft_configuration
 from swarmtui.host.provision.recovery import replay_log, survey_managers
 from swarmtui.manager.genesis import cluster_record
 from swarmtui.objects.manifest import Manifest, NodeEntry, node_record
 from swarmtui.objects.project_paths import relative_if_inside, rewrite_service, rewrite_task
 from swarmtui.objects.records import Cluster, Node, Record, Secret, Service, Task, with_versions
+from swarmtui.objects.secret_references import newest_by_name
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.updates import with_hold, without_hold
 from swarmtui.project.cluster_file import ClusterFile, NodeDefinition
@@ -38,7 +40,7 @@ from swarmtui.storage.backup import BackupRefused, Head, check_backup, read_stat
 from swarmtui.storage.errors import StorageError
 from swarmtui.storage.log import GENESIS_TERM, RaftStorage
 from swarmtui.storage.recovery import INDEXES_SKIPPED, index_and_term_bounds
-from swarmtui.storage.secrets_key import KEY_FILE
+from swarmtui.storage.secrets_key import Keyring
 from swarmtui.storage.snapshots import SnapshotFiles
 from swarmtui.store import Frozen, MalformedSnapshot
 from swarmtui.store.sessions import FrozenSessions
@@ -61,8 +63,9 @@ class Backup:
     @property
     def lost_secrets(self) -> list[str]:
         """The names of the secrets that cannot be decrypted, because the backup does not include their key."""
-        secrets = () if self.head.secrets_key else self.state.tables.get(Secret.TABLE, {}).values()
-        return sorted({secret.name for secret in secrets})
+        keyring = Keyring.decode(self.head.secrets_key)
+        secrets = newest_by_name(self.state.tables.get(Secret.TABLE, {}).values()).values()
+        return sorted(secret.name for secret in secrets if keyring.key_of(secret.fingerprint) is None)
 
     def with_held_services(self, names: Collection[str]) -> Backup:
         """Return a copy in which the named services do not start until `up` has applied the project's file."""
@@ -111,7 +114,7 @@ def read_copy(directory: Path) -> Backup:
             storage = RaftStorage.open(layout.node(node.name).raft_path(node), node.member_id)
             storage.close()
             state = replay_log(storage)
-            key = find_key(layout, manifest)
+            keyring = collect_keys(layout)
         except (StorageError, MalformedSnapshot, OSError):
             continue  # fall back to the next most advanced manager
         head = Head(
@@ -121,7 +124,7 @@ def read_copy(directory: Path) -> Backup:
             taken_at=wall_time(),
             saved_by=node.name,
             manifest=manifest,
-            secrets_key=key.encode() if key is not None else b"",
+            secrets_key=keyring.encode(),
         )
         return Backup(directory, head, state)
     advice = "to delete the copy's data and start from scratch: swarmtui down --volumes && swarmtui up"
@@ -206,11 +209,6 @@ def _node_record(entry: NodeEntry, old_manifest: Manifest, state: Frozen) -> Nod
     return attrs.evolve(record, spec=spec)
 
 
-def _clear_secret_fingerprints(state: Frozen) -> Frozen:
-    secrets = {id: attrs.evolve(secret, fingerprint="") for id, secret in state.tables[Secret.TABLE].items()}
-    return attrs.evolve(state, tables={**state.tables, Secret.TABLE: secrets})
-
-
 @attrs.define
 class StateWriter:
     """Writes the backup's state into each manager's directory while a cluster is being created."""
@@ -220,10 +218,8 @@ class StateWriter:
 
     def __call__(self, layout: NodeLayout, node: NodeEntry, manifest: Manifest) -> None:
         if self._state is None:
-            state = _clear_secret_fingerprints(self.backup.state) if self.backup.lost_secrets else self.backup.state
-            self._state = initial_state(state, manifest, self.backup.head.manifest)
-        if self.backup.head.secrets_key:
-            create_private_file(layout.directory / KEY_FILE, self.backup.head.secrets_key)
+            self._state = initial_state(self.backup.state, manifest, self.backup.head.manifest)
+            self._write_keys(layout.cluster)
         state = self._state
         raft = layout.raft_path(node)
         try:
@@ -231,6 +227,13 @@ class StateWriter:
             RaftStorage.open(raft, node.member_id).close()  # opening makes the log start after the snapshot
         except StorageError as error:
             raise CreationFailed(f"cannot restore the backup: {error}") from None
+
+    def _write_keys(self, layout: Layout) -> None:
+        locked_keys = Layout(self.backup.path).locked_keys
+        if locked_keys.is_dir():  # the copy may be from another machine, whose user's key may still follow
+            shutil.copytree(locked_keys, layout.locked_keys)
+        if self.backup.head.secrets_key:
+            store_restored_keys(layout, Keyring.decode(self.backup.head.secrets_key))
 
 
 def with_relative_paths(backup: Backup) -> Backup:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from pathlib import Path
 
 import attrs
@@ -22,7 +21,8 @@ def private(root: Path) -> tuple[TaskEnvironment, Path]:
     place = directory / "tasks" / "t1" / "private"
     place.mkdir(parents=True)
     (directory / "task.pem").write_text("for tasks")
-    (directory / "ca.pem").write_text("the authority")
+    (root / ".swarmtui" / "ca").mkdir()
+    (root / ".swarmtui" / "ca" / "ca.pem").write_text("the authority")
     (root / ".swarmtui" / "admin.pem").write_text("for the admin")
     return TaskEnvironment(MANIFEST, NODE, directory, {}), place
 
@@ -49,7 +49,6 @@ def test_managers_that_join_later_are_found_too(tmp_path: Path) -> None:
     later = attrs.evolve(MANIFEST, nodes=(NODE, attrs.evolve(NODE, id="x" * 25, name="n9")))
     manifest.write_text(encode_json(later))
     assert read_manifest(place / "cluster") == later
-    assert not os.path.isabs(os.readlink(place / "cluster" / "cluster.json")), "the cluster's directory may be moved"
 
 
 def test_refreshing_credentials_follows_a_renewed_or_missing_certificate(tmp_path: Path) -> None:

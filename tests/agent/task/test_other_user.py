@@ -18,8 +18,8 @@ from swarmtui.agent.task.credentials import make_task_credentials
 from swarmtui.agent.task.directory import TaskDirectory
 from swarmtui.agent.task.environment import make_program
 from swarmtui.agent.task.executor import TaskRejected
-from swarmtui.agent.task.other_user import Account, account_variables, chown_volumes, find_account, run_as
-from swarmtui.datadir.layout import Layout
+from swarmtui.agent.task.other_user import Account, account_variables, can_reach, chown_volumes, find_account, run_as
+from swarmtui.datadir.layout import Layout, NodeLayout
 from swarmtui.datadir.task_copies import refresh_copies
 from swarmtui.host.provision.node_directories import write_manifest
 from swarmtui.objects.specs import ContainerSpec, TaskSpec
@@ -92,10 +92,19 @@ async def test_the_user_can_use_its_directory_and_the_current_credentials() -> N
 
         write_manifest(layout, attrs.evolve(env.manifest, name="changed"))
         replace_file(certificate, b"renewed")
-        refresh_copies(certificate, env.directory)
+        refresh_copies(certificate, NodeLayout(env.directory))
         await fence.advance(7, 1)
         said = (await trio.run_process(program.argv, env=program.env, capture_stdout=True)).stdout.decode()
         assert said.startswith("renewed")
         assert '"changed"' in said
         assert '"term": 7' in said
         assert stat.S_IMODE((directory.path / "task.pem").stat().st_mode) == 0o600
+
+
+@pytest.mark.parametrize(("home_mode", "is_reached"), [(0o755, True), (0o711, True), (0o700, False)])
+def test_another_user_reaches_the_state_directory_only_through_an_open_home(home_mode: int, is_reached: bool) -> None:
+    with tempfile.TemporaryDirectory(dir="/var/tmp") as home:
+        Path(home).chmod(home_mode)
+        state = Path(home, "state")
+        state.mkdir(mode=0o700)
+        assert can_reach(Account(54321, 54321), state / "task", state) == is_reached

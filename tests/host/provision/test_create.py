@@ -268,7 +268,7 @@ def test_a_lost_worker_directory_is_recreated_with_the_same_id(tmp_path: Path) -
 def test_certificates_past_half_their_life_are_renewed_with_the_same_identity(tmp_path: Path) -> None:
     manifest = create_cluster(small_file(1, 1), tmp_path)
     layout = Layout(tmp_path / ".swarmtui")
-    before = {path: path.read_bytes() for path in layout.directory.rglob("*.pem") if path.parent != layout.authority}
+    before = {path: path.read_bytes() for path in layout.private.rglob("*.pem") if path.parent != layout.authority}
     assert renew_certificates(layout, manifest, manifest.created_at + DAY_S) == []
     due = renew_certificates(layout, manifest, manifest.created_at + CERTIFICATE_VALIDITY_DAYS / 2 * DAY_S + DAY_S)
     assert due == ["admin", "observer", "host", "n1", "tasks of n1", "n2", "tasks of n2"]

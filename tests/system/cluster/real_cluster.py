@@ -19,6 +19,7 @@ import psutil
 import trio
 
 import swarmtui
+from swarmtui.datadir.layout import Layout
 from swarmtui.objects.records import Node, Task
 from swarmtui.objects.states import TaskState
 from swarmtui.wire.node_calls import GetStatus
@@ -196,6 +197,11 @@ class RealCluster:
     @property
     def data(self) -> Path:
         return self.directory / ".swarmtui"
+
+    @property
+    def private(self) -> Path:
+        """The directory of the cluster's certificates, keys and tasks."""
+        return Layout(self.data).private
 
     def last_words(self) -> dict[str, str]:
         """Return the non-empty node logs by node name. A node writes there only when it fails."""

@@ -6,6 +6,7 @@ import pytest
 import trio
 
 from swarmtui.client.cluster import connect_to
+from swarmtui.datadir.layout import Layout
 from tests.system.virtual.projects import compose, running
 from tests.system.virtual.world import World, simulated
 
@@ -26,7 +27,7 @@ async def test_one_up_starts_a_lost_database_that_a_migration_waits_for(world: W
     else:
         world.hosts[world.cluster_directory].process.kill()
     if lost == "cluster and unsynced files":
-        for status in world.cluster_directory.glob("nodes/*/tasks/*/status.json"):
+        for status in Layout(world.cluster_directory).private.glob("nodes/*/tasks/*/status.json"):
             status.write_text("")
     world.tasks.clear()
 

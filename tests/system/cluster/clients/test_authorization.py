@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 import trio
 
+from swarmtui.datadir.certificates import read_authority
 from swarmtui.datadir.layout import Layout
-from swarmtui.host.provision.create import read_authority
 from swarmtui.objects.dispatch import Beat
 from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.operations import Put, Transaction
@@ -111,7 +111,7 @@ def test_a_client_without_a_certificate_is_refused(guarded: RealCluster):
 
 def call_with(real: RealCluster, certificate: Path, call, node: str = "n1"):
     """Make one call to a node with this certificate, and return the response or the refusal."""
-    credentials: Credentials = load_credentials(certificate, real.data / "ca" / "ca.pem")
+    credentials: Credentials = load_credentials(certificate, real.private / "ca" / "ca.pem")
     entry = real.node(node)
 
     async def ask():
@@ -134,7 +134,7 @@ def call_with(real: RealCluster, certificate: Path, call, node: str = "n1"):
 @pytest.mark.parametrize("call", [ONE_PUT, SetLinkFaults(()), StopNode()], ids=lambda call: type(call).__name__)
 @pytest.mark.parametrize("who", ["observer", "worker"])
 def test_observers_and_workers_cannot_change_anything(guarded: RealCluster, worker: Path, who: str, call):
-    answer = call_with(guarded, worker if who == "worker" else guarded.data / "observer.pem", call)
+    answer = call_with(guarded, worker if who == "worker" else guarded.private / "observer.pem", call)
     assert isinstance(answer, CallRefused)
     assert answer.rule == "forbidden"
     assert guarded.run("kv", "get", "stolen", expect=1)
@@ -143,19 +143,19 @@ def test_observers_and_workers_cannot_change_anything(guarded: RealCluster, work
 
 @pytest.mark.any_user
 def test_an_observer_may_read_the_status(guarded: RealCluster):
-    assert call_with(guarded, guarded.data / "observer.pem", GetStatus()).name == "n1"
+    assert call_with(guarded, guarded.private / "observer.pem", GetStatus()).name == "n1"
 
 
 @pytest.mark.any_user
 def test_an_admin_of_another_cluster_is_refused(guarded: RealCluster, cluster: RealCluster):
     cluster.up(managers=1)
     with pytest.raises(Exception, match="belongs to cluster"):
-        call_with(guarded, cluster.data / "admin.pem", GetStatus())
+        call_with(guarded, cluster.private / "admin.pem", GetStatus())
 
 
 @pytest.mark.any_user
 def test_a_worker_may_not_send_raft_messages(guarded: RealCluster, worker: Path):
-    credentials = load_credentials(worker, guarded.data / "ca" / "ca.pem")
+    credentials = load_credentials(worker, guarded.private / "ca" / "ca.pem")
     entry = guarded.node("n1")
 
     async def speak() -> str:

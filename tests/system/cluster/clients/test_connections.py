@@ -43,7 +43,7 @@ class Clock:
 
 
 def ends(cluster: RealCluster) -> list[float]:
-    files = [cluster.data / "admin.pem", cluster.data / "host.pem", *cluster.data.glob("nodes/*/node.pem")]
+    files = [cluster.private / "admin.pem", cluster.private / "host.pem", *cluster.private.glob("nodes/*/node.pem")]
     return [identity_of_pem(file.read_bytes()).until for file in files]
 
 
@@ -99,7 +99,7 @@ def test_a_program_that_leaks_connections_locks_nobody_out(cluster: RealCluster)
     raise_limit()
 
     async def leak(certificate: Path, check: Callable[[], None]) -> None:
-        credentials = load_credentials(certificate, cluster.data / "ca" / "ca.pem")
+        credentials = load_credentials(certificate, cluster.private / "ca" / "ca.pem")
 
         held: list[Connection] = []
 
@@ -121,11 +121,11 @@ def test_a_program_that_leaks_connections_locks_nobody_out(cluster: RealCluster)
         cluster.run("heal")
         assert {node["name"]: node["pid"] for node in cluster.status()["nodes"]} == before
 
-    trio.run(leak, cluster.data / "nodes" / "n1" / "task.pem", all_is_well)
+    trio.run(leak, cluster.private / "nodes" / "n1" / "task.pem", all_is_well)
 
     def all_is_well_and_ends() -> None:
         all_is_well()
         cluster.run("down")
 
-    trio.run(leak, cluster.data / "admin.pem", all_is_well_and_ends)
+    trio.run(leak, cluster.private / "admin.pem", all_is_well_and_ends)
     wait_for(lambda: not cluster.everything(), "the end of all")

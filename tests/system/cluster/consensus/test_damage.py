@@ -33,16 +33,17 @@ def test_a_manager_with_a_flipped_bit_is_refused_and_can_be_replaced(cluster: Re
 
 
 @pytest.mark.slow
-def test_a_missing_file_is_reported_with_advice(cluster: RealCluster):
+def test_an_unreadable_file_is_reported_with_advice(cluster: RealCluster):
     cluster.up(managers=3)
     cluster.run("stop", "n2")
-    missing = cluster.data / "nodes" / "n2" / "ca.pem"
-    kept = missing.rename(cluster.directory / "ca.pem")
+    certificate = cluster.private / "nodes" / "n2" / "node.pem"
+    certificate.unlink()
+    certificate.mkdir()
     said = cluster.run("start", "n2", expect=1).stderr.strip()
     assert said == (
-        f"swarmtui: n2 is refused: {missing}: No such file or directory; fix that and start it again: swarmtui start n2"
+        f"swarmtui: n2 is refused: {certificate}: Is a directory; fix that and start it again: swarmtui start n2"
     )
-    kept.rename(missing)
+    certificate.rmdir()
     cluster.run("start", "n2")
     wait_for(lambda: cluster.node("n2")["state"] == "follower", "it to follow")
 

@@ -66,7 +66,7 @@ def test_stopped_containers_stay_until_rm_or_down(cluster: RealCluster, engine: 
     cluster.run("rm", "-f", "web")
     cluster.run("cp", "tests:/tmp/junit.xml", ".")
     assert (cluster.directory / "junit.xml").read_text() == "report\n"
-    assert not list(cluster.data.glob("nodes/*/tasks/*/secrets"))
+    assert not list(cluster.private.glob("nodes/*/tasks/*/secrets"))
     cluster.run("rm", "tests", expect=1)
     assert cluster.run("rm", "-f", "tests").stdout == "removed tests\n"
     assert containers("-a") == len(cluster.run("ps", "-aq").stdout.split()) == 1

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from swarmtui.datadir.output_directory import find_output
+from swarmtui.datadir.output_link import find_output
 from tests.support.live_files import stats_below
 from tests.support.waiting import wait_for
 from tests.system.cluster.real_cluster import RealCluster
@@ -47,11 +47,12 @@ def test_output_health_checks_and_journals_change_no_file_of_the_project(cluster
 
 
 @pytest.mark.slow
-def test_logs_says_that_the_state_directory_was_deleted_until_the_task_is_restarted(cluster: RealCluster) -> None:
+def test_logs_says_that_the_output_was_deleted_until_the_task_is_restarted(cluster: RealCluster) -> None:
     cluster.up(FILE)
     output = find_output(cluster.data)
     assert output is not None
-    output.rename(cluster.directory / "deleted")  # unlike a deletion, this cannot race with the writers
+    for task in list(output.glob("[!.]*/*/")):
+        task.rename(cluster.directory / task.name)  # unlike a deletion, this cannot race with the writers
     told = cluster.run("logs", "web").stderr
     assert "its output was deleted; restart the task" in told
     assert "no output since" not in told

@@ -19,8 +19,8 @@ import pytest
 
 import swarmtui
 from swarmtui.client import Refused
-from swarmtui.datadir.output_directory import find_output
-from tests.support.live_files import stats_below
+from swarmtui.datadir.host_info import running_host
+from swarmtui.datadir.output_link import find_output
 from tests.support.real_engine.container_engine import IMAGE, own_engine, why_unavailable
 from tests.support.waiting import wait_for
 from tests.system.cluster.real_cluster import RealCluster, ended
@@ -61,16 +61,15 @@ def holders(real: RealCluster, value: str) -> set[Path]:
 
 def given(real: RealCluster, name: str = "password") -> set[Path]:
     tasks = real.running("api").values()
-    return {real.data / "nodes" / task.node / "tasks" / task.id / "secrets" / name for task in tasks}
+    return {real.private / "nodes" / task.node / "tasks" / task.id / "secrets" / name for task in tasks}
 
 
 def wait_given(real: RealCluster, value: str, count: int = 1) -> None:
     wait_for(lambda: len(files := given(real)) == count and holders(real, value) == files, f"{value} in {count} tasks")
 
 
-def key_holders(real: RealCluster) -> set[str]:
-    private = [path for path, stat in stats_below(real.data).items() if stat.st_mode & 0o777 == 0o600]
-    return {path.parent.name for path in private if path.name == "secrets.key"}
+def keys_in_project(real: RealCluster) -> set[Path]:
+    return {path for path in holders(real, "PRIVATE KEY") if real.data in path.parents} | {*real.data.rglob("*.key")}
 
 
 def create_api(real: RealCluster, *options: str) -> None:
@@ -95,7 +94,7 @@ def test_a_secret_is_on_disk_only_in_its_tasks_directory_and_only_while_it_runs(
     (path,) = given(cluster)
     assert (holders(cluster, FIRST), holders(cluster, TOKEN)) == ({path}, given(cluster, "token"))
     assert (path.stat().st_mode & 0o777, path.with_name("site").read_text()) == (0o600, "listen")
-    assert key_holders(cluster) == {"ca", "n1"}
+    assert not keys_in_project(cluster)
     variables = cluster.run("exec", "api", "env").stdout
     assert {f"PASSWORD_FILE={path}", f"SWARMTUI_SECRETS={path.parent}"} <= set(variables.splitlines())
     assert TOKEN not in variables
@@ -173,12 +172,13 @@ def test_a_secret_update_survives_a_leader_failure_and_concurrent_updates_conver
     wait_given(cluster, TOKEN, 3)
 
 
-def test_only_managers_hold_the_secrets_key_and_it_survives_a_lost_majority(cluster: RealCluster) -> None:
+def test_secrets_survive_changes_of_role_and_a_lost_majority(cluster: RealCluster) -> None:
     cluster.up(managers=2, workers=1)
     create_api(cluster)
     cluster.run("node", "promote", "n3")
     cluster.run("node", "demote", "-y", "n1")
-    wait_for(lambda: key_holders(cluster) == {"ca", "n2", "n3"}, "the key on managers alone")
+    wait_for(lambda: cluster.node("n1")["state"] == "worker", "the demotion")
+    assert not keys_in_project(cluster)
     cluster.run("kill", "-y", "n1", "n2")
     shutil.rmtree(cluster.data / "nodes" / "n2")
     cluster.run("swarm", "init", "--force-new-cluster", "--yes")
@@ -193,11 +193,12 @@ def test_a_copy_keeps_secret_values_and_a_backup_only_with_its_key(cluster: Real
     cluster.run("raft", "snapshot", "save", "--with-secrets", str(whole))
     assert "--with-secrets" in cluster.run("raft", "snapshot", "save", str(bare)).stderr
     assert FIRST.encode() not in whole.read_bytes() + bare.read_bytes()
-    assert (cluster.data / "ca" / "secrets.key").read_bytes()[:32] not in bare.read_bytes()
+    assert (cluster.private / "ca" / "secrets.key").read_bytes()[:32] not in bare.read_bytes()
     cluster.run("down")
     assert holders(cluster, FIRST) == set()
 
     shutil.copytree(cluster.data, other.data)
+    other.environment["XDG_STATE_HOME"] = cluster.environment["XDG_STATE_HOME"]  # the same user
     for words in ((), ("--restore", str(whole))):
         other.run("up", "-d", *words)
         wait_given(other, FIRST)
@@ -206,6 +207,42 @@ def test_a_copy_keeps_secret_values_and_a_backup_only_with_its_key(cluster: Real
     wait_for(lambda: any("secret update password" in task["Error"] for task in other.tasks("api")), "the reason")
     other.run("secret", "update", "-d", "password", str(cluster.directory / "value"))
     wait_given(other, FIRST)
+
+
+def test_a_cluster_stops_without_its_state_directory_and_only_handmade_secrets_need_it_back(
+    cluster: RealCluster,
+) -> None:
+    (cluster.directory / "compose.yaml").write_text(
+        """
+        x-swarmtui: {managers: 1}
+        services: {web: {command: sleep 3600, secrets: [token]}}
+        secrets: {token: {environment: API_TOKEN}}
+        """
+    )
+    cluster.environment["API_TOKEN"] = TOKEN
+    state = Path(cluster.environment["XDG_STATE_HOME"])
+    cluster.run("up", "-d")
+    cluster.run("kv", "put", "colour", "blue")
+    job = ("--name", "once", "--mode", "replicated-job", "--secret", "token")
+    cluster.run("service", "create", *job, "--", "sh", "-c", "echo ran >> runs")
+    create_api(cluster)
+    wait_given(cluster, FIRST)
+    earlier_state = state.rename(cluster.directory / "earlier")
+    wait_for(lambda: running_host(cluster.data) is None, "the cluster to stop")
+    assert "not running" in cluster.run("kv", "get", "colour", expect=None).stderr
+
+    cluster.run("up", "-d", expect=None)
+    assert cluster.run("kv", "get", "colour").stdout.strip() == "blue"
+    notes = cluster.run("secret", "ls").stderr
+    assert "secret update password" in notes
+    assert "token" not in notes
+    cluster.run("down")
+
+    shutil.rmtree(state)
+    earlier_state.rename(state)
+    cluster.run("up", "-d", expect=None)
+    wait_given(cluster, FIRST)
+    assert (cluster.directory / "runs").read_text() == "ran\n"
 
 
 def test_a_cluster_of_the_first_release_accepts_secrets(tmp_path: Path) -> None:
