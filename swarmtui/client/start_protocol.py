@@ -33,6 +33,7 @@ class StartRequest:
     timeout_s: float | None = None
     build: bool = False
     is_for_fixture: bool = False  # whether advice should name pytest's settings instead of the arguments of `start`
+    settings_file: str = ""  # the name of the file with pytest's settings, if there is one
     # The fixed ports of the caller's other temporary clusters, as in nested `with` blocks. Those clusters cannot end
     # while the caller waits for this one, so it is useless to wait for their ports.
     held_ports: tuple[int, ...] = ()

@@ -47,7 +47,7 @@ def start(
     free_ports: bool = True,
     allow_volumes: Sequence[str] = (),
     accept_ports: Sequence[int] = (),
-    strict: bool = False,
+    strict: bool = True,
     timeout_s: float | None = None,
     build: bool = False,
 ) -> Connection:
@@ -59,7 +59,7 @@ def start(
     `environment` is added to this process's variables. `free_ports` replaces the published ports with free ones.
     `allow_volumes` names the `external` or explicitly named volumes, and the data directories, that the cluster may
     share with others, and `accept_ports` the other programs' ports that it may reach. Any other database or port that
-    it would share causes a warning before a task starts, or with `strict` a refusal."""
+    it would share causes a refusal before a task starts, or without `strict` a warning."""
     request = StartRequest(
         files=tuple(os.fspath(file) for file in files),
         services=as_names("services", services),

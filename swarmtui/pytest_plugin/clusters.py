@@ -25,7 +25,8 @@ class Settings:
     directory: Path  # pytest's root directory, because a test may change the current one
     files: Sequence[str] = ()
     accepted_ports: frozenset[int] = frozenset()
-    is_strict: bool = False
+    is_strict: bool = True
+    file_name: str = ""  # of the file that has these settings, if any
     is_xdist_worker: bool = False  # whether other processes run tests of the same project
 
 
@@ -85,7 +86,9 @@ class Clusters:
         connection = start(*(files or self._settings.files), **{**defaults, **options})
         assert isinstance(connection, TemporaryConnection)
         accepted_ports = (*self._settings.accepted_ports, *connection.request.accept_ports)
-        connection.request = attrs.evolve(connection.request, accept_ports=accepted_ports, is_for_fixture=True)
+        connection.request = attrs.evolve(
+            connection.request, accept_ports=accepted_ports, is_for_fixture=True, settings_file=self._settings.file_name
+        )
         connection.directory = self._settings.directory
         connection.inherited = self._variables
         old_port_check = OldPortCheck(accepted_ports)

@@ -15,7 +15,12 @@ if TYPE_CHECKING:
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addini("swarmtui_files", "the project's files, relative to the root directory", type="args")
     parser.addini("swarmtui_accept_ports", "ports on which another program may listen", type="args")
-    parser.addini("swarmtui_strict", "refuse to start beside a database or port that a test could reach", type="bool")
+    parser.addini(
+        "swarmtui_strict",
+        "refuse to start beside a database or port that a test could reach",
+        type="bool",
+        default=True,
+    )
 
 
 def pytest_configure(config: pytest.Config) -> None:

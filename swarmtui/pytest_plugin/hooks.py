@@ -185,5 +185,6 @@ def _read_settings(config: pytest.Config) -> Settings:
         files=config.getini("swarmtui_files"),
         accepted_ports=frozenset(map(int, ports)),
         is_strict=_read_strict(config),
+        file_name=config.inipath.name if config.inipath else "",
         is_xdist_worker=hasattr(config, "workerinput"),  # set by pytest-xdist
     )

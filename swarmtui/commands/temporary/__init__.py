@@ -6,6 +6,8 @@
     redis             gives its Redis processes a directory of their own
     ports             gives it published ports of its own, and updates the addresses that refer to the old ones
     sharing           lists what it would still share with other programs
+    sharing_text      describes that list, as a refusal or a warning
+    own_databases     works out the file that the refusal suggests
     databases         finds the databases for that list
     old_port_holders  finds the listeners for that list
     allowed_data      finds the databases that are exempt from that list, but still in use

@@ -13,7 +13,7 @@ from pathlib import Path, PurePosixPath
 from swarmtui.commands.temporary.databases import find_writable_databases, is_allowed, real_path, shown_path
 from swarmtui.commands.temporary.redis import shared_redis_files
 from swarmtui.objects.moved_ports.table import program_variables, variable_name
-from swarmtui.objects.programs import TaskProgram, programs_of
+from swarmtui.objects.programs import TaskProgram, main_program, programs_of
 from swarmtui.objects.specs import TaskSpec
 from swarmtui.objects.states import MountType
 from swarmtui.project.cluster_file import ClusterFile
@@ -57,6 +57,24 @@ def _paths_in_settings(file: ClusterFile, project: Path, inherited: Mapping[str,
         )
         for name, path in dict.fromkeys(found):
             yield f"{name} of {service}", path
+
+
+def variables_with_path(task: TaskSpec, path: Path, project: Path, inherited: Mapping[str, str]) -> dict[str, str]:
+    """Return those variables of the task's main program that lead to this real path."""
+    program = main_program(task.container_spec)
+    variables = program_variables(task, program, inherited)
+    names = {name for name, found in _paths_of_program(task, program, project, inherited) if found == path}
+    return {name: value for name, value in variables.items() if name in names}
+
+
+def with_other_path(value: str, path: str) -> str:
+    """Return the variable's value with an absolute `path` in place of its own. A URL keeps its scheme and options."""
+    url = _FILE_URL.match(value)
+    if url is None:
+        return path
+    start = value[: url.start(1)]
+    slash = "/" if start.startswith("sqlite") and start.endswith("//") else ""  # as SQLAlchemy and Django need
+    return f"{start}{slash}{path}{value[url.end(1) :]}"
 
 
 def _paths_of_program(

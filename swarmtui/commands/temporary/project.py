@@ -38,7 +38,8 @@ from swarmtui.commands.temporary.isolation import isolate_project
 from swarmtui.commands.temporary.manual_jobs import with_idle_manual_jobs
 from swarmtui.commands.temporary.ports import describe_old_ports_left, with_own_ports
 from swarmtui.commands.temporary.redis import with_own_redis_data
-from swarmtui.commands.temporary.sharing import TemporaryPlan, describe_shared, list_shared
+from swarmtui.commands.temporary.sharing import TemporaryPlan, list_shared
+from swarmtui.commands.temporary.sharing_text import describe_refusal, describe_warning
 from swarmtui.commands.up.bring_up import prepare, start_host, up_detached
 from swarmtui.datadir.old_port_uses import OldPortReader
 from swarmtui.engine.virtual_machine import wait_for_release
@@ -112,6 +113,8 @@ async def start_project(
     moved_file = with_own_ports(file, table, reservations.reserve_range, inherited)
     sharing = TemporaryPlan(
         file=moved_file,
+        file_with_old_ports=file,
+        paths=project.paths,
         directory=directory,
         dot_env={name: inherited[name] for name in dot_env if name in inherited},
         replaced_ports={change.old: change.service for change in table.tcp_changes},
@@ -148,13 +151,13 @@ async def start_project(
 async def _check_sharing(
     context: Context, request: StartRequest, plan: TemporaryPlan, warn: Callable[[StartWarning], None]
 ) -> None:
-    """Warn of what the cluster would share with other programs, or raise CommandFailed if the start is strict."""
+    """Raise CommandFailed if a strict start would share data with other programs, and otherwise warn of that."""
     shared = await list_shared(context, plan, request.accept_ports)
-    if not shared.ports and not shared.databases:
+    if request.strict and shared.to_refuse:
+        raise CommandFailed(describe_refusal(shared.to_refuse, request, plan))
+    if not shared:
         return
-    text = describe_shared(shared, request, plan)
-    if request.strict:
-        raise CommandFailed(text)
+    text = describe_warning(shared, request, plan)
     replaced = tuple(port for port in shared.port_numbers if port in plan.replaced_ports)
     warn(StartWarning(text, next(iter(shared.port_numbers), 0), replaced))
 

@@ -1,6 +1,6 @@
-"""Lists what a temporary cluster would share with other programs, and describes the list with its remedies.
+"""Lists what a temporary cluster would share with other programs. `sharing_text` describes the list.
 
-The list is made before any task starts. It is one warning, or a refusal if the start is strict.
+The list is made before any task starts. It is a refusal, or one warning if the start is not strict.
 """
 
 from __future__ import annotations
@@ -10,14 +10,17 @@ from pathlib import Path
 
 import attrs
 
-from swarmtui.client.start_protocol import StartRequest
 from swarmtui.commands.framework.command import Context
+from swarmtui.commands.ports.taken.port import dependents_of
 from swarmtui.commands.temporary.databases import reachable_databases
 from swarmtui.commands.temporary.old_port_holders import unguarded_listener
 from swarmtui.commands.temporary.redis import spared_redis_files
 from swarmtui.objects.file_labels import reads_dot_env
+from swarmtui.objects.image_label import with_container
 from swarmtui.objects.moved_ports.table import settings_with_local_ports
 from swarmtui.project.cluster_file import ClusterFile
+
+WEB = "web"
 
 
 @attrs.frozen(kw_only=True)
@@ -25,6 +28,8 @@ class TemporaryPlan:
     """What a temporary cluster is about to run."""
 
     file: ClusterFile  # with its new ports
+    file_with_old_ports: ClusterFile
+    paths: tuple[Path, ...]  # the project's files
     directory: Path  # the project's
     dot_env: Mapping[str, str]
     replaced_ports: Mapping[int, str]  # the old ports, each with its service's name
@@ -35,6 +40,8 @@ class TemporaryPlan:
 class SharedPort:
     number: int
     problem: str  # why a task may use it, and what listens there
+    is_declared: bool  # the project has a service for it
+    is_likely_used: bool
 
 
 @attrs.frozen
@@ -48,6 +55,14 @@ class Shared:
     def port_numbers(self) -> list[int]:
         return [port.number for port in self.ports]
 
+    @property
+    def to_refuse(self) -> Shared:
+        """The entries for which a strict start is refused."""
+        return Shared(tuple(port for port in self.ports if port.is_likely_used), self.databases)
+
+    def __bool__(self) -> bool:
+        return bool(self.ports or self.databases)
+
 
 async def list_shared(context: Context, plan: TemporaryPlan, accepted_ports: Collection[int]) -> Shared:
     """Return the databases and the other programs' ports that the tasks could reach, without the user's exceptions."""
@@ -56,7 +71,9 @@ async def list_shared(context: Context, plan: TemporaryPlan, accepted_ports: Col
         if number in accepted_ports:
             continue
         if listener := await unguarded_listener(context, number, plan.file, plan.directory):
-            ports.append(SharedPort(number, f"{reason}, which is taken by {listener}"))
+            is_declared = number in plan.replaced_ports or number in plan.unstarted_ports
+            problem = f"{reason}, which is taken by {listener}"
+            ports.append(SharedPort(number, problem, is_declared, is_likely_used(number, plan)))
     databases = reachable_databases(plan.file, plan.directory, spared_redis_files(plan.file, plan.directory))
     return Shared(tuple(ports), tuple(databases))
 
@@ -75,37 +92,18 @@ def _reasons_to_use_ports(plan: TemporaryPlan) -> dict[int, str]:
     return reasons
 
 
-def describe_shared(shared: Shared, request: StartRequest, plan: TemporaryPlan) -> str:
-    """Return one line for each entry of the list, followed by the remedies."""
-    lines = [port.problem for port in shared.ports]
-    lines += [f"a test can change {path}" for path in shared.databases]
-    if shared.ports:
-        lines.append(
-            "a service that uses such a port can change the data there, so stop what listens on it; "
-            f"if no service uses it, {_how_to_accept(shared, request)}"
-        )
-    if shared.databases:
-        lines.append(
-            f"the test's tasks share files with {plan.directory}, so keep each database in a volume; "
-            f"if no task opens it, or a test may change it, {_how_to_allow(shared, request, plan)}"
-        )
-    strict = "swarmtui_strict = true" if request.is_for_fixture else "strict=True"
-    if request.strict:
-        lines.insert(0, f"the test would share data with other programs, and {strict} refuses that:")
-    else:
-        lines.append(f"to refuse such a start, set {strict}")
-    return "\n".join(lines)
-
-
-def _how_to_accept(shared: Shared, request: StartRequest) -> str:
-    if request.is_for_fixture:
-        return f"add {' '.join(map(str, shared.port_numbers))} to swarmtui_accept_ports in pytest's settings"
-    return f"pass accept_ports={[*request.accept_ports, *shared.port_numbers]!r}"
-
-
-def _how_to_allow(shared: Shared, request: StartRequest, plan: TemporaryPlan) -> str:
-    """Name each database, because "." would also let containers start on every database mounted from the project."""
-    paths = [*plan.file.allow_volumes, *shared.databases]
-    if request.is_for_fixture:
-        return f"add `x-swarmtui: {{allow_volumes: {paths!r}}}` to a Compose file in swarmtui_files"
-    return f"pass allow_volumes={paths!r}"
+def is_likely_used(port: int, plan: TemporaryPlan) -> bool:
+    """Whether a task may well connect to the port. Only browsers call `web`, unless the project says otherwise."""
+    if plan.replaced_ports.get(port, plan.unstarted_ports.get(port)) != WEB:
+        return True
+    services = plan.file_with_old_ports.services.values()
+    if dependents_of(WEB, services):
+        return True
+    for spec in services:
+        inherited = plan.dot_env if reads_dot_env(spec) else {}
+        container = spec.task_template.container_spec
+        # An address in the command of `web` is the one on which it listens.
+        caller = with_container(spec, attrs.evolve(container, args=())) if spec.name == WEB else spec
+        if any(found == port for found, _ in settings_with_local_ports(caller, inherited, with_health_check=False)):
+            return True
+    return False

@@ -73,7 +73,7 @@ def run_example(title: str, directory: Path, original: str = "", replacement: st
     files = examples()[title]
     files["app.py"] = files["app.py"].replace(original, replacement)
     # Debian starts a Redis when its package is installed.
-    files["pytest.ini"] = projects(GUIDE)[DATABASE]["pytest.ini"] + "swarmtui_accept_ports = 6379"
+    files["pytest.ini"] = "[pytest]\nswarmtui_accept_ports = 6379"
     if title == WEB_APP:  # the README's test is for the same project
         (files["test_readme.py"],) = re.findall(r"```python\n(.*?)```", (ROOT / "README.md").read_text(), re.DOTALL)
     return run_project(files, directory)

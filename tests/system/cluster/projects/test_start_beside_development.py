@@ -216,10 +216,10 @@ def test_a_container_of_a_test_is_refused(cluster: RealCluster, port: int, engin
 
 def test_start_warns_about_another_listener_and_can_be_made_to_fail(port: int) -> None:
     with socket.create_server(("127.0.0.1", port)):
-        with pytest.warns(OldPortWarning, match="web has a new port") as caught, swarmtui.start():
+        with pytest.warns(OldPortWarning, match="web has a new port") as caught, swarmtui.start(strict=False):
             assert [one.message.port for one in caught if one.category is OldPortWarning] == [port]
         with warnings.catch_warnings(action="error", category=OldPortWarning):  # noqa: SIM117
-            with pytest.raises(OldPortWarning), swarmtui.start():
+            with pytest.raises(OldPortWarning), swarmtui.start(strict=False):
                 pytest.fail("it started")
 
 
@@ -241,6 +241,6 @@ def test_start_warns_about_a_cluster_that_would_not_refuse_it(
         environment["XDG_STATE_HOME"] = str(cluster.directory / "other-state")
     with (
         pytest.raises(OldPortWarning, match="taken by the cluster in"),
-        swarmtui.start(environment=environment),
+        swarmtui.start(environment=environment, strict=False),
     ):
         pytest.fail("it started")

@@ -1,4 +1,4 @@
-"""What a temporary cluster would share with other programs is one warning, or a refusal before any task starts."""
+"""What a temporary cluster would share with other programs is refused before any task starts, or is one warning."""
 
 from __future__ import annotations
 
@@ -15,6 +15,7 @@ from swarmtui.client import StartFailed
 from tests.commands.temporary.projects import create
 from tests.pytest_plugin.running import run_pytest
 from tests.support.ports import free_port
+from tests.support.waiting import wait_for
 from tests.system.cluster.projects.temporary import project  # noqa: F401  (a fixture)
 from tests.system.cluster.real_cluster import RealCluster
 
@@ -43,10 +44,10 @@ def ports(project: RealCluster) -> Iterator[list[int]]:  # noqa: F811
 
 
 def test_a_strict_start_lists_what_a_test_could_share_and_starts_once_that_is_accepted(ports: list[int]) -> None:
-    with pytest.raises(StartFailed) as refusal, swarmtui.start(strict=True):
+    with pytest.raises(StartFailed) as refusal, swarmtui.start():
         pytest.fail("it started")
     assert not Path("started").exists()
-    assert [line.partition(", which is taken by")[0] for line in str(refusal.value).splitlines()[1:6]] == [
+    assert [line.partition(", which is taken by")[0] for line in str(refusal.value).splitlines()[:5]] == [
         f"cache has a new port instead of {ports[0]}",
         f"the test does not start search, but a service can reach its port {ports[1]}",
         f"DATABASE_URL of app has the local port {ports[2]}",
@@ -54,11 +55,11 @@ def test_a_strict_start_lists_what_a_test_could_share_and_starts_once_that_is_ac
         "a test can change tmp/pg",
     ]
     assert f"accept_ports={ports}" in str(refusal.value)
-    assert "allow_volumes=['db.sqlite3', 'tmp/pg']" in str(refusal.value)
+    assert 'allow_volumes: ["db.sqlite3", "tmp/pg"]' in str(refusal.value)
     assert "sesame" not in str(refusal.value)
     exceptions = {"accept_ports": ports, "allow_volumes": ["db.sqlite3", "tmp/pg"]}
     with warnings.catch_warnings(record=True, action="error", category=UserWarning) as shown:
-        with swarmtui.start(strict=True, environment={"SQLITE": "db.sqlite3"}, **exceptions):
+        with swarmtui.start(environment={"SQLITE": "db.sqlite3"}, **exceptions):
             assert Path("started").exists()
             assert not shown
         assert [str(warning.message) for warning in shown] == [
@@ -68,7 +69,7 @@ def test_a_strict_start_lists_what_a_test_could_share_and_starts_once_that_is_ac
 
 @pytest.mark.filterwarnings("error")
 def test_with_warnings_as_errors_a_start_succeeds_if_no_port_is_replaced(ports: list[int]) -> None:
-    with swarmtui.start(services=["app"]):
+    with swarmtui.start(services=["app"], strict=False):
         assert Path("started").exists()
 
 
@@ -87,19 +88,35 @@ def test_not_strict(swarmtui_cluster):
 """
 
 
-def test_the_fixture_refuses_if_it_is_strict_and_otherwise_warns_once(ports: list[int]) -> None:
-    settings = f"[pytest]\nswarmtui_strict = true\nswarmtui_accept_ports = {ports[1]}\nfilterwarnings = error"
+def test_the_fixture_refuses_by_default_and_otherwise_warns_once(ports: list[int]) -> None:
+    settings = f"[pytest]\nswarmtui_accept_ports = {ports[1]}\nfilterwarnings = error"
     run = run_pytest(Path.cwd(), FIXTURE_TESTS, files={"pytest.ini": settings})
     assert (run.passed, list(run.problems)) == (2, ["test_strict"])
     assert run.output.count("Warning: ") == 1
-    for text in (run.problems["test_strict"], run.output.split("Warning: ")[1]):
-        assert f"add {ports[0]} {ports[2]} to swarmtui_accept_ports" in text
-        assert "allow_volumes: ['db.sqlite3', 'tmp/pg']" in text
+    assert f"swarmtui_accept_ports = {ports[1]} {ports[0]} {ports[2]}" in run.problems["test_strict"]
+    warning = run.output.split("Warning: ")[1]
+    assert f"add {ports[0]} {ports[2]} to swarmtui_accept_ports" in warning
+    assert "allow_volumes: ['db.sqlite3', 'tmp/pg']" in warning
+
+
+def test_the_lines_of_the_refusal_give_the_test_its_own_database() -> None:
+    Path("compose.yaml").unlink(missing_ok=True)
+    Path("Procfile").write_text('worker: echo test > "$SQLITE_PATH" && touch written; exec sleep 100')
+    Path(".env").write_text("SQLITE_PATH=db.sqlite3")
+    Path("db.sqlite3").write_text("development")
+    with pytest.raises(StartFailed) as refusal, swarmtui.start():
+        pytest.fail("it started")
+    _, test_file, call = str(refusal.value).split("\n\n")
+    assert call == 'and call swarmtui.start("Procfile", "test.yaml")'
+    Path("test.yaml").write_text(test_file)
+    with warnings.catch_warnings(record=True) as shown, swarmtui.start("Procfile", "test.yaml"):
+        wait_for(Path("written").exists, "the write")
+    assert (Path("db.sqlite3").read_text(), shown) == ("development", [])
 
 
 def test_a_start_is_not_refused_for_the_development_clusters_ports_and_volumes(cluster: RealCluster) -> None:
     Path("compose.yaml").write_text(PROJECT.format(free_port(), free_port()))
     cluster.run("up", "-d")
     create(cluster.data, "volumes/pg/PG_VERSION")
-    with swarmtui.start(services=["app"], strict=True) as test:
+    with swarmtui.start(services=["app"]) as test:
         assert [service.name for service in test.services.list()] == ["app"]
