@@ -125,9 +125,9 @@ def _with_stack_names(file: ClusterFile, stack: str) -> ClusterFile:
 class Translated:
     """A project converted for Docker Swarm, with its source files in order and its variables.
 
-    `name` is the project's name, and may be invalid. The last two fields say what releases up to 0.7.0 would have
-    deployed. Those took the name from the file or from the real directory (`former_names`), and they did not set
-    COMPOSE_PROJECT_NAME, on which the table of volumes may depend (`former_volumes`).
+    `name` is the project's name, and may be invalid. The last two fields say what another deploy of these files may
+    have used: the name in the file or that of the real directory (`former_names`), and the table of volumes without
+    COMPOSE_PROJECT_NAME, which `docker stack deploy` does not set (`former_volumes`).
     """
 
     file: SwarmFile

@@ -17,7 +17,7 @@ from swarmtui.docker_swarm.validation import name_refusals
 from swarmtui.objects.specs import Dependency
 from swarmtui.objects.stacks import prefix_of, stack_of
 from swarmtui.project.export.conversions import Conversion
-from swarmtui.project.export.mounts import is_bind, mount_source, volume_key
+from swarmtui.project.export.mounts import is_bind, mount_source, mount_target, volume_key
 from swarmtui.project.export.stack_file import SwarmFile
 
 PORT_DIGITS_MAX = 5
@@ -111,8 +111,21 @@ def plan_services(plan: DeployPlan, file: SwarmFile, *, prune: bool) -> None:
     _check_external_objects(plan)
 
 
+def keep_order_of_mounts(plan: DeployPlan) -> None:
+    """Give each service's mounts the order that they have in the swarm, because a new order would replace its tasks."""
+    deployed = plan.stack_objects("services")
+    for key, service in plan.tables["services"].items():
+        if (name := plan.full_name(key)) not in deployed:
+            continue
+        container = deployed[name]["Spec"]["TaskTemplate"].get("ContainerSpec", {})
+        targets = [mount["Target"] for mount in container.get("Mounts", ())]
+        mounts = {mount_target(mount): mount for mount in service.get("volumes", ())}
+        if mounts and sorted(mounts) == sorted(targets):
+            service["volumes"] = [mounts[target] for target in targets]
+
+
 def former_stack_warnings(plan: DeployPlan, former_names: Collection[str]) -> Iterator[str]:
-    """Warn if the stack is new, and the swarm has one with a name that earlier releases gave this project."""
+    """Warn if the stack is new, and the swarm has one that is named after this project's file or directory."""
     stacks = {stack_of(get_labels(service)) for service in plan.existing["services"].values()}
     if plan.stack in stacks:
         return

@@ -1,2 +1,0 @@
-services:
-  passwords: {volumes: [{type: bind, source: /srv/a/, target: /a}]}
