@@ -15,6 +15,7 @@
     records      converts it to nodes, services and tasks
     end_causes   adds why a task's container has ended, which `container_ends` asks its node
     usage        measures the tasks through their nodes' contexts; a `usage_gap` says why some have no figures
+    volumes      asks the nodes' contexts which volumes they have
     addresses    adds the networks in which a new task waits for an address
     rollback_needs  what a previous spec uses, and may have been removed
     quorum       the managers, and whether a majority is reachable

@@ -50,6 +50,7 @@ STREAM_REUSE_S = 5.0  # a connection that was idle for longer may have died, whi
 _ROUTE = re.compile(
     r"/(_ping|version|info|events|nodes|services|tasks|networks|secrets|configs|images|distribution)(/(?!\.\.?(/|$))[^/]+)*"
     r"|/containers/[0-9a-f]+/(json|stats)"
+    r"|/volumes"
 )
 _STATS_ROUTE = re.compile(r"/containers/\w+/stats")
 _RPC_PREFIX = re.compile(r"rpc error: code = \w+ desc = ")

@@ -161,12 +161,13 @@ def _read_healthcheck(check: JsonFields) -> HealthConfig:
 
 def _read_mount(mount: JsonFields) -> Mount:
     driver = mount["VolumeOptions"]["DriverConfig"]
+    is_cluster_volume = mount.text("Type") == "cluster"  # a plugin provides it, and Docker places its tasks by it
     return Mount(
         type=mount.choice("Type", MountType.VOLUME),
         source=mount.text("Source"),
         target=mount.text("Target"),
         read_only=mount.get("ReadOnly", False),
-        driver=driver.text("Name"),
+        driver="cluster" if is_cluster_volume else driver.text("Name"),
         driver_opts=driver.mapping("Options"),
     )
 

@@ -229,7 +229,6 @@ class _EngineSampler:
                 if error.status in (HTTPStatus.NOT_FOUND, HTTPStatus.CONFLICT):
                     return None
                 raise
-            if "usage" not in stats["memory_stats"]:
-                return None
-            return read_usage(stats.json, stats.time("read"))  # by the node's clock, which a slow link does not affect
+            usage = read_usage(stats.json, stats.time("read"))  # by the node's clock, which a slow link does not affect
+            return usage if usage.cpu_s or usage.memory_bytes else None  # a kernel may account no memory
         raise SwarmUnreachable(f"{self._engine.context} does not respond")

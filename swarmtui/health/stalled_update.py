@@ -73,7 +73,7 @@ def repeated_deploy_warning(service: Service) -> str:
     text = f"the update of {service.name} has stalled, and deploying the same spec replaces no task"
     if service.update_status is None:
         return f"{text}; to replace the old tasks, use: swarmtui service update --force {service.name}"
-    return f"{text}; Docker will forget the update and the spec to roll back to; for the remedies, see: swarmtui status"
+    return f"{text}; for the remedies, see: swarmtui status"
 
 
 def _force_advice(service: Service) -> str:

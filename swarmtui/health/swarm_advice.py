@@ -2,9 +2,8 @@
 
 `swarm_rollback` decides whether a rollback may be advised.
 
-Docker updates a stack's other services although its migration fails. A rollback of that migration would run the
-previous one again, and leave a stack that looks healthy with new code on the old schema. Docker does not store
-`depends_on`, so only a deploy knows for certain which service is a migration.
+A rollback of a migration would run the previous one again, and leave a stack that looks healthy with new code on the
+old schema, so it is never advised.
 """
 
 from __future__ import annotations
@@ -14,8 +13,9 @@ from collections.abc import Sequence
 from msgspec.structs import replace
 
 from swarmtui.health.convergence import Convergence
-from swarmtui.health.swarm_rollback import RollbackOutlook, RollbackVerdict, judge_rollback, may_be_migration
+from swarmtui.health.swarm_rollback import RollbackOutlook, RollbackVerdict, judge_rollback
 from swarmtui.health.troubles import Trouble, TroubleKind, needs_forced_retry, waits_for_node
+from swarmtui.objects.migrations import is_migration
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.slots.crash_loops import end_advice, failure_hint, list_exits
 from swarmtui.objects.slots.lifecycle import has_ended
@@ -30,15 +30,15 @@ FAILING_KINDS = (TroubleKind.CRASHING, TroubleKind.NOT_STARTING, TroubleKind.UNH
 def with_swarm_advice(
     trouble: Trouble, service: Service, tasks: Sequence[Task], nodes: Sequence[Node], convergence: Convergence
 ) -> Trouble:
-    """Return the trouble of a service that is not known to be a migration, with a next step that suits a swarm."""
+    """Return the trouble with a next step that suits a swarm."""
     name = service.name
     if trouble.kind is TroubleKind.FAILED and convergence.failures and not list_exits(convergence.accounts):
-        caution = _lost_run_caution(convergence) if may_be_migration(service, tasks) else ""
+        caution = _lost_run_caution(convergence) if is_migration(service) else ""
         return replace(trouble, see=f"its restart policy is no; {caution}use: swarmtui restart {name}")
     rollback = judge_rollback(service, tasks, nodes)
     is_paused = trouble.kind is TroubleKind.PAUSED
     is_update_stuck = trouble.kind is TroubleKind.STUCK and convergence.updating
-    if may_be_migration(service, tasks) and (is_paused or is_update_stuck or trouble.kind is TroubleKind.FAILED):
+    if is_migration(service) and (is_paused or is_update_stuck or trouble.kind is TroubleKind.FAILED):
         advice = migration_advice(trouble.kind, service, convergence)
     elif is_paused:
         advice = paused_swarm_update_advice(service, rollback, convergence)
@@ -94,17 +94,6 @@ def _describe_missing(service: Service) -> str:
         return ""
     verb = "has" if len(missing) == 1 else "have"
     return f"the previous spec uses {' and '.join(missing)}, which {verb} been removed"
-
-
-def migration_warning(service: Service, tasks: Sequence[Task], rollback: RollbackVerdict) -> str:
-    """Warn if a rollback may run an earlier migration, or return "". Docker runs a job again after every change."""
-    runs_again = service.is_job or rollback.outlook is not RollbackOutlook.SAME
-    if not runs_again or not may_be_migration(service, tasks):
-        return ""
-    return (
-        f"if {service.name} is a migration, this runs the previous one again, and the swarm can then look healthy "
-        "on the old schema; deploy a corrected release instead"
-    )
 
 
 def rollback_warning(service: Service, rollback: RollbackVerdict) -> str:

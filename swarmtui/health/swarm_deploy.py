@@ -6,7 +6,7 @@ It assumes that the check has failed, unless the service has no check of its own
 time to fail, or the deploy saw it healthy. A task that ended before the deploy is also trusted if it ran for
 START_AND_STOP_S longer than a failing check would have allowed.
 
-A *migration* is a service that another needs to complete. If the deploy has started its run, running is not enough.
+A *migration* is a service that another needs to complete. Running is not enough, whoever has started its run.
 One that Docker has stopped for its health check has failed, whatever its exit code, but that is never assumed.
 """
 
@@ -40,7 +40,6 @@ from swarmtui.objects.slots.exits import unrequested_exit
 from swarmtui.objects.slots.lifecycle import creation_order, has_ended, is_running
 from swarmtui.objects.specs import replicas_of
 from swarmtui.objects.states import TaskState, UpdateState
-from swarmtui.objects.updates import is_rolling_back
 
 # The bounds on how long tasks must stay up (the service's `monitor` period).
 STEADY_MIN_S = 1.0
@@ -72,7 +71,6 @@ class DeployedService:
         is_migration: bool = False,
     ) -> None:
         self.name = name
-        self.is_migrating = False  # at the last poll, a run that the deploy started had neither completed nor failed
         self.trouble: Trouble | None = None  # why it has failed, or will have if the wait ends now
         self.healthy_at: float | None = None  # when the service first became healthy
         self.stopped_run: Task | None = None  # a migration's last task, if Docker has stopped it for its health check
@@ -95,6 +93,7 @@ class DeployedService:
         self._check_failures: dict[str, bool] = {}
         self._live_tasks: set[tuple[str, TaskState, TaskState]] | None = None
         self._unchanged_since = 0.0
+        self._has_polled = False
 
     def restart_timers(self) -> None:
         """Restart the timers after an outage, because time without a leader says nothing about the service."""
@@ -118,16 +117,19 @@ class DeployedService:
         self._inspected_ids.update(task.id for task in tasks)
         self._check_failures.update(check_failures)
 
-    def observe(self, verdict: ServiceVerdict, now: float, others_healthy_at: float = -math.inf) -> SlotProgress:
+    def observe(
+        self, verdict: ServiceVerdict, now: float, others_healthy_at: float = -math.inf, quiet_s: float = 0.0
+    ) -> SlotProgress:
         """Record a poll. The mark is RUNNING if the service is ready, and FAILED if it cannot recover.
 
-        Swarm has no `depends_on`, so a service may crash until its database is up. It is in a crash loop only if it
-        also exited after `others_healthy_at`.
+        A service without `depends_on` may crash until its database is up. It is in a crash loop only if it
+        also exited after `others_healthy_at`. `quiet_s` is how long its tasks were unchanged before the first poll.
         """
         live_tasks = {(task.id, task.status.state, task.desired_state) for task in verdict.tasks if not has_ended(task)}
         if live_tasks != self._live_tasks:
             self._live_tasks = live_tasks
-            self._unchanged_since = now
+            self._unchanged_since = now if self._has_polled else now - quiet_s
+        self._has_polled = True
         self._record_states(verdict, now)
         self._record_exits(verdict, now)
         if self.is_migration and not verdict.service.is_job:
@@ -137,8 +139,6 @@ class DeployedService:
         counts = "" if self._is_falsely_complete else _describe_counts(verdict)
         text = "; ".join(filter(None, (counts, reason)))
         self.trouble = self._make_trouble(kind, text, verdict) if kind else None
-        is_progressing = mark is SlotMark.MOVING and kind is None and not is_rolling_back(verdict.service)
-        self.is_migrating = bool(self._own_run) and is_progressing
         if mark is SlotMark.RUNNING and self.healthy_at is None:
             self.healthy_at = now
         return SlotProgress(self.name, mark, text)
@@ -146,7 +146,6 @@ class DeployedService:
     def observe_removal(self) -> SlotProgress:
         """Record a poll that has not found the service."""
         text = "the service was removed"
-        self.is_migrating = False
         self.stopped_run = None
         advice = f"see: swarmtui events --no-follow --filter text={self.name}"
         self.trouble = Trouble(self.name, TroubleKind.FAILED, text, advice, Wording.NAMED)
@@ -262,7 +261,7 @@ class DeployedService:
 
     def _decide_when_steady(self, verdict: ServiceVerdict, state: UpdateState | None) -> _Decision:
         """Decide about a service whose tasks have all been running, or complete, for long enough."""
-        if any(map(is_running, self._own_run)):
+        if self.is_migration and any(map(is_running, self.tasks_of_release(verdict))):
             return _Decision(SlotMark.MOVING, "waiting for it to complete")
         if state is UpdateState.UPDATING:
             return _Decision(SlotMark.MOVING, "update in progress")
@@ -296,7 +295,7 @@ class DeployedService:
 
 
 def is_rolled_back(service: Service) -> bool:
-    """Whether Docker has returned to the previous spec. A deploy clears the status of any earlier update."""
+    """Whether Docker has returned to the previous spec. A deploy clears or hides the status of an earlier rollback."""
     return service.update_status is not None and service.update_status.state.is_rollback
 
 
@@ -323,7 +322,7 @@ def _exited_servers(verdict: ServiceVerdict) -> list[Task]:
 
 
 def _why_update_failed(verdict: ServiceVerdict) -> str:
-    """Return Docker's message if it has paused the update or rolled it back. A deploy clears any earlier status."""
+    """Return Docker's message if it has paused the update or rolled it back."""
     status = verdict.service.update_status
     if status is None:
         return ""

@@ -1,7 +1,7 @@
 """Recognises two ways in which a migration on a Docker swarm stays unfinished, although Docker reports no failure.
 
-A migration often has a server's image, whose health check it cannot pass. Docker then stops it, and calls it complete
-if it exits with 0. Only its container tells that from a success.
+A migration may share a server's health check, which it cannot pass. Docker then stops it, and calls it complete if it
+exits with 0. Only its container tells that from a success.
 
 Docker does not replace a job's task if its node goes down, and lists it as running for another 24 hours.
 """
@@ -24,7 +24,7 @@ STOPPED_FOR_CHECK = (
     "Docker has stopped it for failing its health check, so it may be half done, "
     "although Docker lists the task as Complete"
 )
-DISABLE_CHECK_ADVICE = f"Docker applies a health check to a migration too, even the image's, so give it {DISABLE_CHECK}"
+DISABLE_CHECK_ADVICE = f"Docker applies a health check to a migration too, so give it {DISABLE_CHECK}"
 
 
 def disables_health_check(task: Task) -> bool:

@@ -15,7 +15,7 @@ The evidence is the tasks that Docker still lists, and the first row that applie
     otherwise                                                          GOOD
 
 Docker lists only the last few tasks of a slot, so the failures of a version may be gone. UNPROVEN covers that.
-What may be a migration gets MIGRATION in place of GOOD, because its rollback runs the previous migration again.
+A migration gets MIGRATION in place of GOOD, because its rollback runs the previous migration again.
 """
 
 from __future__ import annotations
@@ -30,13 +30,13 @@ from msgspec import Struct
 from swarmtui.objects.comparing.spec_changes import changed_settings
 from swarmtui.objects.constraints import meets_placement
 from swarmtui.objects.health import enabled_health_check, health_timing
-from swarmtui.objects.matching import matches_spec
+from swarmtui.objects.migrations import is_migration
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.slots.crash_loops import RECOVERED_AFTER_S
 from swarmtui.objects.slots.exits import unrequested_exit
 from swarmtui.objects.slots.lifecycle import creation_order, is_running
 from swarmtui.objects.specs import TaskSpec
-from swarmtui.objects.states import RestartCondition, TaskState
+from swarmtui.objects.states import TaskState
 from swarmtui.objects.updates import is_rolling_back
 
 START_AND_STOP_S = 60.0  # allowed for in a task's lifetime, besides the time of its health checks
@@ -52,7 +52,7 @@ class RollbackOutlook(enum.Enum):
     SAME = "the previous spec runs the same tasks"
     FAILED = "the previous version has failed"
     UNPROVEN = "the previous version is not known to work"
-    MIGRATION = "it may be a migration, and that would run the previous one"
+    MIGRATION = "it is a migration, and that would run the previous one"
 
 
 class RollbackVerdict(Struct, frozen=True):
@@ -70,17 +70,9 @@ def judge_rollback(service: Service, tasks: Sequence[Task], nodes: Sequence[Node
     """Judge a rollback by the service's own `tasks`."""
     history = _History(service, tasks, nodes)
     outlook = _find_outlook(service, history)
-    if outlook is RollbackOutlook.GOOD and may_be_migration(service, tasks):
+    if outlook is RollbackOutlook.GOOD and is_migration(service):
         outlook = RollbackOutlook.MIGRATION
     return RollbackVerdict(outlook, _describe_serving(service, history))
-
-
-def may_be_migration(service: Service, tasks: Sequence[Task]) -> bool:
-    """Whether it stays ended after a success, and nothing shows that it is a server."""
-    stays_ended = service.is_job or service.spec.task_template.restart_policy.condition is not RestartCondition.ANY
-    if not stays_ended or service.spec.endpoint_spec.ports:
-        return False
-    return not any(is_running(task) and not matches_spec(task, service) for task in tasks)
 
 
 class _History:

@@ -151,8 +151,10 @@ def parse(words: Sequence[str], advise: DockerAdvice = _advise_first_context) ->
     parsed = parsed._replace(docker=options.get("docker", ""), may_write="write" in options, global_words=global_words)
     if parsed.may_write and not parsed.docker:
         raise UsageProblem("--write needs --docker CONTEXT")
-    if parsed.docker and (parsed.cluster is not None or parsed.project):
+    if parsed.docker and (parsed.cluster is not None or parsed.project.keys() - {"env_file"}):
         raise UsageProblem("--docker cannot be combined with --cluster or with project options such as -f and -p")
+    if parsed.docker and parsed.project and parsed.name not in (("stack", "deploy"), ("stack", "config")):
+        raise UsageProblem("with --docker, only stack deploy and stack config read an --env-file; leave it out")
     return parsed
 
 

@@ -82,11 +82,10 @@ def output_fields(command: Command, arguments: Arguments, *, on_docker: bool) ->
             return OutputFields(_NAME if arguments.get_texts("names") else _CLUSTER, (_NAME,))
         case "stack deploy" if arguments.get_flag("dry_run"):
             return None
-        case "stack deploy" if on_docker and arguments.get_flag("ordered"):
+        case "stack deploy" if on_docker and not arguments.get_flag("detach"):
             return OutputFields((*_NAME, *_HEALTH, "Updated", "NotUpdated"), (_NAME,))
         case "stack deploy":
-            has_verdict = on_docker and not arguments.get_flag("detach")
-            return OutputFields((*_NAME, *_HEALTH) if has_verdict else _NAME, (_NAME,))
+            return OutputFields(_NAME, (_NAME,))
         case "run" if on_docker:
             return NO_FIELDS
         case "service create":

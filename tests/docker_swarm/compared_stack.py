@@ -27,6 +27,7 @@ class Stack:
     def __init__(self, swarm, directory, monkeypatch):
         self.swarm, self.directory, self._monkeypatch = swarm, directory, monkeypatch
         self.shell = Shell(swarm.context, monkeypatch, machine=ThisMachine())
+        self.command = "stack deploy"
         self.files = ["--compose-file=stack.yml"]
 
     def use(self, name=None):
@@ -40,6 +41,7 @@ class Stack:
             self._monkeypatch.setenv(variable, value)
         if Path("dot.env").exists():
             os.rename("dot.env", ".env")
+            self.command = "--env-file=.env stack deploy"
         if Path("stack.later.yml").exists():
             self.files.append("--compose-file=stack.later.yml")
 
@@ -49,7 +51,7 @@ class Stack:
 
     def deploy(self, *words, expect=0, detach=True):
         options = ["-d"] if detach else []
-        line = ["--write stack deploy --resolve-image=never", *options, *self.files, *words, "app"]
+        line = [f"--write {self.command} --resolve-image=never", *options, *self.files, *words, "app"]
         return "".join(self.shell(" ".join(line), expect))
 
     def objects(self, kind):

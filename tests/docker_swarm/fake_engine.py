@@ -75,6 +75,7 @@ class FakeSwarmEngine(FakeState):
         self.address, self.environment = f"unix://{self.socket}", {"DOCKER_CONFIG": str(self.config)}
         self.api_version = "1.41"
         self.swarm_info: Json = {}
+        self.volumes: list[Json] = []  # of this engine's node
         self.clock_ahead_s = 0.0  # of the time in /info
         self.intercept: Callable[[Request], tuple[int, Any] | None] = lambda _: None
         self.requests: list[Request] = []
@@ -136,6 +137,8 @@ class FakeSwarmEngine(FakeState):
                 return 200, lambda: _json_lines(unread())
             case _ if self.fault == "no leader":
                 return 500, {"message": NO_LEADER}
+            case ["GET", "volumes"]:
+                return 200, {"Volumes": self.volumes}
             case ["GET", "networks"]:
                 return 200, self.networks
             case "GET", "nodes" | "services" | "tasks" | "secrets" | "configs" as table:

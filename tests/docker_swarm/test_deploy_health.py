@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from swarmtui.commands.docker_swarm.deploy.exits import KnownValues
 from swarmtui.commands.docker_swarm.deploy.wait import StackWatch
 from swarmtui.commands.framework.errors import TryLater
 from swarmtui.commands.framework.output import CollectedOutput, Line, Note
@@ -82,7 +83,7 @@ async def test_a_lasting_outage_is_reported_once_and_ends_the_wait(autojump_cloc
 
     out = CollectedOutput()
     with pytest.raises(TryLater, match="its state is unknown: no leader"):
-        await StackWatch(Leaderless(), "shop", out, (), quiet=False).wait(["shop_web"], float("inf"))
+        await StackWatch(Leaderless(), "shop", out, KnownValues(), quiet=False).wait(["shop_web"], float("inf"))
     assert out.items == [Note("no leader; still waiting"), Line("stack shop is not healthy (NO LEADER)")]
     assert out.items[-1].more_fields["Healthy"] is False
 
@@ -195,13 +196,13 @@ def test_a_migration_is_awaited_until_it_completes_or_will_not_recover(service, 
     health = DeployedService("web", (), {"earlier"}, is_migration=True)
     for now in (0, STUCK_S):
         assert health.observe(verdict(service, tasks), now).mark is mark
-        assert health.is_migrating is (mark is SlotMark.MOVING)
 
 
-def test_neither_an_earlier_run_of_a_migration_nor_its_retry_is_awaited():
+def test_an_earlier_run_of_a_migration_and_its_retry_are_awaited_too():
     health = DeployedService("web", (), {"a"}, is_migration=True)
-    assert final_mark(health, verdict(RETRIED, [task("a")])) is SlotMark.RUNNING
-    assert final_mark(health, verdict(RETRIED, [task("retry")]), at=100) is SlotMark.RUNNING
+    assert final_mark(health, verdict(RETRIED, [task("a")])) is SlotMark.MOVING
+    assert final_mark(health, verdict(RETRIED, [task("retry")]), at=100) is SlotMark.MOVING
+    assert final_mark(health, verdict(RETRIED, [task("retry", "complete", "shutdown")]), at=200) is SlotMark.RUNNING
 
 
 @pytest.mark.parametrize(
@@ -210,7 +211,6 @@ def test_neither_an_earlier_run_of_a_migration_nor_its_retry_is_awaited():
 def test_a_job_and_a_migration_without_a_node_still_fail_at_the_timeout(service, tasks):
     health = DeployedService("web", (), is_migration=True)
     assert health.observe(verdict(service, tasks), 0).mark is not SlotMark.RUNNING
-    assert not health.is_migrating
 
 
 WAITING_RETRY = task("next", "ready", "ready")
@@ -254,5 +254,4 @@ def test_a_migration_is_merely_unfinished_unless_its_own_run_has_failed_and_none
     health = DeployedService("web", {"old"}, is_migration=True)
     for now, tasks in enumerate(polls):
         assert health.observe(verdict(RETRIED, tasks), now).mark is SlotMark.MOVING
-    assert health.is_migrating is not has_failed
     assert (health.trouble and health.trouble.kind) is (TroubleKind.FAILED if has_failed else None)

@@ -36,14 +36,11 @@ def test_a_deploy_ends_as_its_slow_migration_does(one_node_swarm, tmp_path, code
 
 
 @pytest.mark.release
-def test_an_unfinished_migration_is_named_at_the_timeout_and_not_awaited_again(one_node_swarm, tmp_path):
+def test_a_migration_that_still_runs_fails_every_deploy_at_its_timeout(one_node_swarm, tmp_path):
     project = Project(tmp_path, one_node_swarm)
     project.write({"web": WEB, "migrate": MIGRATION})
-    assert "not healthy (app_migrate UNFINISHED)" in project.deploy("--timeout", "20s")
-    assert "stack app is healthy" in project.deploy()
-    slow_web = WEB | {"healthcheck": {"test": ["CMD", "true"], "interval": "1h"}}
-    project.write({"web": slow_web, "migrate": MIGRATION | {"environment": ["RELEASE=2"]}})
-    assert "is not healthy after 10 s" in project.deploy("--timeout", "10s", expect=1)
+    for _ in range(2):
+        assert "not healthy (app_migrate UNFINISHED)" in project.deploy("--no-ordered", "--timeout=15s", expect=1)
 
 
 @pytest.mark.release
@@ -60,6 +57,8 @@ def test_a_deploy_reports_a_stall_and_waits_until_a_remedy_ends_it(tmp_path, rem
         swarm.docker("node", "update", "--availability", "active", "n2")
         worker.kill()
         project.write({"web": box(deploy={"replicas": 3}, environment=["RELEASE=2"])})
+        stack_file = tmp_path / "stack.yaml"
+        stack_file.write_text(project.run("stack", "config").stdout)
         with project.deploying() as deploy:
             read_until(deploy, "the update has stalled")
             status = project.run(*project.options, "status").stdout
@@ -75,7 +74,8 @@ def test_a_deploy_reports_a_stall_and_waits_until_a_remedy_ends_it(tmp_path, rem
             else:
                 if remedy != "force":
                     assert "UPDATE STALLED" in project.follow(project.deploy("--dry-run"), "for the remedies, see:")
-                    project.deploy("--detach")
+                    # swarmtui would not send the same spec.
+                    swarm.docker("stack", "deploy", "--resolve-image=never", "-c", str(stack_file), "app")
                     status = project.wait_for_status("to replace the old tasks")
                 project.follow(status, "the spec to roll back to, use:")
                 read_until(deploy, "stack app is deployed")

@@ -90,9 +90,7 @@ def test_every_problem_is_named_before_anything_changes(project):
         "web: port 8000-8001/tcp is public",
         "/site is not copied",
         "no data is copied from this machine to volume data",
-        "each node has its own volume app_data",
-        "depends_on is left out",
-        "Docker has no schedules",
+        "nightly: Docker Swarm would not run it on its schedule",
         "web: port 8000-8001/tcp is already published by proxy",
         "twin: port 8001/tcp is already published by app_web",
         "external network edge is not in the swarm",
@@ -138,7 +136,8 @@ def test_a_deploy_passes_on_the_registry_login_and_never_erases_a_stored_one(pro
         config = project.directory / "colleague/config.json"
         config.write_text(json.dumps({"auths": {"https://index.docker.io/v1/": {"auth": "YTpi"}}}))
         project.write({"web": box(image=image), "other": box()})
-        assert "would erase the login" in colleague.deploy(expect=1)
+        assert "would erase the login" in colleague.deploy("--with-registry-auth", expect=1)
+        assert "would erase the login" not in colleague.deploy("--dry-run")  # web is unchanged, and is not sent
 
         update = (*project.options, "service", "update", "--with-registry-auth", "--detach", "app_web")
         assert "keeps the login it has" in project.run(*update).stderr
@@ -153,7 +152,7 @@ def test_a_deploy_passes_on_the_registry_login_and_never_erases_a_stored_one(pro
         login = base64.b64encode(f"tester:{PASSWORD}".encode()).decode()
         project.environment["DOCKER_AUTH_CONFIG"] = json.dumps({"auths": {REGISTRY: {"auth": login}}})
         project.write({"web": box(image=image)})
-        assert login not in project.deploy()
+        assert login not in project.deploy("--with-registry-auth")
         assert pulls(image_id)
 
 
@@ -254,7 +253,7 @@ def test_a_failed_update_is_reported_and_the_next_deploy_repairs_it(project):
     output = deploy("exit 7", 1)
     assert "rollback completed: task: non-zero exit (7)" in output
     assert "update paused due to failure" in output
-    assert "keeps failing" in deploy("exit 7", 1)
+    assert "service update app_pause" in deploy("exit 7", 1)
     deploy("sleep 2000", 0)
 
 

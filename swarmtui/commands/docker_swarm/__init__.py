@@ -10,7 +10,9 @@ stats                             measures each task through its node's context
 containers                        finds the container and the context for `exec`
 run/                              `run`, with a service for the one command
 deploy/                           `stack deploy`
-moves                             the tasks that a change moves, and the volumes that stay behind
+moves                             the tasks that a change of nodes moves
+volumes/                          keeps a task on the node that has its local volume
+hazards                           the refusals that --accept-risk turns into warnings
 paused_updates                    the warning that a change resumes a paused update
 confirmation, waiting             the prompt before a change, and the wait after it
 patching, docker_cli              write a change through the API, or through the docker command

@@ -1,4 +1,4 @@
-"""Says which tasks a change moves off their nodes, and which volumes stay behind. No I/O."""
+"""Says which tasks a change moves off their nodes. No I/O."""
 
 from __future__ import annotations
 
@@ -9,94 +9,23 @@ import attrs
 
 from swarmtui.commands.framework.docker_text import counted
 from swarmtui.commands.framework.effects import TargetView
-from swarmtui.objects.constraints import meets_placement, node_attribute
+from swarmtui.objects.constraints import meets_placement
 from swarmtui.objects.one_off import is_one_off
 from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.slots.lifecycle import is_runnable
-from swarmtui.objects.specs import ReplicatedMode, TaskSpec
-from swarmtui.objects.states import Availability, MountType, NodeState, TaskState
+from swarmtui.objects.specs import ReplicatedMode
+from swarmtui.objects.states import NodeState, TaskState
 from swarmtui.placement.filters import explain, first_failed_filter, is_available
 from swarmtui.placement.node_usage import cluster_usage, holds_reservations, is_active
 
 
-def constraint_change_warnings(
-    name: str, old: TaskSpec, new: TaskSpec, in_use: Collection[str], nodes: Collection[Node]
-) -> Iterator[str]:
-    """Warn if new constraints may move a service's tasks away from the nodes that hold its volumes.
-
-    `in_use` holds the IDs of the nodes on which the service has tasks.
-    """
-    volumes = local_volumes(old) & local_volumes(new)
-    before = {node.id for node in nodes if meets_placement(node, old.placement)}
-    after = {node.id for node in nodes if meets_placement(node, new.placement)}
-    used_names = {node.id: node.name for node in nodes if node.id in in_use}
-    if not volumes or not used_names or not after or before == after:
-        return
-    if vacated := [used_names[id] for id in used_names.keys() - after]:
-        yield f"{name} must leave {_join(vacated)}; {_describe_volumes(volumes)}"
-    elif after - before - used_names.keys():  # the new constraints admit nodes that the service has not been using
-        yield (
-            f"new tasks of {name} may start on other nodes than {_join(used_names.values())}; "
-            f"{_describe_volumes(volumes)}"
-        )
-
-
-def replacement_warning(
-    name: str, old: TaskSpec, new: TaskSpec, data_node_ids: Collection[str], replicas: int, nodes: Collection[Node]
-) -> str:
-    """Warn if the replacement of a task may start on a node that lacks its data, or return "".
-
-    Docker places it like any new task, without regard to its volumes. `data_node_ids` are the nodes that may have the
-    data. Nodes that the new constraints exclude are left to `constraint_change_warnings`.
-    """
-    volumes = local_volumes(old) & local_volumes(new)
-    data_nodes = [node for node in nodes if node.id in data_node_ids]
-    allowed = [node for node in nodes if meets_placement(node, new.placement)]
-    if not volumes or not data_nodes or any(node not in allowed for node in data_nodes):
-        return ""
-    has_other_node = any(is_available(node) and node not in data_nodes for node in allowed)
-    if not has_other_node and len(data_nodes) <= replicas:
-        return ""
-    names = _join([node.name for node in data_nodes])
-    if len(data_nodes) == 1:
-        advice = f'to keep it on {names}, add the placement constraint "{_constraint_for(data_nodes[0], nodes)}"'
-    else:
-        advice = 'label the nodes with its data, and add a placement constraint such as "node.labels.data == yes"'
-    places = f"other nodes than {names}" if has_other_node else f"any of {names}"
-    return f"new tasks of {name} may start on {places}; {_describe_volumes(volumes)}; {advice}"
-
-
-def _constraint_for(node: Node, nodes: Collection[Node]) -> str:
-    """Return a constraint that only this node meets."""
-    hostnames = [node_attribute(other, "node.hostname") for other in nodes]
-    hostname = node_attribute(node, "node.hostname")
-    return f"node.hostname == {hostname}" if hostnames.count(hostname) == 1 else f"node.id == {node.id}"
-
-
-def rollback_warnings(service: Service, view: TargetView) -> Iterator[str]:
-    if service.previous_spec is not None:
-        old = service.spec.task_template
-        new = service.previous_spec.task_template
-        yield from constraint_change_warnings(service.name, old, new, _nodes_in_use(service, view), view.nodes)
-
-
 def node_change_warnings(changed: Collection[Node], view: TargetView) -> Iterator[str]:
-    """Warn about the services that must leave the `changed` nodes, which are given as they will be after the change.
-
-    A service must leave a node that no longer meets its constraints. Every service must leave a drained node, so for a
-    drain only the services that leave a volume behind are named.
-    """
+    """Name the services whose constraints the `changed` nodes no longer meet. Those are given as they will be."""
     for service in view.services:
-        spec = service.spec.task_template
+        placement = service.spec.task_template.placement
         in_use = _nodes_in_use(service, view)
-        used_nodes = [node for node in changed if node.id in in_use]
-        volumes = local_volumes(spec)
-        if unfit := [node.name for node in used_nodes if not meets_placement(node, spec.placement)]:
+        if unfit := [node.name for node in changed if node.id in in_use and not meets_placement(node, placement)]:
             yield f"this stops the tasks of {service.name} on {_join(unfit)}, because of its placement constraints"
-        drained = [node.name for node in used_nodes if node.spec.availability is Availability.DRAIN]
-        vacated = {*unfit, *drained}
-        if volumes and vacated and not is_one_off(service):
-            yield f"{service.name} must leave {_join(vacated)}; {_describe_volumes(volumes)}"
 
 
 def running_job_warnings(drained: Collection[str], view: TargetView) -> list[str]:
@@ -152,17 +81,6 @@ def no_room_warnings(drained: Collection[str], view: TargetView, already_named: 
 def _nodes_in_use(service: Service, view: TargetView) -> set[str]:
     tasks = (task for task in view.tasks if task.service_id == service.id)
     return {task.node_id for task in tasks if task.desired_state <= TaskState.RUNNING}
-
-
-def local_volumes(spec: TaskSpec) -> set[str]:
-    """Return the named volumes that exist separately on each node. Another driver, or driver options, may share one."""
-    volumes = (mount for mount in spec.container_spec.mounts if mount.type is MountType.VOLUME and mount.source)
-    return {mount.source for mount in volumes if mount.driver in ("", "local") and not mount.driver_opts}
-
-
-def _describe_volumes(volumes: Collection[str]) -> str:
-    noun = "volume" if len(volumes) == 1 else "volumes"
-    return f"the data in {noun} {_join(volumes)} is not copied to other nodes"
 
 
 def _join(names: Collection[str]) -> str:

@@ -11,6 +11,7 @@ import msgspec
 import trio
 
 from swarmtui.commands.docker_swarm.confirmation import confirm
+from swarmtui.commands.docker_swarm.hazards import review_hazards
 from swarmtui.commands.docker_swarm.moves import (
     no_room_warnings,
     node_change_warnings,
@@ -19,6 +20,7 @@ from swarmtui.commands.docker_swarm.moves import (
 )
 from swarmtui.commands.docker_swarm.patching import with_labels, write_change
 from swarmtui.commands.docker_swarm.reader import read_view
+from swarmtui.commands.docker_swarm.volumes.checks import find_node_hazards
 from swarmtui.commands.docker_swarm.waiting import retry_through_outages, wait_until
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.docker_text import demoted_text, promoted_text
@@ -148,6 +150,7 @@ async def _change_nodes(
                 f"the context {context.swarm.context} will stop working, because it points to a demoted node"
             )
         changed_nodes = [_node_after(changes[name], view) for name in names]
+        warnings += review_hazards(context, arguments, await find_node_hazards(context.swarm, changed_nodes))
         await confirm(
             context,
             arguments,

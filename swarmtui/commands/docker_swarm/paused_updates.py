@@ -14,18 +14,20 @@ def is_paused(service: Mapping[str, Any]) -> bool:
     return (service.get("UpdateStatus") or {}).get("State") in ("paused", "rollback_paused")
 
 
-async def resumed_update_warnings(swarm: DockerSwarm, services: Iterable[Mapping[str, Any]]) -> list[str]:
-    """Return a warning for each service, given as Docker's JSON, whose update is paused because it has failed."""
+async def find_failed_updates(swarm: DockerSwarm, services: Iterable[Mapping[str, Any]]) -> list[str]:
+    """Return the names of the services, given as Docker's JSON, whose update is paused because it has failed."""
     paused_ids = {service["ID"] for service in services if is_paused(service)}
     if not paused_ids:
         return []
     snapshot = await swarm.snapshot(tasks=paused_ids)
     paused_services = (service for service in snapshot.services if service.id in paused_ids)
-    return [
-        f"this resumes the paused update of {verdict.service.name}, which can then not be rolled back"
-        for verdict in judge_services(paused_services, snapshot.tasks, snapshot.nodes)
-        if not await _has_succeeded(swarm, verdict)
-    ]
+    verdicts = judge_services(paused_services, snapshot.tasks, snapshot.nodes)
+    return [verdict.service.name for verdict in verdicts if not await _has_succeeded(swarm, verdict)]
+
+
+async def resumed_update_warnings(swarm: DockerSwarm, services: Iterable[Mapping[str, Any]]) -> list[str]:
+    names = await find_failed_updates(swarm, services)
+    return [f"this resumes the paused update of {name}, which can then not be rolled back" for name in names]
 
 
 async def _has_succeeded(swarm: DockerSwarm, verdict: ServiceVerdict) -> bool:

@@ -6,23 +6,28 @@ All targets are checked before the confirmation prompt, so a command with one wr
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import partial
 
 import attrs
 
 from swarmtui.commands.docker_swarm.confirmation import confirm, make_effects_callback
+from swarmtui.commands.docker_swarm.deploy.diff import diff_service, read_deployed_stack
 from swarmtui.commands.docker_swarm.deploy.images import find_login
 from swarmtui.commands.docker_swarm.docker_advice import advised_command
 from swarmtui.commands.docker_swarm.docker_cli import run_docker
-from swarmtui.commands.docker_swarm.moves import rollback_warnings
+from swarmtui.commands.docker_swarm.hazards import review_hazards
 from swarmtui.commands.docker_swarm.patching import with_labels, write_change
 from swarmtui.commands.docker_swarm.paused_updates import is_paused, resumed_update_warnings
 from swarmtui.commands.docker_swarm.reader import read_view
+from swarmtui.commands.docker_swarm.volumes.checks import find_change_hazards
+from swarmtui.commands.docker_swarm.volumes.rules import guarded_volumes
 from swarmtui.commands.docker_swarm.waiting import wait_until_converged
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.effects import TargetView
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.output import Line, Note
+from swarmtui.commands.options.risk import Hazard
 from swarmtui.commands.options.scale import REPLICAS, SCALES
 from swarmtui.commands.options.update import changed_options, refuse_changes_with_rollback
 from swarmtui.commands.query.target_effects import rollback_effect, scale_effect, update_effect
@@ -30,9 +35,11 @@ from swarmtui.commands.query.targets import ServiceTarget, find_service, resolve
 from swarmtui.commands.query.views import fetch
 from swarmtui.docker_swarm.changes import SwarmChange, begin_change
 from swarmtui.docker_swarm.redaction import redacted_error
+from swarmtui.docker_swarm.specs import read_service_spec
 from swarmtui.engine.registry_login import image_registry
-from swarmtui.health.swarm_advice import migration_warning, rollback_refusal, rollback_warning
+from swarmtui.health.swarm_advice import rollback_refusal, rollback_warning
 from swarmtui.health.swarm_rollback import judge_rollback
+from swarmtui.objects.migrations import is_migration
 from swarmtui.objects.one_off import is_one_off
 from swarmtui.objects.records import Service
 
@@ -59,7 +66,7 @@ async def scale(context: Context, arguments: Arguments) -> None:
             context,
             arguments,
             f"scale {', '.join(steps)}",
-            warnings=await _side_effect_warnings(context, needed_changes),
+            warnings=await _review_changes(context, arguments, needed_changes),
             effects=make_effects_callback(scale_effect, arguments),
         )
     scaled: list[str] = []
@@ -86,14 +93,19 @@ async def restart(context: Context, arguments: Arguments) -> None:
             raise CommandFailed(f"only services can be restarted on a Docker swarm; {target.name} is a {target.kind}")
         changes[target.name] = _with_forced_update(await _begin_change(context, target.service))
     details = ["every task is replaced in a rolling update"]
-    warnings = await _side_effect_warnings(context, list(changes.values()))
+    warnings = await _review_changes(context, arguments, list(changes.values()))
     await confirm(context, arguments, f"restart {', '.join(changes)}", details, warnings=warnings)
+
+    restarted: list[str] = []
 
     async def restart_service(name: str) -> None:
         await write_change(context, changes[name])
+        context.interrupted = "Docker continues the restart; see: swarmtui service ls"
         context.out.show(Line(name))
+        restarted.append(changes[name].seen["ID"])
 
-    await for_each(context, list(changes), restart_service)
+    wait = partial(wait_until_converged, context, arguments, restarted, until_updated=True)
+    await for_each(context, list(changes), restart_service, afterwards=wait)
 
 
 async def rollback(context: Context, arguments: Arguments) -> None:
@@ -102,13 +114,17 @@ async def rollback(context: Context, arguments: Arguments) -> None:
     if not change.seen.get("PreviousSpec"):
         raise CommandFailed(f"service {service.name} has no previous spec to roll back to")
     details = change.describe() or ["the previous spec is the same as the current one"]
+    if refusal := rollback_refusal(service):  # before the hazards, because no option overrules it
+        raise CommandFailed(refusal)
+    hazards = [*_migration_hazards(service), *await _volume_hazards(context, [change])]
     effects = make_effects_callback(rollback_effect, arguments)
     await confirm(
         context,
         arguments,
         f"roll back {service.name}",
         details,
-        effects=lambda view: [*_check_rollback(service.id, view), *rollback_warnings(service, view), *effects(view)],
+        warnings=review_hazards(context, arguments, hazards),
+        effects=lambda view: [_check_rollback(service.id, view), *effects(view)],
     )
     await write_change(context, change)
     # The console would turn the name alone into "web rolled back".
@@ -120,14 +136,23 @@ async def rollback(context: Context, arguments: Arguments) -> None:
     await wait_until_converged(context, arguments, [service.id], until_updated=True, is_rollback=True)
 
 
-def _check_rollback(service_id: str, view: TargetView) -> list[str]:
-    """Return the warnings about where a rollback leads. Raises CommandFailed if it could start no task."""
+def _migration_hazards(service: Service) -> list[Hazard]:
+    if not is_migration(service):
+        return []
+    problem = (
+        f"{service.name} is a migration, so a rollback runs the previous one again and undoes nothing, "
+        "and the swarm can then look healthy on the old schema"
+    )
+    return [Hazard(problem, "deploy a corrected release instead")]
+
+
+def _check_rollback(service_id: str, view: TargetView) -> str:
+    """Return the warning about where a rollback leads, or "". Raises CommandFailed if it could start no task."""
     service = find_service(service_id, view.services)
     if refusal := rollback_refusal(service):
         raise CommandFailed(refusal)
     tasks = [task for task in view.tasks if task.service_id == service.id]
-    verdict = judge_rollback(service, tasks, view.nodes)
-    return [rollback_warning(service, verdict), migration_warning(service, tasks, verdict)]
+    return rollback_warning(service, judge_rollback(service, tasks, view.nodes))
 
 
 async def update(context: Context, arguments: Arguments) -> None:
@@ -147,6 +172,7 @@ async def update(context: Context, arguments: Arguments) -> None:
     if arguments.get_flag("force"):
         change = _with_forced_update(change)
     cli_options = _docker_options(arguments, [name for name in options if name in CLI_OPTIONS], hide_values=True)
+    replaces_tasks = bool(cli_options)
     login_options = await _login_options(context, arguments, service)
     cli_options += login_options
     is_needed = bool(cli_options) or change.is_needed or is_paused(change.seen)
@@ -161,7 +187,7 @@ async def update(context: Context, arguments: Arguments) -> None:
             arguments,
             f"update {service.name}",
             details,
-            warnings=await _side_effect_warnings(context, [change]),
+            warnings=await _review_changes(context, arguments, [change], replaces_tasks=replaces_tasks),
             effects=make_effects_callback(update_effect, arguments),
         )
         if cli_options:
@@ -242,9 +268,29 @@ def _with_forced_update(change: SwarmChange) -> SwarmChange:
     return change.with_values({FORCE_UPDATE: (change.old_value(FORCE_UPDATE) or 0) + 1})
 
 
-async def _side_effect_warnings(context: Context, changes: Sequence[SwarmChange]) -> list[str]:
-    lines = await resumed_update_warnings(context.swarm, (change.seen for change in changes))
+async def _review_changes(
+    context: Context, arguments: Arguments, changes: Sequence[SwarmChange], *, replaces_tasks: bool = False
+) -> list[str]:
+    """Return the warnings about what else the changes do. Raises CommandFailed if one may leave data behind."""
+    hazards = await _volume_hazards(context, changes, replaces_tasks=replaces_tasks)
+    lines = review_hazards(context, arguments, hazards)
+    lines += await resumed_update_warnings(context.swarm, (change.seen for change in changes))
     for change in changes:
         if any(mode.endswith("Job") for mode in change.old_value(("Mode",))):
             lines.append(f"this runs the job {change.name} again")
     return lines
+
+
+async def _volume_hazards(
+    context: Context, changes: Sequence[SwarmChange], *, replaces_tasks: bool = False
+) -> list[Hazard]:
+    """`replaces_tasks` says that the docker command adds to the changes, in a way that replaces every task."""
+    guarded = [change for change in changes if guarded_volumes(read_service_spec(change.new_spec))]
+    starting = [change for change in guarded if replaces_tasks or await _starts_tasks(context, change)]
+    return await find_change_hazards(context.swarm, starting)
+
+
+async def _starts_tasks(context: Context, change: SwarmChange) -> bool:
+    networks = [network["Target"] for network in change.new_spec["TaskTemplate"].get("Networks", ())]
+    deployed = await read_deployed_stack(context.swarm, {change.name: change.seen}, networks)
+    return diff_service(change.new_spec, deployed, ()).starts_tasks

@@ -11,6 +11,7 @@ from swarmtui.commands.docker_swarm.reader import read_view
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.effects import TargetView
 from swarmtui.commands.framework.output import Listing, Note, Row
+from swarmtui.commands.logs.sources import with_stacks_expanded
 from swarmtui.commands.query.listing_options import NO_TRUNC
 from swarmtui.commands.query.stats_rows import (
     COLUMNS,
@@ -32,7 +33,7 @@ PACE = SamplingPace(interval_s=SAMPLE_INTERVAL_S, login_pause_s=LOGIN_INTERVAL_S
 
 async def show(context: Context, arguments: Arguments) -> None:
     view = await read_view(context.swarm, tasks=True)
-    tasks = running_tasks(view, arguments.get_texts("targets"))
+    tasks = _selected_tasks(view, arguments)
     sampler = UsageSampler(context.swarm, PACE)
     sampler.watch(tasks)
     await sampler.measure_once()
@@ -59,7 +60,7 @@ async def _stream(context: Context, arguments: Arguments, view: TargetView, samp
         while True:
             if snapshot := poll.snapshot:
                 view = attrs.evolve(view, nodes=snapshot.nodes, services=snapshot.services, tasks=snapshot.tasks)
-            tasks = running_tasks(view, arguments.get_texts("targets"))
+            tasks = _selected_tasks(view, arguments)
             sampler.watch(tasks)
             context.out.show(Listing(COLUMNS, _rows(tasks, view, sampler, arguments), live=True))
             notes = [gap.text for gap in sampler.find_gaps(view.nodes)]
@@ -72,6 +73,10 @@ async def _stream(context: Context, arguments: Arguments, view: TargetView, samp
             await trio.sleep(SAMPLE_INTERVAL_S)
 
 
+def _selected_tasks(view: TargetView, arguments: Arguments) -> list[Task]:
+    return running_tasks(view, with_stacks_expanded(arguments.get_texts("targets"), view))
+
+
 def _rows(tasks: Sequence[Task], view: TargetView, sampler: UsageSampler, arguments: Arguments) -> list[Row]:
     names = node_names(view)
     node_bytes = {node.id: node.description.resources.memory_bytes for node in view.nodes}
@@ -81,6 +86,8 @@ def _rows(tasks: Sequence[Task], view: TargetView, sampler: UsageSampler, argume
         figures = {}
         if found := measurements.get(task.id):
             figures = usage_figures(task, found.usage, found.cpu_percent, node_bytes.get(task.node_id, 0))
+            if not found.usage.memory_bytes:  # its node accounts none
+                figures |= {"MemUsage": NO_FIGURE, "MemPerc": NO_FIGURE}
         fields = task_fields(task, names, figures, arguments.value(NO_TRUNC))
         rows.append(Row({**fields, "Restarts": None}, {"Restarts": NO_FIGURE}))  # Docker does not count them
     return rows

@@ -81,7 +81,7 @@ async def wait_until_converged(
     With `until_updated`, also wait for their updates to end, and fail if one is rolled back. `is_rollback` says that
     the user asked for the rollback, so that it is no failure.
     """
-    if arguments.get_flag("detach"):
+    if arguments.if_declared("detach"):
         return
     for id in ids:
         outcome = DockerUpdateOutcome(context.out, fails_on_rollback=until_updated and not is_rollback)

@@ -100,7 +100,7 @@ def _with_given_options(config: UpdateConfig, arguments: Arguments, option_prefi
 
 def changed_options(arguments: Arguments) -> list[str]:
     """Return the names of the given `service update` options that change the spec."""
-    ignored_names = {"rollback", "service", "detach", "quiet", "yes"}
+    ignored_names = {"rollback", "service", "detach", "quiet", "yes", "accept_risk"}
     values = {name: arguments.by_name(name) for name in arguments.values if name not in ignored_names}
     return [name for name, value in values.items() if value is not None and value is not False]
 

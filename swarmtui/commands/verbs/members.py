@@ -25,6 +25,7 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.for_each import for_each
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.options.node import AVAILABILITY, ROLE_TIMEOUT, parse_address
+from swarmtui.commands.options.risk import ACCEPT_RISK
 from swarmtui.commands.options.service import enum_parser, parse_label
 from swarmtui.commands.query.target_effects import demote_effect, node_removal_effect, promote_effect
 from swarmtui.commands.query.targets import UnknownTarget, resolve_node
@@ -167,7 +168,7 @@ COMMANDS: tuple[Command, ...] = (
         name=("node", "promote"),
         summary="Promote nodes to managers",
         detail="Their tasks keep running, unless a constraint allows them only on workers.",
-        parameters=(DETACH, ROLE_TIMEOUT, YES, NODES),
+        parameters=(DETACH, ROLE_TIMEOUT, ACCEPT_RISK, YES, NODES),
         run=run_promote,
         on_docker=run_docker_promote,
         risk=Risk.CHANGE,
@@ -179,7 +180,7 @@ COMMANDS: tuple[Command, ...] = (
         summary="Demote managers to workers, unless quorum would be lost",
         detail="A leader transfers leadership first. The node deletes its log once its removal is final; if "
         "promoted again, it joins as a new Raft member.",
-        parameters=(DETACH, ROLE_TIMEOUT, YES, NODES),
+        parameters=(DETACH, ROLE_TIMEOUT, ACCEPT_RISK, YES, NODES),
         run=run_demote,
         on_docker=run_docker_demote,
         risk=Risk.CHANGE,

@@ -31,6 +31,7 @@ from swarmtui.commands.options.node import (
     LABEL_RM,
     ROLE,
 )
+from swarmtui.commands.options.risk import ACCEPT_RISK
 from swarmtui.commands.query.drain_losses import drain_warnings
 from swarmtui.commands.query.filters import NODE_FILTERS, apply_filters
 from swarmtui.commands.query.inspect_json import manager_fields, to_api_json
@@ -265,7 +266,7 @@ COMMANDS: tuple[Command, ...] = (
     Command(
         name=("node", "update"),
         summary="Change a node's availability, labels, role or address",
-        parameters=(AVAILABILITY, LABEL_ADD, LABEL_RM, ROLE, ADDRESS, YES, NODE),
+        parameters=(AVAILABILITY, LABEL_ADD, LABEL_RM, ROLE, ADDRESS, ACCEPT_RISK, YES, NODE),
         run=run_update,
         on_docker=run_docker_update,
         risk=Risk.CHANGE,
@@ -278,7 +279,7 @@ COMMANDS: tuple[Command, ...] = (
         detail="A drained node gets no new tasks. As in Docker, tasks stop before their replacements start, and the "
         "command returns immediately. With --detach=false, it waits until the nodes are empty. With --order "
         "start-first, each task runs until its replacement is healthy, and the command waits by default.",
-        parameters=(DRAIN_ORDER, DRAIN_DETACH, DRAIN_TIMEOUT, YES, NODES),
+        parameters=(DRAIN_ORDER, DRAIN_DETACH, DRAIN_TIMEOUT, ACCEPT_RISK, YES, NODES),
         examples=("drain n3", "drain --detach=false n3", "drain --order start-first n3"),
         run=run_drain,
         on_docker=run_docker_drain,

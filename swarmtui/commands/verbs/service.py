@@ -22,6 +22,7 @@ from swarmtui.commands.images.newer_images import newer_images
 from swarmtui.commands.images.pins import refuse_image_of_other_checkout
 from swarmtui.commands.logs.task_output import LOG_FOREIGN, LOG_OPTIONS, show_logs
 from swarmtui.commands.options.ports import PUBLISH_ADD
+from swarmtui.commands.options.risk import ACCEPT_RISK
 from swarmtui.commands.options.scale import SCALES
 from swarmtui.commands.options.secrets import make_id_resolver
 from swarmtui.commands.options.service import (
@@ -293,6 +294,7 @@ COMMANDS: tuple[Command, ...] = (
         summary="Update a service; unspecified settings are kept",
         parameters=(
             *UPDATE,
+            ACCEPT_RISK,
             YES,
             SERVICE,
             Parameter(name="command", rest=True, required=False, metavar="COMMAND [ARG...]", help="A new program"),
@@ -309,7 +311,7 @@ COMMANDS: tuple[Command, ...] = (
     Command(
         name=("service", "rollback"),
         summary="Revert the last change to a service; repeat to reapply it",
-        parameters=(DETACH, flag("-q --quiet", "Suppress progress output"), YES, SERVICE),
+        parameters=(DETACH, flag("-q --quiet", "Suppress progress output"), ACCEPT_RISK, YES, SERVICE),
         run=run_rollback,
         on_docker=run_docker_rollback,
         risk=Risk.CHANGE,
@@ -320,7 +322,7 @@ COMMANDS: tuple[Command, ...] = (
     Command(
         name=("service", "scale"),
         summary="Scale one or more replicated services",
-        parameters=(DETACH, YES, SCALES),
+        parameters=(DETACH, ACCEPT_RISK, YES, SCALES),
         run=run_scale,
         on_docker=run_docker_scale,
         risk=Risk.CHANGE,

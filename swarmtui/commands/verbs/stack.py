@@ -22,6 +22,7 @@ from swarmtui.commands.framework.effects import PredictedEffect, TargetView, pre
 from swarmtui.commands.framework.errors import WrongUsage
 from swarmtui.commands.framework.output import Column, Listing, Row
 from swarmtui.commands.options.compose import DEPLOY_TIMEOUT
+from swarmtui.commands.options.risk import ACCEPT_RISK
 from swarmtui.commands.query.listing_options import CONSISTENT, FILTER, NO_RESOLVE, NO_TRUNC, QUIET, show_tasks
 from swarmtui.commands.query.views import fetch_for_listing
 from swarmtui.commands.stack.removal import empty_stack_error, remove_stacks, stack_services
@@ -95,11 +96,13 @@ async def run_deploy(context: Context, arguments: Arguments) -> None:
         raise WrongUsage("--timeout needs --docker")
     if arguments.get_flag("dry_run"):
         raise WrongUsage("--dry-run needs --docker; to check the file, use: swarmtui config")
+    if arguments.get_flag("no_ordered"):
+        raise WrongUsage("--no-ordered needs --docker: a local cluster always follows depends_on")
     await deploy(context, arguments)
 
 
 async def run_config(context: Context, arguments: Arguments) -> None:
-    from swarmtui.commands.stack.files import show_docker_stack_file
+    from swarmtui.commands.stack.export import show_docker_stack_file
 
     show_docker_stack_file(context, arguments)
 
@@ -136,7 +139,8 @@ COMMANDS: tuple[Command, ...] = (
         summary="Deploy a new stack or update an existing one",
         detail="The stack's services, secrets, configs and volumes are named STACK_NAME. Without STACK, the file is "
         "applied to the project's own services, as with `up`. With --docker, STACK defaults to the project "
-        "name, and the command shows what will change and waits unless --detach is given.",
+        "name. The command then shows what will change, sends the changed services along depends_on, and waits for "
+        "them; --detach skips only the last wait.",
         parameters=(
             FILES,
             PROFILE,
@@ -144,8 +148,9 @@ COMMANDS: tuple[Command, ...] = (
             replace(flag("-d --detach", "Return immediately; --detach=false waits for the services"), default=True),
             flag("-q --quiet", "Suppress progress output"),
             flag("--dry-run", "With --docker: show what would change, and change nothing"),
-            flag("--ordered", "With --docker: deploy in stages along depends_on; a local cluster always follows it"),
-            flag("--with-registry-auth", "Ignored; nodes always use your registry logins"),
+            flag("--ordered", "Ignored; a deploy follows depends_on by default"),
+            flag("--no-ordered", "With --docker: send all services at once, without waiting for depends_on"),
+            flag("--with-registry-auth", "With --docker: also send unchanged services, to renew their registry login"),
             option(
                 "--resolve-image",
                 "With --docker: when to pin an image's digest",
@@ -153,6 +158,7 @@ COMMANDS: tuple[Command, ...] = (
                 reader=_parse_resolve_image,
             ),
             DEPLOY_TIMEOUT,
+            ACCEPT_RISK,
             YES,
             replace(STACK, required=False),
         ),
@@ -167,7 +173,7 @@ COMMANDS: tuple[Command, ...] = (
     Command(
         name=("stack", "config"),
         summary="Convert a file for Docker Swarm and report unsupported settings",
-        parameters=(FILES, PROFILE),
+        parameters=(FILES, PROFILE, ACCEPT_RISK),
         run=run_config,
         on_docker=run_config,
         needs=Needs.NOTHING,

@@ -1,4 +1,4 @@
-"""Reads `depends_on`, which a stack file cannot hold, so that a deploy can follow it or say that it does not."""
+"""Reads `depends_on`, which a stack file cannot hold, so that a deploy can follow it."""
 
 from __future__ import annotations
 

@@ -42,7 +42,7 @@ _BRIDGE_RULES: Rules = {
 
 
 def ignored_restrictions(service: Located) -> list[str]:
-    """Return the service's restrictions that Docker ignores. A service that is already deployed runs without them."""
+    """Return the service's restrictions that Docker ignores."""
     keys = (key for key, _ in _find_restrictions(service, _IGNORED))
     return list(dict.fromkeys("the mode of a tmpfs" if key in ("tmpfs", "volumes") else key for key in keys))
 

@@ -20,13 +20,20 @@ def shell(fake_swarm, monkeypatch, tmp_path):
     """The stack shop has the service web, with a task on each of n1 to n3."""
     (tmp_path / "shop").mkdir()
     monkeypatch.chdir(tmp_path / "shop")
-    service = fake_swarm.add_service("shop_web", 3, stack="shop")
-    service["Spec"]["Labels"]["com.docker.stack.image"] = "box:1"
-    for template in templates(fake_swarm):
-        template["ContainerSpec"]["Privileges"] = {"CredentialSpec": None, "SELinuxContext": None}
-        template |= {"Resources": {}, "Networks": [{"Target": "shop_default", "Aliases": ["web"]}]}
+    fake_swarm.add_service("shop_web", 3, stack="shop")
+    as_deployed_from_file(fake_swarm, "shop_web")
     write({"web": WEB})
     return Shell(fake_swarm.context, monkeypatch, machine=ThisMachine())
+
+
+def as_deployed_from_file(swarm, name):
+    """Give a service of the stack shop, and its tasks, what the docker command adds to a spec."""
+    service = swarm.find("services", name)
+    service["Spec"]["Labels"]["com.docker.stack.image"] = "box:1"
+    networks = [{"Target": "shop_default", "Aliases": [name.removeprefix("shop_")]}]
+    for template in (service["Spec"]["TaskTemplate"], *(task["Spec"] for task in swarm.tasks_of(name))):
+        template["ContainerSpec"]["Privileges"] = {"CredentialSpec": None, "SELinuxContext": None}
+        template |= {"Resources": {}, "Networks": networks}
 
 
 def require_docker(major_version, feature):

@@ -134,32 +134,27 @@ def test_the_question_before_a_drain_names_tasks_that_fit_nowhere_else(shell, fa
 
 
 @pytest.mark.parametrize(
-    ("line", "constraint", "stops", "leaves"),
+    ("line", "constraint", "stops"),
     [
-        ("node update --label-rm db n1", "node.labels.db==1", True, True),
-        ("node update --role manager --label-add a=b n1", "node.role==manager", False, False),
-        ("node demote n1", "node.role==manager", True, True),
-        ("drain n1", "node.role==manager", False, True),
-        ("service rollback solo", "node.role==manager", False, True),
+        ("node update --label-rm db n1", "node.labels.db==1", True),
+        ("node update --role manager --label-add a=b n1", "node.role==manager", False),
+        ("node demote n1", "node.role==manager", True),
+        ("drain n1", "node.role==manager", False),
     ],
 )
-def test_the_question_names_a_service_that_must_leave_its_node_and_volume(
-    shell, fake_swarm, line, constraint, stops, leaves
+def test_the_question_names_a_service_whose_constraints_the_node_no_longer_meets(
+    shell, fake_swarm, line, constraint, stops
 ):
     fake_swarm.find("nodes", "n1")["Spec"]["Labels"] = {"db": "1"}
-    service = fake_swarm.find("services", "solo")
-    service["Spec"]["TaskTemplate"]["ContainerSpec"]["Mounts"] = [{"Type": "volume", "Source": "data", "Target": "/d"}]
-    service["PreviousSpec"] = copy.deepcopy(service["Spec"])
-    service["PreviousSpec"]["TaskTemplate"]["Placement"] = {"Constraints": ["node.role==worker"]}
-    service["Spec"]["TaskTemplate"]["Placement"] = {"Constraints": [constraint]}
+    fake_swarm.find("services", "solo")["Spec"]["TaskTemplate"]["Placement"] = {"Constraints": [constraint]}
     shell.on_terminal(lambda: False)
     shell(f"--write {line}", expect=1)
     assert ("this stops the tasks of solo on n1" in shell.questions[0]) is stops
-    assert ("solo must leave n1; the data in volume data is not copied" in shell.questions[0]) is leaves
 
 
 @pytest.mark.parametrize("state", ["paused", "rollback_completed"])
-def test_a_failed_update_names_the_error_of_its_task(shell, fake_swarm, state):
+@pytest.mark.parametrize("command", ["service update --quiet --force", "restart"])
+def test_a_failed_update_names_the_error_of_its_task(shell, fake_swarm, state, command):
     service, update = fake_swarm.find("services", "solo"), fake_swarm.update_service
 
     def update_and_fail(*arguments):
@@ -172,7 +167,7 @@ def test_a_failed_update_names_the_error_of_its_task(shell, fake_swarm, state):
         service["UpdateStatus"] = {"State": state, "StartedAt": began, "Message": message}
 
     fake_swarm.update_service = update_and_fail
-    assert "173" in shell("--write service update --quiet --force solo", expect=1).err.partition(";")[0]
+    assert "173" in shell(f"--write {command} solo", expect=1).err.partition(";")[0]
 
 
 @pytest.mark.parametrize("end", ["complete", "failed"])
@@ -317,7 +312,7 @@ def test_the_rollback_of_a_real_global_service_without_tasks_returns(real_shell,
     [
         ("drain n1", "solo will stay down"),
         ("service scale -d solo=0", "this stops every running task of solo"),
-        ("restart solo", "this resumes the paused update of solo"),
+        pytest.param("restart solo", "this resumes the paused update of solo", marks=pytest.mark.slow),
         ("service update -d --force solo", "this resumes the paused update of solo"),
         ("service rm solo", "this stops the tasks of solo, and cannot be undone"),
         ("stack rm shop", "this stops the tasks of stack shop, and cannot be undone"),
@@ -339,5 +334,5 @@ def test_a_warning_is_printed_if_no_question_is_asked(shell, fake_swarm, line, w
 
 @pytest.mark.slow
 def test_a_harmless_change_prints_no_warning(shell):
-    for line in ("service scale -d solo=2", "restart solo", "drain n4"):
+    for line in ("service scale -d solo=2", "service update -d --force solo", "drain n4"):
         assert shell(f"--write {line}").err == "", line

@@ -32,7 +32,7 @@ def test_a_dry_run_shows_the_whole_diff_and_writes_nothing(shell, fake_swarm):
         volumes={"data": {}},
         secrets={"token": {"file": "token"}},
     )
-    result = shell(f"{DRY_RUN} --prune")
+    result = shell(f"--env-file .env {DRY_RUN} --prune")
     lines = without_tags(result.out).splitlines()
     assert lines[:5] == [
         "Docker swarm prod: deploy stack shop",
@@ -49,12 +49,12 @@ def test_a_dry_run_shows_the_whole_diff_and_writes_nothing(shell, fake_swarm):
         "    Mounts[/data].Target: (none) -> /data",
     ]
     assert not re.search("hunter2|swordfish", result.out + result.err)
-    shell(f"--write {DRY_RUN} --prune")
+    shell(f"--write --env-file .env {DRY_RUN} --prune")
     assert not writes(fake_swarm)
 
 
 def test_an_unchanged_file_changes_no_field(shell):
-    assert "  keep service shop_web: no task is replaced\n  every update" in shell(DRY_RUN).out
+    assert shell(DRY_RUN).out.endswith("  keep service shop_web: no task is replaced\n")
 
 
 @pytest.mark.parametrize(
@@ -70,9 +70,9 @@ def test_a_new_constraint_replaces_the_tasks_whose_node_no_longer_fits(shell, co
 @pytest.mark.parametrize(
     ("situation", "replaces", "warning"),
     [
-        ("stalled", "none", "Docker will forget the update and the spec to roll back to"),
+        ("stalled", "none", "for the remedies, see: swarmtui --docker prod status"),
         ("forgotten", "none", "use: swarmtui --docker prod --write service update --force shop_web"),
-        ("advancing", "some", ""),
+        ("advancing", "none", ""),
         ("changed", "some", ""),
     ],
 )
@@ -89,11 +89,12 @@ def test_an_unchanged_deploy_does_not_promise_to_end_a_stall(shell, fake_swarm, 
     assert warning in result.err
 
 
-def test_a_task_that_an_update_has_not_reached_is_replaced_without_a_change(shell, fake_swarm):
+def test_a_task_that_an_update_has_not_reached_is_replaced_by_any_change(shell, fake_swarm):
     task = fake_swarm.tasks_of("shop_web")[0]
     task["Spec"] = copy.deepcopy(task["Spec"])
     task["Spec"]["ContainerSpec"]["Image"] = "box:0"
-    assert "  update service shop_web: some tasks are replaced\n  every update" in shell(DRY_RUN).out
+    write({"web": WEB | {"deploy": {"replicas": 4}}})
+    assert "  update service shop_web: some tasks are replaced\n" in shell(DRY_RUN).out
 
 
 @pytest.mark.slow
@@ -127,19 +128,6 @@ def test_a_field_that_the_engine_does_not_support_is_reported(shell):
     result = shell(DRY_RUN)
     assert "StartInterval" not in result.out
     assert "Docker Engine 20.10.24 is too old for Healthcheck.StartInterval" in result.err
-
-
-@pytest.mark.slow
-def test_an_override_file_gets_a_warning_unless_it_was_asked_for(shell, monkeypatch):
-    write({"web": {"command": ["--no-auth"]}}, "compose.override.yaml")
-    warning = "compose.override.yaml is merged although it was not asked for; to leave it out, use: -c compose.yaml"
-    for words in (DRY_RUN, f"{DRY_RUN} -c .", "stack config"):
-        assert warning in shell(words).err
-    both = shell(f"{DRY_RUN} -c compose.yaml -c compose.override.yaml")
-    assert ("read compose.yaml, compose.override.yaml\n" in both.out, both.err) == (True, "")
-    assert "no-auth" not in shell(f"{DRY_RUN} -c compose.yaml").out
-    monkeypatch.setenv("COMPOSE_FILE", "compose.yaml:compose.override.yaml")
-    assert not shell(DRY_RUN).err
 
 
 @pytest.mark.slow
@@ -241,20 +229,28 @@ def with_network(fake_swarm, **fields):
     fake_swarm.intercept = answer
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
-    ("declared", "stored", "keys"),
+    ("declared", "stored", "keys", "is_restriction"),
     [
-        ({"internal": True, "attachable": True}, {}, "internal, attachable"),
-        ({}, {"Internal": True}, "internal"),
-        ({}, {"Driver": "weave"}, "driver"),
-        ({"driver_opts": {"encrypted": ""}, "labels": ["tier=2"]}, {}, "driver_opts, labels"),
-        ({"ipam": {"config": [{"subnet": "10.9.0.0/24"}]}}, {}, "ipam"),
+        ({"internal": True, "attachable": True}, {}, "internal, attachable", True),
+        ({"driver_opts": {"encrypted": ""}, "labels": ["tier=2"]}, {}, "driver_opts, labels", True),
+        ({"attachable": False}, {"Attachable": True}, "attachable", True),
+        ({}, {"Attachable": True}, "attachable", False),
+        ({}, {"Internal": True}, "internal", False),
+        ({}, {"Driver": "weave"}, "driver", False),
+        ({"ipam": {"config": [{"subnet": "10.9.0.0/24"}]}}, {}, "ipam", False),
     ],
 )
-def test_settings_that_an_existing_network_will_not_get_are_named(shell, fake_swarm, declared, stored, keys):
+def test_settings_that_an_existing_network_will_not_get_are_named_and_a_restriction_is_refused(
+    shell, fake_swarm, declared, stored, keys, is_restriction
+):
     with_network(fake_swarm, **stored)
     write({"web": WEB}, networks={"default": declared})
-    assert f"network shop_default differs from the file in {keys}, " in shell(DRY_RUN).err
+    problem = f"network shop_default differs from the file in {keys}, "
+    assert problem in shell(DRY_RUN, expect=int(is_restriction)).err
+    if is_restriction:
+        assert problem in shell(f"{DRY_RUN} --accept-risk").err
 
 
 def test_an_unchanged_network_is_not_mentioned(shell, fake_swarm, monkeypatch):
@@ -274,44 +270,6 @@ def test_a_network_name_that_is_taken_is_refused_before_anything_is_pruned(shell
 
 
 @pytest.mark.slow
-def test_new_options_of_a_volume_come_with_a_warning_unless_it_is_renamed(shell, fake_swarm):
-    options = {"Labels": {"com.docker.stack.namespace": "shop"}, "DriverConfig": {"Options": {"device": ":/old"}}}
-    for template in templates(fake_swarm):
-        mount = {"Type": "volume", "Source": "shop_data", "Target": "/data", "VolumeOptions": options}
-        template["ContainerSpec"]["Mounts"] = [mount]
-
-    def is_warned(**volume):
-        write({"web": WEB | {"volumes": ["data:/data"]}}, volumes={"data": volume})
-        return "shop_web: a node that already has the volume at /data keeps its old" in shell(DRY_RUN).err
-
-    assert is_warned(driver_opts={"device": ":/new"})
-    assert not is_warned(driver_opts={"device": ":/old"})
-    assert not is_warned(driver_opts={"device": ":/new"}, name="data2")
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    ("constraint", "volume", "warning"),
-    [
-        ("node.hostname!=n2", {}, "shop_web must leave n2; the data in volume shop_data"),
-        ("node.platform.os==linux", {}, "may start on other nodes than n1, n2, n3; the data in volume shop_data"),
-        ("node.hostname!=n4", {}, ""),
-        ("node.hostname!=n2", {"driver_opts": {"type": "nfs"}}, ""),
-    ],
-)
-def test_a_constraint_that_leads_away_from_a_volume_gets_a_warning(shell, fake_swarm, constraint, volume, warning):
-    fake_swarm.add_node("n4")
-    for template in templates(fake_swarm):
-        template["ContainerSpec"]["Mounts"] = [{"Type": "volume", "Source": "shop_data", "Target": "/data"}]
-        template["Placement"] = {"Constraints": ["node.role==manager"]}
-    placed = {"volumes": ["data:/data"], "deploy": {"replicas": 3, "placement": {"constraints": [constraint]}}}
-    write({"web": WEB | placed}, volumes={"data": volume})
-    errors = shell(DRY_RUN).err
-    assert warning in errors
-    assert ("is not copied" in errors) is bool(warning)
-
-
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("old", "new", "shown"),
     [
@@ -327,8 +285,8 @@ def test_the_value_that_a_credential_replaces_is_hidden_too(shell, fake_swarm, o
         template["ContainerSpec"]["Labels"] = {"com.docker.stack.namespace": "shop", "hook": "/hook/hunter2/run"}
     write_text(".env", "API_TOKEN=swordfish\n")
     write({"web": WEB | {"command": new, "labels": {"hook": "/hook/${API_TOKEN}/run"}}})
-    assert f"    Args: {shown} -> " in without_tags(shell(DRY_RUN).out)
-    assert not re.search("hunter2|swordfish", shell(f"{DRY_RUN} --format json").out)
+    assert f"    Args: {shown} -> " in without_tags(shell(f"--env-file .env {DRY_RUN}").out)
+    assert not re.search("hunter2|swordfish", shell(f"--env-file .env {DRY_RUN} --format json").out)
 
 
 @pytest.mark.slow

@@ -24,7 +24,7 @@ def test_the_stack_is_named_after_the_project_and_the_directorys_stack_is_left_a
     else:
         (tmp_path / "staging").symlink_to("shop")
         monkeypatch.setenv("PWD", str(tmp_path / "staging"))
-    result = shell(DRY_RUN)
+    result = shell(f"--env-file .env {DRY_RUN}" if source == ".env" else DRY_RUN)
     assert "create service staging_web" in result.out
     assert "to update the stack shop instead, run: stack deploy shop" in result.err
 

@@ -4,6 +4,7 @@ from contextlib import nullcontext
 
 import pytest
 
+from swarmtui.commands.docker_swarm.deploy.exits import KnownValues
 from swarmtui.commands.docker_swarm.deploy.wait import StackWatch
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import CollectedOutput, Note
@@ -19,12 +20,14 @@ def service(fake_swarm):
     return fake_swarm.add_service("shop_db", stack="shop")
 
 
-async def wait(limit_s, *, fails, migrations=()):
+async def wait(limit_s, *, fails, migrations=(), secret_names=()):
     """Return the fields of the result, and all that was shown."""
     out = CollectedOutput()
     async with connect("prod") as swarm:
         with pytest.raises(CommandFailed) if fails else nullcontext():
-            await StackWatch(swarm, "shop", out, (), quiet=True).wait(["shop_db"], limit_s, migrations)
+            await StackWatch(swarm, "shop", out, KnownValues((), secret_names), quiet=True).wait(
+                ["shop_db"], limit_s, migrations
+            )
     return out.items[-1].more_fields, out.items
 
 
@@ -50,8 +53,8 @@ async def test_a_stall_is_named_as_the_cause_of_a_timeout(fake_swarm):
     assert result["Headline"] == "shop_db UPDATE STALLED"
 
 
-async def test_a_migration_that_is_under_way_is_no_failure(service):
-    result, _ = await wait(ONE_POLL_S, fails=False, migrations=["shop_db"])
+async def test_a_migration_that_still_runs_at_the_timeout_fails_the_deploy(service):
+    result, _ = await wait(ONE_POLL_S, fails=True, migrations=["shop_db"])
     (problem,) = result["Problems"]
     assert (problem["word"], problem["next_step"]) == ("UNFINISHED", "see: swarmtui --docker prod service ps shop_db")
 
@@ -91,3 +94,15 @@ async def test_a_crash_of_the_previous_release_is_not_quoted(fake_swarm, state):
     assert Note("  | output of this release") in shown
     assert "error of this release" in result["Problems"][0]["cause"]
     assert "the previous release" not in str(shown)
+
+
+@pytest.mark.parametrize(("secret_names", "is_quoted"), [((), False), (("key",), True)])
+async def test_output_is_quoted_only_if_the_deploy_knows_all_its_secrets(fake_swarm, service, secret_names, is_quoted):
+    fake_swarm.add_value("secret", "key")
+    fake_swarm.use_value("shop_db", "secret", "key")
+    task = fake_swarm.tasks_of("shop_db")[-1]
+    fake_swarm.log(task, "invalid key")
+    fake_swarm.set_task(task, "failed", "task: non-zero exit (1)")
+    _, shown = await wait(ONE_POLL_S, fails=True, migrations=["shop_db"], secret_names=secret_names)
+    assert (Note("  | invalid key") in shown) is is_quoted
+    assert ("it may contain secret key; see: swarmtui logs shop_db" in str(shown)) is not is_quoted

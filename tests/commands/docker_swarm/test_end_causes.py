@@ -2,6 +2,7 @@
 
 import pytest
 
+from swarmtui.commands.docker_swarm.deploy.exits import KnownValues
 from swarmtui.commands.docker_swarm.deploy.wait import StackWatch
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import CollectedOutput
@@ -151,7 +152,7 @@ async def test_a_deploy_gives_the_cause_and_asks_once(fake_swarm, state, error, 
     out = CollectedOutput()
     async with connect("prod") as swarm:
         with pytest.raises(CommandFailed):
-            await StackWatch(swarm, "shop", out, (), quiet=True).wait(["shop_web"], 60)
+            await StackWatch(swarm, "shop", out, KnownValues(), quiet=True).wait(["shop_web"], 60)
     (problem,) = out.items[-1].more_fields["Problems"]
     assert problem["word"] == word
     assert problem["cause"].endswith(cause)

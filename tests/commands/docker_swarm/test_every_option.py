@@ -88,7 +88,8 @@ OTHER_LINES = {
     "stack deploy --dry-run": "--resolve-image never --detach {}",
     "stack deploy --quiet": "--resolve-image never --detach {}",
     "stack deploy --timeout": "--resolve-image never -c waiting.yaml --timeout 0.2s {}",
-    "stack deploy --with-registry-auth": "--resolve-image never --detach {}",
+    "stack deploy --no-ordered": "--resolve-image never --dry-run -c ordered.yaml {}",
+    "stack deploy --with-registry-auth": "--resolve-image never --dry-run -c unchanged.yaml {}",
     "stack deploy --yes": "--resolve-image never --detach {}",
 }
 """For the options that have an effect only beside another."""
@@ -200,6 +201,9 @@ def swarm(fake_swarm, monkeypatch, tmp_path):
     monkeypatch.chdir(tmp_path / "shop")
     stack_files.write({"web": stack_files.WEB, "extra": stack_files.WEB | {"profiles": ["extra"]}})
     stack_files.write({"web": stack_files.WEB | {"deploy": {"replicas": 9}}}, "waiting.yaml")
+    stack_files.write({"web": stack_files.WEB | {"depends_on": ["db"]}, "db": stack_files.WEB}, "ordered.yaml")
+    stack_files.write({"web": stack_files.WEB | {"deploy": {"replicas": 5}}}, "unchanged.yaml")
+    stack_files.as_deployed_from_file(fake_swarm, "shop_web")
     return fake_swarm
 
 
@@ -293,6 +297,8 @@ def test_every_option_has_an_effect_is_refused_or_is_listed_as_ignored(run, word
     without: dict[str, Outcome] = {}
     for option in options_of(command):
         flag = option.flags[-1]
+        if flag == "--accept-risk":  # it needs a refusal; the tests of each refusal try it
+            continue
         name = f"{words} {flag}"
         line = f"{words} {OTHER_LINES.get(name) or LINES.get(words, '{}')}"
         if line not in without:

@@ -9,6 +9,7 @@ from swarmtui.commands.docker_swarm.deploy.migrations import with_new_release
 from swarmtui.health.swarm_deploy import STUCK_S, SUCCESS_ROLLED_BACK, DeployedService
 from swarmtui.health.troubles import Trouble, TroubleKind
 from swarmtui.health.verdict import find_troubles
+from swarmtui.objects.migrations import MIGRATION_LABEL
 from tests.commands.docker_swarm.stack_files import DRY_RUN, WEB, write
 from tests.commands.docker_swarm.stack_files import shell as shell
 from tests.docker_swarm.listed_objects import ON_FAILURE, PORTS, service_json, task, verdict
@@ -25,6 +26,11 @@ def updated(state, **template):
     return service | {"PreviousSpec": previous["Spec"], "UpdateStatus": {"State": state}}
 
 
+def labelled(service):
+    service["Spec"]["Labels"] = {MIGRATION_LABEL: "true"}
+    return service
+
+
 def status_advice(service, tasks):
     (trouble,) = find_troubles([verdict(service, tasks)], None, 0, is_swarm=True)
     return trouble.see
@@ -39,24 +45,18 @@ def deploy_trouble(service, tasks, *, is_migration=True):
 
 @pytest.mark.parametrize("policy", [ON_FAILURE, NEVER])
 def test_a_failed_migration_gets_its_logs_and_no_rollback(policy):
-    service = updated("paused", RestartPolicy=policy)
+    service = labelled(updated("paused", RestartPolicy=policy))
     for advice in (status_advice(service, [OLD_RUN, FAILED_RUN]), deploy_trouble(service, [FAILED_RUN]).see):
         assert advice.startswith("see: swarmtui logs web")
         assert "rollback" not in advice
         assert ("--force --detach web" in advice) is (policy == NEVER)
 
 
-def test_status_advises_no_rollback_if_nothing_tells_a_migration_from_a_server():
-    advice = status_advice(updated("paused", RestartPolicy=ON_FAILURE), [FAILED_RUN])
-    assert advice.startswith("see: swarmtui logs web")
-    assert "deploy a corrected release" in advice
-    assert "rollback" not in advice
-
-
 @pytest.mark.parametrize(
     ("service", "other_tasks"),
     [
         (updated("paused"), []),
+        (updated("paused", RestartPolicy=ON_FAILURE), []),  # a worker, which only resembles a migration
         (updated("paused", RestartPolicy=ON_FAILURE, ports=PORTS), []),
         (updated("paused", RestartPolicy=ON_FAILURE), [task("serving", slot=2, is_current=False)]),
     ],
@@ -109,7 +109,7 @@ def test_a_service_with_a_local_volume_is_named_but_gets_no_rollback():
 
 
 def test_a_migration_that_fits_on_no_node_gets_no_rollback():
-    service = updated("updating", RestartPolicy=ON_FAILURE)
+    service = labelled(updated("updating", RestartPolicy=ON_FAILURE))
     tasks = [OLD_RUN, task("new", "pending", node="", error="no suitable node")]
     for advice in (status_advice(service, tasks), deploy_trouble(service, tasks).see):
         assert advice == "see: swarmtui service ps --no-trunc web"
@@ -144,7 +144,24 @@ def test_the_preview_warns_of_a_migration_that_docker_would_roll_back(shell, con
     deploy = {"update_config": config}
     web = WEB | {"deploy": deploy, "depends_on": {"migrate": dependency}}
     write({"web": web, "migrate": {"image": "box:1", "deploy": deploy}})
-    result = shell(DRY_RUN)
+    result = shell(f"{DRY_RUN} --no-ordered")
     warned = [line.partition(":")[0] for line in result.err.splitlines() if "failure_action to continue" in line]
     assert warned == (["shop_migrate"] if warns else [])
     assert f"UpdateConfig.FailureAction: {config['failure_action']}" in result.out
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("check", "test"),
+    [(None, ["NONE"]), ({"interval": "1s"}, ["NONE"]), ({"test": ["CMD", "true"]}, ["CMD", "true"])],
+)
+def test_a_migration_is_labelled_and_gets_no_health_check_from_its_image(shell, check, test):
+    migrate = {"image": "box:1", "healthcheck": check, "deploy": {"labels": ["team=shop"]}}
+    write(
+        {"migrate": migrate, "api": WEB | {"depends_on": {"migrate": {"condition": "service_completed_successfully"}}}}
+    )
+    services = shell(f"{DRY_RUN} --format json").json[0]["Services"]
+    of_api, of_migration = ({field["Field"]: field["New"] for field in service["Fields"]} for service in services)
+    assert of_migration["Healthcheck.Test"] == test
+    assert (of_migration[f"Labels.{MIGRATION_LABEL}"], of_migration["Labels.team"]) == ("true", "shop")
+    assert of_api.keys().isdisjoint({"Healthcheck.Test", f"Labels.{MIGRATION_LABEL}"})

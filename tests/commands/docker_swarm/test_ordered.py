@@ -1,4 +1,4 @@
-"""The stages of `stack deploy --ordered`, what it refuses, and when it may send the next stage.
+"""The stages of `stack deploy`, what it refuses, and when it may send the next stage.
 
 `tests/docker_swarm/advice/test_ordered.py` runs such deploys on a real swarm.
 """
@@ -7,6 +7,7 @@ import pytest
 
 from swarmtui.commands.docker_swarm.deploy.gate import Gate
 from swarmtui.health.swarm_deploy import STUCK_S, DeployedService
+from swarmtui.objects.migrations import MIGRATION_LABEL
 from swarmtui.objects.specs import Dependency
 from swarmtui.objects.states import DependencyCondition
 from tests.commands.docker_swarm.shell import writes
@@ -22,7 +23,7 @@ from tests.commands.docker_swarm.stack_files import (
 from tests.commands.docker_swarm.stack_files import shell as shell
 from tests.docker_swarm.listed_objects import ON_FAILURE, service_json, task, verdict
 
-DEPLOY = "--write stack deploy --resolve-image never --ordered"
+DEPLOY = "--write stack deploy --resolve-image never"
 COMPLETED = {"condition": "service_completed_successfully"}
 HEALTHY = {"condition": "service_healthy"}
 ROLLS_BACK = {"update_config": {"failure_action": "rollback"}}
@@ -30,6 +31,14 @@ ROLLS_BACK = {"update_config": {"failure_action": "rollback"}}
 
 def box(**keys):
     return {"image": "box:1"} | keys
+
+
+def make_migration(swarm, condition):
+    """Give shop_web the settings that a deploy gives a migration."""
+    swarm.find("services", "shop_web")["Spec"]["Labels"][MIGRATION_LABEL] = "true"
+    for template in templates(swarm):
+        template["RestartPolicy"] = {"Condition": condition, "MaxAttempts": 0}
+        template["ContainerSpec"]["Healthcheck"] = {"Test": ["NONE"]}
 
 
 SHOP = {
@@ -43,17 +52,16 @@ SHOP = {
 @pytest.mark.slow
 def test_the_preview_shows_the_stages_and_the_same_specs(shell):
     write(SHOP)
-    at_once = shell(DRY_RUN)
-    ordered = shell(f"{DRY_RUN} --ordered")
+    at_once = shell(f"{DRY_RUN} --no-ordered")
+    ordered = shell(DRY_RUN)
+    assert shell(f"{DRY_RUN} --ordered") == ordered
     assert [line for line in ordered.out.splitlines() if line not in at_once.out.splitlines()] == [
         "  stage 1: shop_db, shop_worker",
         "  stage 2: shop_migrate; waits for shop_db to start",
         "  stage 3: shop_web; waits for shop_migrate to complete and shop_db to be healthy",
     ]
     assert "depends_on" not in ordered.err
-    warnings = [line for line in at_once.err.splitlines() if "depends_on is left out" in line]
-    assert {line.partition(":")[0]: "--ordered" in line for line in warnings} == {"web": True, "migrate": False}
-    (report,) = shell(f"{DRY_RUN} --ordered --format json").json
+    (report,) = shell(f"{DRY_RUN} --format json").json
     assert report["Stages"] == [["shop_db", "shop_worker"], ["shop_migrate"], ["shop_web"]]
 
 
@@ -77,10 +85,9 @@ def test_the_question_shows_the_stages_and_a_no_changes_nothing(shell, fake_swar
     ],
 )
 def test_the_preview_says_whether_a_migration_runs_and_has_no_note_on_its_restart(shell, fake_swarm, change, text):
-    for template in templates(fake_swarm):
-        template["RestartPolicy"] = {"Condition": "none", "MaxAttempts": 0}
+    make_migration(fake_swarm, "none")
     write({"web": WEB | {"restart": "no"} | change, "api": box(restart="no", depends_on={"web": COMPLETED})})
-    preview = shell(f"{DRY_RUN} --ordered").out
+    preview = shell(DRY_RUN).out
     assert f"  stage 2: shop_api; {text}" in preview.splitlines()
     of_api, _, of_migration = preview.partition("service shop_web")
     assert "must not restart" in of_api
@@ -93,19 +100,13 @@ def test_a_job_that_is_under_way_is_not_run_again(shell, fake_swarm, state, is_u
     require_docker(23, "job modes")
     mode = {"ReplicatedJob": {"MaxConcurrent": 3, "TotalCompletions": 3}}
     fake_swarm.find("services", "shop_web")["Spec"]["Mode"] = mode
-    for template in templates(fake_swarm):
-        template["RestartPolicy"] = {"Condition": "on-failure", "MaxAttempts": 0}
+    make_migration(fake_swarm, "on-failure")
     for job_task in fake_swarm.tasks_of("shop_web"):
         fake_swarm.set_task(job_task, state)
         job_task["DesiredState"] = "complete"
     job = WEB | {"deploy": {"mode": "replicated-job", "replicas": 3}}
     write({"web": job, "api": box(depends_on={"web": COMPLETED})})
-    assert ("wait for the run of shop_web" in shell(f"{DRY_RUN} --ordered").out) is is_under_way
-
-
-def test_detach_is_refused(shell, fake_swarm):
-    assert "must wait between its stages" in shell(f"{DEPLOY} --detach", expect=2).err
-    assert not writes(fake_swarm)
+    assert ("wait for the run of shop_web" in shell(DRY_RUN).out) is is_under_way
 
 
 @pytest.mark.slow
@@ -113,17 +114,19 @@ def test_detach_is_refused(shell, fake_swarm):
     ("changes", "reason"),
     [
         ({"migrate": box(deploy=ROLLS_BACK)}, "failure_action to continue"),
-        ({"db": box(depends_on=["web"])}, "dependency cycle web -> "),
-        ({"migrate": box(profiles=["tools"])}, "cannot wait for migrate, which is left out"),
-        ({"worker": box(depends_on=["queue"])}, "cannot wait for queue, which is not in the file"),
+        ({"db": box(depends_on=["web"])}, "has the cycle web -> "),
+        ({"migrate": box(profiles=["tools"])}, "needs migrate to complete, which is left out"),
+        ({"worker": box(depends_on={"seed": COMPLETED})}, "needs seed to complete, which is not in the file"),
         ({"worker": box(depends_on={"db": {"condition": "service_helthy"}})}, "depends_on.db.condition"),
     ],
 )
-def test_what_cannot_be_ordered_is_refused_only_with_the_flag(shell, fake_swarm, changes, reason):
+def test_what_cannot_be_ordered_is_refused_with_the_way_around(shell, fake_swarm, changes, reason):
     write(SHOP | changes)
-    assert reason in shell(DEPLOY, expect=1).err
+    said = shell(DEPLOY, expect=1).err
+    assert reason in said
+    assert ("--no-ordered" in said) is ("failure_action" not in reason)
     assert not writes(fake_swarm)
-    shell(DRY_RUN)
+    shell(f"{DRY_RUN} --no-ordered")
 
 
 @pytest.mark.slow
@@ -135,12 +138,13 @@ def test_what_cannot_be_ordered_is_refused_only_with_the_flag(shell, fake_swarm,
         (box(deploy=ROLLS_BACK), HEALTHY, "", 2),
         (box(profiles=["tools"]), COMPLETED, "--profile tools", 2),
         (box(profiles=["tools"]), COMPLETED | {"required": False}, "", 1),
+        (box(profiles=["tools"]), HEALTHY, "", 1),
         ({"provider": {"type": "cloud"}}, HEALTHY, "", 1),
     ],
 )
 def test_a_harmless_dependency_is_accepted(shell, migrate, dependency, options, stage_count):
     write({"migrate": migrate, "web": box(depends_on={"migrate": dependency})})
-    (report,) = shell(f"{DRY_RUN} --ordered --format json {options}").json
+    (report,) = shell(f"{DRY_RUN} --format json {options}").json
     assert len(report["Stages"]) == stage_count
 
 
@@ -148,7 +152,7 @@ def test_a_harmless_dependency_is_accepted(shell, migrate, dependency, options, 
 @pytest.mark.parametrize(
     ("owner", "taker", "error"),
     [
-        ("old", "db", "which --ordered prunes only at the last stage"),
+        ("old", "db", "which is pruned only at the last stage"),
         ("old", "web", ""),
         ("web", "db", "which is in a later stage"),
         ("db", "web", ""),
@@ -159,9 +163,9 @@ def test_a_port_must_be_free_by_the_stage_that_takes_it(shell, fake_swarm, owner
     service = service or fake_swarm.add_service(f"shop_{owner}", stack="shop")
     service["Endpoint"] = {"Ports": [{"PublishedPort": 80, "Protocol": "tcp", "PublishMode": "ingress"}]}
     write(SHOP | {taker: SHOP[taker] | {"ports": [{"published": 80, "target": 80}]}})
-    errors = shell(f"{DRY_RUN} --ordered --prune", expect=1 if error else 0).err
+    errors = shell(f"{DRY_RUN} --prune", expect=1 if error else 0).err
     assert error in errors
-    assert ("takes a port" in errors) is bool(error)
+    assert ("takes a port" in errors) is ("--no-ordered" in errors) is bool(error)
 
 
 @pytest.fixture
@@ -181,7 +185,7 @@ def test_a_tag_that_moves_between_two_stages_stops_the_deploy(shell, fake_swarm,
         return accept_network(request)
 
     fake_swarm.intercept = intercept
-    result = shell("--write stack deploy --ordered --format json", expect=1)
+    result = shell("--write stack deploy --format json", expect=1)
     assert "shop_web would now get the image box:1@sha256:2" in result.err
     assert (result.json[-1]["Updated"], result.json[-1]["NotUpdated"]) == (["shop_db"], ["shop_web"])
     assert updates(fake_swarm) == ["shop_db"]
@@ -192,9 +196,9 @@ def test_a_stage_that_docker_rejects_holds_the_later_ones_back(shell, fake_swarm
     refusal = (400, {"message": "no, thanks"})
     fake_swarm.intercept = lambda request: refusal if request.path.endswith("/update") else accept_network(request)
     result = shell(f"{DEPLOY} --format json", expect=1)
-    assert "shop_db may be updated; not updated: shop_web; deploy again with --ordered" in result.err
+    assert "shop_db may be updated; not updated: shop_web; deploy again to finish" in result.err
     assert (result.json[-1]["Updated"], result.json[-1]["NotUpdated"]) == ([], ["shop_web"])
-    assert "--ordered" in result.json[-1]["Problems"][0]["next_step"]
+    assert result.json[-1]["Problems"][0]["next_step"] == "deploy again to finish"
 
 
 @pytest.mark.slow
@@ -202,6 +206,39 @@ def test_each_service_is_sent_once_and_a_template_can_read_the_result(shell, fak
     fake_swarm.intercept = accept_network
     assert shell(f"{DEPLOY} --format '{{{{json .Updated}}}}'").json == [["shop_db", "shop_web"]]
     assert updates(fake_swarm) == ["shop_db", "shop_web"]
+
+
+@pytest.mark.slow
+def test_detach_skips_only_the_last_wait(shell, fake_swarm, two_stages):
+    fake_swarm.intercept = accept_network
+    output = shell(f"{DEPLOY} --detach").out
+    assert ("shop_db: 1/1 running" in output, "shop_web: " in output) == (True, False)
+    assert updates(fake_swarm) == ["shop_db", "shop_web"]
+
+
+@pytest.mark.slow
+def test_a_failed_dependency_holds_its_dependent_back_even_with_detach(shell, fake_swarm, two_stages):
+    def pause_update(request):
+        if updates(fake_swarm):
+            fake_swarm.find("services", "shop_db")["UpdateStatus"] = {"State": "paused"}
+        return accept_network(request)
+
+    fake_swarm.intercept = pause_update
+    assert shell(f"{DEPLOY} --detach", expect=1).err.endswith("--no-ordered would send shop_web without waiting\n")
+    assert updates(fake_swarm) == ["shop_db"]
+
+
+@pytest.mark.slow
+def test_a_deploy_that_loses_its_manager_after_sending_exits_with_3(shell, fake_swarm, two_stages, monkeypatch):
+    def lose_leader_during_wait(request):
+        if updates(fake_swarm) and request.path == "/nodes":
+            fake_swarm.lose_leader()
+        return accept_network(request)
+
+    monkeypatch.setattr("swarmtui.commands.docker_swarm.deploy.wait.OUTAGE_MAX_S", 0.1)
+    fake_swarm.intercept = lose_leader_during_wait
+    assert "its state is unknown" in shell(DEPLOY, expect=3).err
+    shell(DEPLOY, expect=4)
 
 
 OLD_RUN = task("old", "complete", "shutdown", is_current=False)

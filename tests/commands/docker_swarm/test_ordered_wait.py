@@ -4,11 +4,13 @@ import pytest
 import trio
 
 from swarmtui.commands.docker_swarm.deploy import starts, wait
+from swarmtui.commands.docker_swarm.deploy.exits import KnownValues
 from swarmtui.commands.docker_swarm.deploy.gate import Gate
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import CollectedOutput, Note
 from swarmtui.docker_swarm.client import connect
 from swarmtui.health import swarm_deploy
+from swarmtui.objects.migrations import MIGRATION_LABEL
 from swarmtui.objects.specs import Dependency
 from swarmtui.objects.states import DependencyCondition
 from tests.commands.docker_swarm.stack_files import templates
@@ -18,7 +20,7 @@ pytestmark = pytest.mark.slow
 
 DISABLED = {"Test": ["NONE"]}
 MODES = ["replicated", "replicated-job"]
-DISABLE_ADVICE = "give it healthcheck: {disable: true}; then deploy again with --ordered to update shop_web"
+DISABLE_ADVICE = "give it healthcheck: {disable: true}; then deploy again to update shop_web"
 
 
 @pytest.fixture(autouse=True)
@@ -31,7 +33,7 @@ def quick_decisions(monkeypatch):
 
 def add_migration(engine, mode="replicated", node="n1", check=None):
     """Add shop_migrate, and return its task. Only n1 has a context."""
-    engine.add_service("shop_migrate", stack="shop", mode=mode)
+    engine.add_service("shop_migrate", stack="shop", mode=mode)["Spec"]["Labels"][MIGRATION_LABEL] = "true"
     for template in templates(engine):
         template["RestartPolicy"] = {"Condition": "none"}
         if check:
@@ -58,7 +60,7 @@ async def wait_for_migration(*, has_ended_earlier=False):
     gate = Gate((Dependency("shop_migrate", DependencyCondition.COMPLETED),), ("shop_web",))
     problem = None
     async with connect("prod") as swarm:
-        watch = wait.StackWatch(swarm, "shop", out, (), quiet=True)
+        watch = wait.StackWatch(swarm, "shop", out, KnownValues(), quiet=True)
         if has_ended_earlier:
             await watch.record_earlier_tasks()
         try:
@@ -162,3 +164,17 @@ async def test_the_node_or_else_the_time_says_whether_a_task_has_started(
     async with connect("prod") as swarm:
         snapshot = await swarm.snapshot()
         assert bool(await starts.find_started_tasks(swarm, snapshot.tasks)) is has_started
+
+
+async def test_a_wait_that_holds_a_service_back_names_the_way_around(fake_swarm, monkeypatch):
+    monkeypatch.setattr(wait, "HOLD_NOTE_AFTER_S", 0)
+    task = add_migration(fake_swarm, check=DISABLED)
+
+    def complete_after_some_polls(_):
+        if sum(request.path == "/nodes" for request in fake_swarm.requests) == 4:
+            fake_swarm.set_task(task, "complete")
+            task["DesiredState"] = "shutdown"
+
+    fake_swarm.intercept = complete_after_some_polls
+    note = "the next stage waits for shop_migrate to complete; --no-ordered would send shop_web without waiting"
+    assert await wait_for_migration() == (None, [note])

@@ -11,8 +11,8 @@ from tests.commands.docker_swarm.stack_files import shell as shell
 
 pytestmark = pytest.mark.slow
 
-AT_ONCE = "--write stack deploy --resolve-image never --format json"
-ORDERED = f"{AT_ONCE} --ordered"
+ORDERED = "--write stack deploy --resolve-image never --format json"
+AT_ONCE = f"{ORDERED} --no-ordered"
 COMPLETED = {"condition": "service_completed_successfully"}
 MIGRATE = {"restart": "no", "healthcheck": {"disable": True}, "deploy": {"replicas": 1}}
 BOTH = ["shop_migrate", "shop_web"]
@@ -196,7 +196,8 @@ def test_a_service_that_docker_has_rolled_back_to_this_release_is_sent(shell, fa
 def test_the_preview_warns_if_a_running_migration_will_be_stopped(shell, fake_swarm, state, image, is_stopped):
     for template in templates(fake_swarm):
         template["RestartPolicy"] = {"Condition": "none", "MaxAttempts": 0}
+        template["ContainerSpec"]["Healthcheck"] = {"Test": ["NONE"]}
     for task in fake_swarm.tasks_of("shop_web"):
         fake_swarm.set_task(task, state)
     write({"web": WEB | {"restart": "no", "image": image}, "api": WEB | {"depends_on": {"web": COMPLETED}}})
-    assert ("shop_web: this migration is still running" in shell(f"{DRY_RUN} --ordered").err) is is_stopped
+    assert ("shop_web: this migration is still running" in shell(DRY_RUN).err) is is_stopped

@@ -8,7 +8,7 @@ from types import SimpleNamespace
 import pytest
 
 from swarmtui.commands.docker_swarm.deploy.images import Registries, check_images
-from swarmtui.commands.docker_swarm.deploy.plan import DeployPlan, _mount_warnings
+from swarmtui.commands.docker_swarm.deploy.plan import DeployPlan, _mount_warnings, keep_order_of_mounts
 from swarmtui.commands.docker_swarm.deploy.secrets import DIGEST_LABEL, plan_secrets_and_configs
 from swarmtui.docker_swarm.errors import SwarmRefused
 from swarmtui.docker_swarm.replacement import CurrentTask, may_keep_old_ports
@@ -38,16 +38,8 @@ async def test_without_a_registry_an_image_is_rewritten_only_to_keep_its_digest(
 MOUNTED = {"Mounts": [{"Source": "app_data"}]}
 
 
-@pytest.mark.parametrize(
-    ("before", "count"),
-    [
-        (None, 2),
-        (deployed({}), 2),
-        (deployed(MOUNTED), 0),
-        (deployed(MOUNTED, Placement={"Constraints": ["node.hostname==a"]}), 1),
-    ],
-)
-def test_a_volume_gets_warnings_only_when_it_is_new_or_loses_its_constraint(before, count):
+@pytest.mark.parametrize(("before", "count"), [(None, 1), (deployed({}), 1), (deployed(MOUNTED), 0)])
+def test_a_volume_gets_a_warning_only_when_it_is_new(before, count):
     plan = DeployPlan("app", {"volumes": {"data": {}}}, {})
     assert len(list(_mount_warnings(plan, {"volumes": ["data:/data"]}, before))) == count
 
@@ -134,3 +126,11 @@ def test_a_secret_of_another_owner_that_cannot_be_compared_is_left_alone():
     plan, values = plan_shared_value("other", "secret", existing)
     assert plan.changes[0].startswith("create secret shared.v2, because shared cannot be compared;")
     assert not values.relabelled
+
+
+@pytest.mark.parametrize(("written", "sent"), [(["/a", "/b"], ["/b", "/a"]), (["/a", "/c"], ["/a", "/c"])])
+def test_mounts_keep_their_deployed_order_unless_they_change(written, sent):
+    services = {"app_web": deployed({"Mounts": [{"Target": "/b"}, {"Target": "/a"}]})}
+    plan = DeployPlan("app", {"services": {"web": {"volumes": written}}}, {"services": services})
+    keep_order_of_mounts(plan)
+    assert plan.tables["services"]["web"]["volumes"] == sent

@@ -4,11 +4,12 @@ import copy
 
 import pytest
 
+from swarmtui.objects.migrations import MIGRATION_LABEL
 from swarmtui.objects.stacks import STACK_LABEL
 from tests.commands.docker_swarm.shell import writes
 
 KINDS = ("secret", "config")
-MIGRATION_WARNING = "is a migration, this runs the previous one again"
+MIGRATION_WARNING = "solo is a migration, so a rollback runs the previous one again"
 
 
 def rotate(swarm, kind):
@@ -93,25 +94,19 @@ def test_no_values_are_read_while_the_current_spec_uses_all_of_them(shell, fake_
     assert "/secrets" not in {request.path for request in fake_swarm.requests}
 
 
-@pytest.mark.parametrize(
-    ("mode", "condition", "warns"),
-    [
-        ("replicated", "none", True),
-        ("replicated", "on-failure", True),
-        ("replicated-job", "any", True),
-        ("replicated", "any", False),
-    ],
-)
-def test_the_rollback_of_what_may_be_a_migration_warns(shell, fake_swarm, mode, condition, warns):
-    fake_swarm.add_service("migrate", mode=mode)
-    for image in ("box:2", "box:3"):
-        update(fake_swarm, "migrate", RestartPolicy={"Condition": condition}, ContainerSpec={"Image": image})
-    said = shell("--write service rollback --detach --quiet migrate").err
-    assert (MIGRATION_WARNING in said) is warns
+@pytest.mark.parametrize("command", ["service rollback", "service update --rollback"])
+def test_the_rollback_of_a_migration_is_refused_unless_its_risk_is_accepted(shell, fake_swarm, command):
+    update(fake_swarm, "solo", ContainerSpec={"Image": "box:2"})
+    fake_swarm.find("services", "solo")["Spec"]["Labels"][MIGRATION_LABEL] = "true"
+    said = shell(f"--write {command} --yes solo", expect=1).err
+    assert MIGRATION_WARNING in said
+    assert said.endswith("deploy a corrected release instead; or go ahead with --accept-risk\n")
+    assert not writes(fake_swarm)
+    assert MIGRATION_WARNING in shell(f"--write {command} --detach --accept-risk solo").err
     assert len(writes(fake_swarm)) == 1
 
 
-def test_the_rollback_of_a_scale_runs_no_migration(shell, fake_swarm):
-    update(fake_swarm, "solo", RestartPolicy={"Condition": "none"})
-    shell("--write service scale --detach solo=2")
-    assert MIGRATION_WARNING not in shell("--write service rollback --detach solo").err
+def test_a_worker_that_only_resembles_a_migration_is_rolled_back_without_a_warning(shell, fake_swarm):
+    for image in ("box:2", "box:3"):
+        update(fake_swarm, "solo", RestartPolicy={"Condition": "on-failure"}, ContainerSpec={"Image": image})
+    assert shell("--write service rollback --detach --quiet solo") == ("solo\n", "")

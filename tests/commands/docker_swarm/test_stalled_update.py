@@ -7,6 +7,7 @@ from types import SimpleNamespace
 import pytest
 import trio
 
+from swarmtui.commands.docker_swarm.deploy.exits import KnownValues
 from swarmtui.commands.docker_swarm.deploy.wait import StackWatch
 from swarmtui.commands.framework.output import Note
 from swarmtui.docker_swarm.client import connect
@@ -102,7 +103,9 @@ async def test_a_deploy_says_why_it_waits_for_an_erased_update(release):
 
     async with connect("prod") as swarm:
         with trio.CancelScope() as waiting:
-            await StackWatch(swarm, "shop", SimpleNamespace(show=show), (), quiet=False).wait(["shop_web"], math.inf)
+            await StackWatch(swarm, "shop", SimpleNamespace(show=show), KnownValues(), quiet=False).wait(
+                ["shop_web"], math.inf
+            )
     (note,) = (item.text for item in shown if isinstance(item, Note))
     assert note.startswith("shop_web: 1/4 updated, but Docker reports no update in progress")
     assert note.endswith("service update --force shop_web")

@@ -101,3 +101,21 @@ def test_a_real_tasks_memory_is_what_docker_reports(one_node_swarm, real_shell):
         return shown == expected and float(shown.partition("MiB")[0]) >= 32
 
     wait_for(agrees, "the same figures")
+
+
+def test_a_stack_stands_for_its_services(fake_swarm, nodes, monkeypatch):
+    for name in ("shop_api", "shop_db"):
+        fake_swarm.add_service(name, stack="shop")
+    assert [row["Name"] for row in Shell("n1", monkeypatch)(f"{STATS} shop").json] == ["shop_api.1", "shop_db.1"]
+
+
+def test_a_node_that_accounts_no_memory_still_shows_cpu_and_processes(nodes, monkeypatch):
+    with_memory = nodes[0].intercept
+
+    def without_memory(request):
+        answer = with_memory(request)
+        return answer and (200, answer[1] | {"memory_stats": {}})
+
+    nodes[0].intercept = without_memory
+    (row,) = Shell("n1", monkeypatch)(f"{STATS} web.1").json
+    assert (row["CPUPerc"], row["PIDs"], row["MemUsage"], row["MemPerc"]) == ("10.00%", "3", "–", "–")

@@ -19,7 +19,7 @@ def on_failure(action):
 
 
 class Shop:
-    """A stack whose web waits for a migration. Its cache is the same in all releases."""
+    """A stack whose web needs a migration, but is sent at once. Its cache is the same in all releases."""
 
     def __init__(self, operator):
         self.operator = operator
@@ -32,7 +32,7 @@ class Shop:
         web = box(environment=environment, depends_on={"migrate": {"condition": "service_completed_successfully"}})
         migrate = box(MIGRATE, settings, environment=environment, volumes=[f"{self.database}:/db"])
         self.operator.write({"web": web, "worker": box(environment=environment), "cache": box(), "migrate": migrate})
-        return self.operator.deploy("--resolve-image=never", *words, expect=expect)
+        return self.operator.deploy("--resolve-image=never", "--no-ordered", *words, expect=expect)
 
     def fail_second_release(self, settings):
         self.deploy(1, settings)
@@ -87,7 +87,7 @@ def test_a_second_attempt_still_names_web_and_a_corrected_release_repairs_the_st
     said = shop.deploy(2, NOT_RETRIED, "--format=json", expect=1)
     result = json.loads(next(line for line in said.splitlines() if '"Problems"' in line))
     assert result["Problems"][0]["next_step"].startswith("app_web already has the new release; see: ")
-    assert "service rollback" not in said  # this deploy has overwritten the previous release's spec
+    assert "service rollback app_web" in said  # web was not sent again, so it has kept the previous release's spec
     shop.lock.unlink()
     assert "stack app is healthy" in shop.deploy(3, NOT_RETRIED)
     assert shop.schemas == ["1", "3"]

@@ -1,4 +1,4 @@
-"""`stack deploy --ordered` on three nodes: no task of web ever runs on an older schema, and the advice finishes it."""
+"""`stack deploy` on three nodes: no task of web ever runs on an older schema, and the advice finishes it."""
 
 import json
 import signal
@@ -12,7 +12,7 @@ from tests.support.real_engine.container_engine import IMAGE, busybox_archive, w
 
 pytestmark = pytest.mark.release
 
-ORDERED = ("--ordered", "--resolve-image=never")
+ORDERED = ("--resolve-image=never",)
 # It records that it has begun, pauses while the file `slow` exists, and fails while `locked` does.
 MIGRATE = (
     "echo $$RELEASE >> /db/runs; while [ -e /db/slow ]; do sleep 0.2; done; "
@@ -97,7 +97,7 @@ def test_a_failed_migration_holds_web_back_until_its_correction(shop, migration)
         assert [problem["subject"] for problem in result["Problems"]] == ["app_migrate"]
         assert (result["Updated"], result["NotUpdated"]) == (["app_db", "app_worker"], ["app_web"])
         assert "| the table is locked" in errors
-        assert "deploy again with --ordered to update app_web" in errors
+        assert "deploy again to update app_web" in errors
         assert shop.state_of("app_web") == web
 
     shop.release(3, migration, migrate={"command": ["sh", "-c", MIGRATE.replace("locked ]", "nothing ]")]})
@@ -142,7 +142,7 @@ def test_after_ctrl_c_or_a_timeout_the_next_deploy_waits_for_the_same_run(shop, 
         last_line = process.stdout.read().splitlines()[-1]
     # The migration still runs and may yet fail, so it is not called updated.
     assert "interrupted; sent to Docker: " in last_line
-    assert last_line.endswith("app_migrate; not updated: app_web; deploy again with --ordered to finish")
+    assert "app_migrate; not updated: app_web; deploy again to finish; --no-ordered would send app_web" in last_line
 
     result, _ = shop.result("--prune", "--timeout=12s", expect=1)
     assert (result["Headline"], result["NotUpdated"]) == ("app_migrate UNFINISHED", ["app_web"])
@@ -215,7 +215,7 @@ def test_a_dependency_without_tasks_or_an_optional_one_that_fails_holds_nothing_
     depends_on = {"off": HEALTHY, "seed": COMPLETED | optional, "debug": HEALTHY | optional}
     services = {"off": box(deploy={"replicas": 0}), "seed": box("exit 1", RETRIED), "debug": box(profiles=["debug"])}
     shop.write(services | {"web": box(depends_on=depends_on)})
-    result, _ = shop.result(expect=1)  # as without the flag, because seed keeps failing
+    result, _ = shop.result(expect=1)  # because seed keeps failing
     assert (result["Updated"], result["NotUpdated"]) == (["app_off", "app_web"], [])
 
 
@@ -240,7 +240,7 @@ def image_with_check(swarm, name, options):
 
 
 @pytest.mark.parametrize("migration", [NOT_RETRIED, JOB], ids=["service", "job"])
-def test_a_migration_that_its_images_check_stops_holds_web_back_until_that_is_disabled(shop, swarm, migration):
+def test_a_migration_that_its_own_check_stops_holds_web_back_and_its_images_check_is_off(shop, swarm, migration):
     shop.options = ("--docker", "n1,n2,n3", "--write")
     migrate = {
         "image": image_with_check(swarm, "checked:1", "--retries=2"),
@@ -248,13 +248,13 @@ def test_a_migration_that_its_images_check_stops_holds_web_back_until_that_is_di
         "stop_grace_period": "1m",
     }
     (shop.database / "slow").touch()
-    shop.release(1, migration, migrate=migrate)
+    shop.release(1, migration, migrate=migrate | {"healthcheck": check("false")})
     for _ in range(2):
         result, errors = shop.result(expect=1)
         assert (result["Headline"], result["NotUpdated"]) == ("app_migrate UNHEALTHY", ["app_web"])
         assert "healthcheck: {disable: true}" in errors
     (shop.database / "slow").unlink()
-    shop.release(1, migration, migrate=migrate | {"healthcheck": {"disable": True}})
+    shop.release(1, migration, migrate=migrate | {"command": ["sh", "-c", f"sleep 5; {MIGRATE}"]})
     shop.result()
     assert shop.lines("served") == ["1 on 1"] * 3
 

@@ -72,6 +72,22 @@ def test_a_paused_update_is_finished_once_its_cause_is_gone(operator, tmp_path, 
     assert running_count(operator) == 2
 
 
+def test_the_retry_of_a_failed_deploy_stops_no_task_and_names_the_command_that_resumes_it(operator, tmp_path):
+    settings = {"replicas": 3, "update_config": {"monitor": "5s", "delay": "3s"}}
+    volumes = [f"{tmp_path}:/flags"]
+    deploy(operator, box(deploy=settings, volumes=volumes))
+    good_tasks = operator.swarm.running_tasks("app_web")
+    failing = box("test -e /flags/fixed && exec sleep 1000", settings, volumes=volumes)
+    deploy(operator, failing, expect=1)
+    remaining = good_tasks & operator.swarm.running_tasks("app_web")
+    said = deploy(operator, failing, expect=1)
+    assert set() < remaining <= operator.swarm.running_tasks("app_web")
+    assert "roll back with:" in said
+    (tmp_path / "fixed").touch()
+    operator.follow(said, "resume with:")
+    assert "stack app is healthy" in deploy(operator, failing)
+
+
 def test_an_update_that_fits_on_no_node_is_rolled_back(operator):
     deploy(operator, box())
     deploy(operator, box(deploy=NOWHERE), "--detach")
@@ -86,6 +102,8 @@ def test_a_rollback_by_docker_leads_to_the_failed_task(operator):
     said = deploy(operator, box(CRASH, settings), expect=1)
     assert "non-zero exit (1)" in operator.follow(said, "app_web: see:")
     assert "non-zero exit (1)" in operator.follow(said, "the deploy of stack app failed; see:")
+    assert "stack app is healthy" in deploy(operator, box(deploy=settings))
+    assert operator.swarm.inspect("service", "app_web")["UpdateStatus"]["State"] == "rollback_completed"
 
 
 @pytest.mark.parametrize(
@@ -176,7 +194,7 @@ def test_a_deploy_that_docker_has_rejected_halfway_is_finished_by_the_next(opera
         operator.write(services, networks=networks, configs={"page": {"content": "x"}})
         return operator.deploy("--resolve-image=never", expect=expect)
 
-    assert "deploy it again to finish" in deploy_with("missing", expect=1)
+    assert "deploy again to finish" in deploy_with("missing", expect=1)
     assert "stack app is healthy" in deploy_with("bridge", expect=0)
     operator.type("--write stack rm app")
 

@@ -1,5 +1,6 @@
 """`stack deploy` on a real Docker swarm. Start with `command`.
 
+prepare        runs all the checks, before anything is changed
 plan, images   what a deploy checks first
 checks         the settings that Docker would silently ignore
 secrets        the secrets and configs that a deploy creates
@@ -7,8 +8,9 @@ migrations     the checks of migrations, and who has the new release after a fai
 ports          the label that makes Docker apply new ports
 preview, diff  the specs that a deploy would post, and how they differ from the swarm's
 report         that diff as text and JSON
+unchanged      the services that are not sent
 send           gives the services to the docker command
-ordered        the deploy of --ordered (`stages`: their order; `gate`: when the next may be sent)
+ordered        sends the stages and waits for them (`stages`: their order; `gate`: when the next may be sent)
 release        whether someone else has sent another release, or this one, in the meantime
 starts         whether the program of a task that is not healthy yet has started
 wait           the wait after a deploy (`stack_poll`: what it reads)

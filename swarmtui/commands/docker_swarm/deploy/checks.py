@@ -1,7 +1,7 @@
 """Finds the settings of a file that Docker would refuse or silently ignore. No I/O.
 
-Docker ignores changes to an existing network or volume; these are reported as warnings. An ignored restriction is
-reported as an error, because the container would get more access than its file allows.
+Docker ignores changes to an existing network or volume. That is a hazard if the file asks for a restriction, or for
+another place for the data, and otherwise a warning.
 """
 
 from __future__ import annotations
@@ -12,6 +12,7 @@ from typing import Any
 from swarmtui.commands.docker_swarm.deploy.diff import ServiceDiff
 from swarmtui.commands.docker_swarm.deploy.plan import DeployPlan, external_name
 from swarmtui.commands.docker_swarm.deploy.preview import Preview
+from swarmtui.commands.options.risk import Hazard
 from swarmtui.docker_swarm.fields import JsonFields
 from swarmtui.docker_swarm.specs import read_ports
 from swarmtui.docker_swarm.validation import network_refusals, service_refusals
@@ -23,11 +24,6 @@ from swarmtui.objects.states import PublishMode
 from swarmtui.parsing.tables import as_pairs
 from swarmtui.project.export.conversions import ConversionReason
 from swarmtui.project.export.stack_file import SwarmFile
-from swarmtui.project.export.wider_access import UNSUPPORTED
-
-# Paths of fields: of the mounts within a service's spec, and of the driver within a mount.
-MOUNTS = ("TaskTemplate", "ContainerSpec", "Mounts")
-VOLUME_DRIVER = ("VolumeOptions", "DriverConfig")
 
 Json = Mapping[str, Any]
 
@@ -59,16 +55,30 @@ def placement_warnings(spec: Json, nodes: Collection[Node]) -> Iterator[str]:
         )
 
 
-def filled_variable_warnings(plan: DeployPlan, posted: Mapping[str, Any]) -> Iterator[str]:
-    """Name each variable that is empty in the file, and that the docker command fills from its own environment."""
+def check_unsupported_runs(plan: DeployPlan, file: SwarmFile) -> None:
+    """Add an error for each step or schedule that a swarm would never run."""
+    leave_out = "leave it out of the deploy with a profile, or move it to another file"
+    reasons = {
+        "pre_start": "Docker Swarm would not run its pre_start steps; move them to a service that it awaits with "
+        f"the condition service_completed_successfully, or {leave_out}",
+        "schedule": f"Docker Swarm would not run it on its schedule; {leave_out}",
+    }
+    plan.errors += [f"{service}: {reasons[key]}" for service, key in file.unsupported_runs]
+
+
+def check_emptied_variables(plan: DeployPlan, services: Mapping[str, Json], shell: Mapping[str, str]) -> None:
+    """Add an error for each empty variable that an earlier deploy seems to have filled from the shell, as docker does.
+
+    `services` are the swarm's, unredacted and by name.
+    """
     for key, service in plan.tables["services"].items():
-        pairs = JsonFields(posted[plan.full_name(key)])["TaskTemplate"]["ContainerSpec"].text_list("Env")
-        for pair in pairs:
-            name, _, value = pair.partition("=")
-            if value and service.get("environment", {}).get(name) == "":
-                yield (
-                    f"{key}: {name} is empty in the file, so Docker gives it the value from this shell; "
-                    "to keep it empty, unset it in the shell"
+        deployed = JsonFields(services.get(plan.full_name(key), {}))
+        pairs = deployed["Spec"]["TaskTemplate"]["ContainerSpec"].text_list("Env")
+        for name, value in service.get("environment", {}).items():
+            if value == "" and shell.get(name) and f"{name}={shell[name]}" in pairs:
+                plan.errors.append(
+                    f"{key}: {name} is empty in the file, but the deployed service has this shell's value; "
+                    f"to keep that, write ${{{name}}} as its value; to empty it, unset it in the shell"
                 )
 
 
@@ -82,11 +92,24 @@ def check_networks(plan: DeployPlan, created: Sequence[tuple[str, str]]) -> None
         name = declared.get("name") or plan.full_name(key)
         if external_name(key, declared) or stack_of(existing.get(name, {}).get("Labels") or {}) != plan.stack:
             continue
-        if keys := ", ".join(_changed_network_settings(declared, existing[name])):
-            plan.warnings.append(
-                f"network {name} differs from the file in {keys}, and Docker cannot change a network; "
-                "give it a new name, or remove the stack first"
-            )
+        changed_keys = _changed_network_settings(declared, existing[name])
+        problem = (
+            f"network {name} differs from the file in {', '.join(changed_keys)}, and Docker cannot change a network"
+        )
+        advice = "give it a new name, or remove the stack first"
+        if _lacks_restriction(declared, existing[name]):
+            plan.hazards.append(Hazard(problem, advice))
+        elif changed_keys:
+            plan.warnings.append(f"{problem}; {advice}")
+
+
+def _lacks_restriction(declared: Json, network: Json) -> bool:
+    """Whether the network is more open than the file says."""
+    lacks_isolation = declared.get("internal") and not network.get("Internal")
+    admits_containers = declared.get("attachable") is False and network.get("Attachable")
+    options = network.get("Options") or {}
+    lacks_encryption = "encrypted" in as_pairs(declared.get("driver_opts", {})) and "encrypted" not in options
+    return bool(lacks_isolation or admits_containers or lacks_encryption)
 
 
 def _changed_network_settings(declared: Json, network: Json) -> list[str]:
@@ -101,29 +124,6 @@ def _changed_network_settings(declared: Json, network: Json) -> list[str]:
         "ipam": subnets <= {pool.get("Subnet") for pool in network.get("IPAM", {}).get("Config") or ()},
     }
     return [key for key in is_equal if not is_equal[key]]
-
-
-def volume_warnings(diff: ServiceDiff) -> Iterator[str]:
-    """Warn about changed volume drivers. A mount whose source also changes is a different volume and is skipped."""
-    # Each of these paths begins with a mount's target in brackets, and continues with a field of that mount.
-    fields = [change.field[len(MOUNTS) :] for change in diff.fields if change.field[: len(MOUNTS)] == MOUNTS]
-    for mount in dict.fromkeys(field[0] for field in fields if field[1:3] == VOLUME_DRIVER):
-        if (mount, "Source") not in fields:
-            yield (
-                f"{diff.name}: a node that already has the volume at {mount[1:-1]} keeps its old driver and options; "
-                "give the volume a new name, or remove it there"
-            )
-
-
-def check_ignored_restrictions(plan: DeployPlan, file: SwarmFile) -> None:
-    """Add an error for each restriction that Docker would ignore.
-
-    A service that is already deployed is exempt, because it runs without the restriction already.
-    """
-    deployed = plan.stack_objects("services")
-    for service, key in file.ignored_restrictions:
-        if plan.full_name(service) not in deployed:
-            plan.errors.append(f"{service}: {key} {UNSUPPORTED}; remove it to deploy without it")
 
 
 def check_volume_subpaths(plan: DeployPlan, posted: Mapping[str, Any], diffs: Sequence[ServiceDiff]) -> None:

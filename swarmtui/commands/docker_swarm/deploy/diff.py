@@ -9,14 +9,12 @@ from typing import Any
 
 import attrs
 
-from swarmtui.commands.docker_swarm.moves import constraint_change_warnings, replacement_warning
 from swarmtui.docker_swarm.client import DockerSwarm, filters
 from swarmtui.docker_swarm.engine import version_numbers
 from swarmtui.docker_swarm.fields import JsonFields
 from swarmtui.docker_swarm.replacement import CurrentTask, Replacement, may_keep_old_ports, predict_replacement
 from swarmtui.docker_swarm.spec_diff import FieldChange, changed_fields
 from swarmtui.docker_swarm.spec_fields import field_name
-from swarmtui.docker_swarm.specs import read_task_spec
 from swarmtui.docker_swarm.stored_spec import StoredForm
 from swarmtui.health.stalled_update import stalled_update_trouble, unreported_update_note
 from swarmtui.health.verdict import judge_services
@@ -37,6 +35,11 @@ class ServiceDiff:
     replacement: Replacement | None  # which tasks are replaced; None for a new service
     ignored_fields: tuple[str, ...] = ()  # those that the engine is too old for
     keeps_old_ports: bool = False  # a task may be kept although its ports change; see `ports`
+    is_scaled_up: bool = False
+
+    @property
+    def starts_tasks(self) -> bool:
+        return self.replacement is not Replacement.NONE or self.is_scaled_up
 
 
 @attrs.frozen
@@ -67,12 +70,12 @@ async def read_deployed_stack(swarm: DockerSwarm, services: Mapping[str, Json], 
     return Deployed(services, by_service, outdated, {node.id: node for node in nodes}, form)
 
 
+def has_unfinished_update(service: Json) -> bool:
+    return (service.get("UpdateStatus") or {}).get("State") in UNFINISHED_UPDATES
+
+
 async def _outdated_task_ids(swarm: DockerSwarm, services: Mapping[str, Json], tasks: Sequence[Json]) -> set[str]:
-    ids = []
-    for service in services.values():
-        update_state = (service.get("UpdateStatus") or {}).get("State")
-        if update_state in UNFINISHED_UPDATES:
-            ids.append(service["ID"])
+    ids = [service["ID"] for service in services.values() if has_unfinished_update(service)]
     if not ids:
         return set()
     up_to_date = await swarm.get("/tasks", {"filters": json.dumps({"service": ids, "_up-to-date": ["true"]})})
@@ -95,7 +98,14 @@ def diff_service(posted: Json, deployed: Deployed, credentials: Collection[str])
     after_rollback = CurrentTask(old["TaskTemplate"], old.get("EndpointSpec"), None)
     keeps_old_ports = bool(tasks) and may_keep_old_ports(new, [*tasks, after_rollback])
     fields = changed_fields(old, new, credentials)
-    return ServiceDiff(name, tuple(fields), predict_replacement(new, tasks), ignored_fields, keeps_old_ports)
+    is_scaled_up = _replicas(new) > _replicas(old)
+    return ServiceDiff(
+        name, tuple(fields), predict_replacement(new, tasks), ignored_fields, keeps_old_ports, is_scaled_up
+    )
+
+
+def _replicas(spec: Json) -> int:
+    return JsonFields(spec)["Mode"]["Replicated"].get("Replicas", 0)
 
 
 async def find_stalled_updates(swarm: DockerSwarm, diffs: Sequence[ServiceDiff], deployed: Deployed) -> list[Service]:
@@ -117,33 +127,6 @@ async def find_stalled_updates(swarm: DockerSwarm, diffs: Sequence[ServiceDiff],
 def without_replacements(diffs: Sequence[ServiceDiff], names: Collection[str]) -> list[ServiceDiff]:
     """Return the diffs, with those of these services saying that no task is replaced."""
     return [attrs.evolve(diff, replacement=Replacement.NONE) if diff.name in names else diff for diff in diffs]
-
-
-def moved_volume_warnings(posted: Json, diff: ServiceDiff, deployed: Deployed) -> Iterator[str]:
-    """Warn if the deploy may take a service away from its local volumes, by new tasks or by new constraints."""
-    service = deployed.services.get(diff.name)
-    if service is None:
-        return
-    old = read_task_spec(JsonFields(service["Spec"]["TaskTemplate"]))
-    new = read_task_spec(JsonFields(posted["TaskTemplate"]))
-    nodes = deployed.nodes.values()
-    tasks = list(_current_tasks(service, deployed))
-    is_global = any(mode.startswith("Global") for mode in posted["Mode"])  # each task is replaced on its own node
-    if diff.replacement is not Replacement.NONE and not is_global:
-        data_node_ids = _data_node_ids(deployed.tasks.get(service["ID"], ()))
-        if warning := replacement_warning(diff.name, old, new, data_node_ids, len(tasks), nodes):
-            yield warning
-            return
-    if new.placement.constraints:  # the plan already warns of a service that loses all its constraints
-        in_use = {task.node.id for task in tasks if task.node}
-        yield from constraint_change_warnings(diff.name, old, new, in_use, nodes)
-
-
-def _data_node_ids(tasks: Sequence[Json]) -> set[str]:
-    """Return the nodes of the running tasks, or, if none runs, those of all tasks that have had a container."""
-    running = [task for task in tasks if task["Status"]["State"] == "running"]
-    started = [task for task in tasks if JsonFields(task)["Status"]["ContainerStatus"].text("ContainerID")]
-    return {task.get("NodeID", "") for task in running or started}
 
 
 def _current_tasks(service: Json, deployed: Deployed) -> Iterator[CurrentTask]:

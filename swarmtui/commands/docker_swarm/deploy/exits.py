@@ -90,11 +90,24 @@ def _task_name(task: Task) -> str:
     return task.name if task.slot else f"a task of {task.service_name}"
 
 
-async def describe_last_output(swarm: DockerSwarm, task: Task, credentials: Collection[str]) -> list[str]:
+class KnownValues(NamedTuple):
+    """What a deploy can hide in a task's output. `secret_names` are the secrets whose values are in `credentials`."""
+
+    credentials: Collection[str] = ()
+    secret_names: Collection[str] = ()
+
+
+async def describe_last_output(swarm: DockerSwarm, task: Task, known: KnownValues) -> list[str]:
     """Return a heading and the task's last lines, or [] if it printed nothing or its output cannot be read.
 
-    The lines often end up in the log of a CI job, so the values in the task's spec and `credentials` are hidden.
+    The lines often end up in the log of a CI job, so the values in the task's spec and the `known` ones are hidden.
+    Docker never returns a secret, so nothing is quoted of a task that has one that the deploy has not read.
     """
+    if unknown := [secret.name for secret in task.spec.container_spec.secrets if secret.name not in known.secret_names]:
+        return [
+            f"the output of {_task_name(task)} is not shown, because it may contain secret {unknown[0]}; "
+            f"see: swarmtui logs {task.service_name}"
+        ]
     texts = deque[str](maxlen=OUTPUT_LINES_MAX)
     with trio.move_on_after(OUTPUT_LIMIT_S), suppress(SwarmError):
         # After a rollback, only the task still has the spec that it ran with.
@@ -102,7 +115,7 @@ async def describe_last_output(swarm: DockerSwarm, task: Task, credentials: Coll
         async with open_logs(swarm, "task", task.id, tail=OUTPUT_LINES_MAX) as lines:
             async for line in lines:
                 if isinstance(line, SwarmLogLine):
-                    texts.append(redacted_output(line.text, specs, credentials)[:OUTPUT_LINE_LENGTH_MAX])
+                    texts.append(redacted_output(line.text, specs, known.credentials)[:OUTPUT_LINE_LENGTH_MAX])
     if not texts:
         return []
     return [f"the last output of {_task_name(task)}:", *(f"  | {text}" for text in texts)]

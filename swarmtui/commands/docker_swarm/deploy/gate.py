@@ -1,4 +1,4 @@
-"""Says when a deploy with `--ordered` may send its next stage, and what it says if it cannot. No I/O.
+"""Says when a deploy may send its next stage, and what it says if it cannot. No I/O.
 
     service_started                   a task of this release has been started
     service_healthy                   the update has finished, and the service is healthy
@@ -93,7 +93,11 @@ class Gate:
 
     @property
     def next_step(self) -> str:
-        return f"deploy again with --ordered to update {', '.join(self.held)}"
+        return f"deploy again to update {', '.join(self.held)}"
+
+    @property
+    def way_around(self) -> str:
+        return f"--no-ordered would send {', '.join(self.held)} without waiting"
 
     def _dependencies_on(self, name: str) -> list[Dependency]:
         return [dependency for dependency in self.dependencies if dependency.service == name]

@@ -69,10 +69,10 @@ async def check_images(plan: DeployPlan, swarm: DockerSwarm, built: Collection[s
         # --with-registry-auth applies to the whole stack. It erases a stored login for which the user has none.
         may_lose_login = is_unchanged and plan.sends_logins and may_have_login(image_in_use, refusal)
         if may_lose_login and not (await registries.get_login(image)).header:
-            plan.errors.append(
+            plan.errors_if_sent[plan.full_name(key)] = (
                 f"{problem}; run docker login, or this deploy would erase the login that the service has"
             )
-        elif is_unchanged:
+        if is_unchanged:
             if "@" in image_in_use:
                 service["image"] = image_in_use  # keep the deployed digest, or Docker replaces every task
             plan.warnings.append(f"{problem}; the service keeps the image it has")

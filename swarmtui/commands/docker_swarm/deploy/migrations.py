@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 from swarmtui.commands.docker_swarm.deploy.diff import Deployed, ServiceDiff
 from swarmtui.commands.docker_swarm.deploy.plan import DeployPlan
-from swarmtui.commands.docker_swarm.moves import local_volumes
+from swarmtui.commands.docker_swarm.volumes.rules import local_volumes
 from swarmtui.docker_swarm.records import read_task_state
 from swarmtui.docker_swarm.replacement import Replacement
 from swarmtui.health.swarm_advice import KEEP_MIGRATION_ADVICE
@@ -39,14 +39,14 @@ def check_migrations(plan: DeployPlan, file: SwarmFile, specs: Mapping[str, Any]
             )
 
 
-def find_running_jobs(plan: DeployPlan, diffs: Iterable[ServiceDiff], deployed: Deployed) -> set[str]:
-    """Return the unchanged jobs that a stage needs, and whose run an earlier deploy has left under way.
+def find_running_jobs(plan: DeployPlan, file: SwarmFile, diffs: Iterable[ServiceDiff], deployed: Deployed) -> set[str]:
+    """Return the unchanged jobs that a service needs, and whose run an earlier deploy has left under way.
 
-    A deploy with --ordered waits for that run. If it sent the job, Docker would stop the run and start another.
+    A deploy waits for that run. If it sent the job, Docker would stop the run and start another.
     """
     unchanged_jobs = {diff.name for diff in diffs if diff.replacement is Replacement.JOB and not diff.fields}
     names = set()
-    for name in unchanged_jobs & _needed_migrations(plan):
+    for name in unchanged_jobs.intersection(map(plan.full_name, file.awaited_services)):
         tasks = deployed.tasks.get(deployed.services[name]["ID"], ())
         if any(map(_is_under_way, tasks)):
             names.add(name)

@@ -1,4 +1,4 @@
-"""Deploys with `--ordered`: sends one stage, waits for the dependencies of the next, and so on.
+"""Sends one stage of a deploy, waits for the dependencies of the next, and so on. With `--no-ordered` there is one.
 
 Docker hears nothing about a service before its stage. So whenever the deploy stops, the services of the later stages
 keep their tasks, their spec and the spec that a rollback returns to.
@@ -14,7 +14,7 @@ from swarmtui.commands.docker_swarm.deploy.gate import Gate
 from swarmtui.commands.docker_swarm.deploy.images import Registries
 from swarmtui.commands.docker_swarm.deploy.plan import DeployPlan
 from swarmtui.commands.docker_swarm.deploy.release import ReleaseReplaced, read_stored_services
-from swarmtui.commands.docker_swarm.deploy.result import FINISH_ORDERED_ADVICE, Rollout
+from swarmtui.commands.docker_swarm.deploy.result import FINISH_ADVICE, Rollout
 from swarmtui.commands.docker_swarm.deploy.send import (
     CheckedDeploy,
     create_values,
@@ -26,6 +26,7 @@ from swarmtui.commands.docker_swarm.deploy.send import (
     warning_after_change,
 )
 from swarmtui.commands.docker_swarm.deploy.stages import services_of
+from swarmtui.commands.docker_swarm.deploy.unchanged import describe_kept_pause
 from swarmtui.commands.docker_swarm.deploy.wait import StackWatch
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.errors import CommandFailed, Reworded
@@ -47,7 +48,7 @@ async def deploy_in_stages(
     # A dependency, such as a database, is meant to be ahead of its dependents, so no rollback is suggested for it.
     dependency_names = {dependency.service for stage in stages for dependency in stage.dependencies}
     for index, stage in enumerate(stages):
-        if not arguments.get_flag("quiet"):
+        if len(stages) > 1 and not arguments.get_flag("quiet"):
             context.out.show(Line(f"Stage {index + 1} of {len(stages)}: {', '.join(stage.services)}"))
         try:
             await _send_stage(context, arguments, prepared, watch, index)
@@ -57,16 +58,25 @@ async def deploy_in_stages(
             raise Reworded(error, f"{error}; {context.interrupted}") from None
         if unsent := stages[index + 1 :]:
             gate = Gate(unsent[0].dependencies, services_of(unsent))
-            context.interrupted = _describe_early_end(services_of(stages[: index + 1]), gate.held)
+            context.interrupted = _describe_early_end(_sent_services(prepared, index + 1), gate)
         else:
             gate = Gate()
             context.interrupted = describe_continuation(context, prepared.plan.stack)
-        await watch.wait(stage.services, limit_s, migrations, set(released) - dependency_names, gate)
+        if gate.held or not arguments.get_flag("detach"):
+            await watch.wait(stage.services, limit_s, migrations, set(released) - dependency_names, gate)
+        elif prepared.paused:  # known without a wait
+            paused = (prepared.release.unsent[name] for name in prepared.paused)
+            raise CommandFailed("\n".join(map(describe_kept_pause, paused)))
 
 
-def _describe_early_end(sent: Sequence[str], held: Sequence[str]) -> str:
+def _sent_services(prepared: CheckedDeploy, stage_count: int) -> list[str]:
+    return [name for name in services_of(prepared.plan.stages[:stage_count]) if name not in prepared.release.unsent]
+
+
+def _describe_early_end(sent: Sequence[str], gate: Gate) -> str:
     """Say how far the deploy has come. What was sent is not called updated, because it may yet fail."""
-    return f"sent to Docker: {', '.join(sent)}; not updated: {', '.join(held)}; {FINISH_ORDERED_ADVICE}"
+    progress = f"sent to Docker: {', '.join(sent) or 'nothing'}; not updated: {', '.join(gate.held)}"
+    return f"{progress}; {FINISH_ADVICE}; {gate.way_around}"
 
 
 async def _send_stage(
@@ -74,22 +84,27 @@ async def _send_stage(
 ) -> None:
     plan = prepared.plan
     names = plan.stages[index].services
-    sent = services_of(plan.stages[:index])
+    earlier = services_of(plan.stages[:index])
+    is_first = index == 0
     later = services_of(plan.stages[index + 1 :])
-    to_send = set(names).difference(prepared.running_jobs)
-    if sent:
-        with result_on_failure(context, arguments, plan.stack, Rollout(sent, (*names, *later))):
+    to_send = set(names).difference(prepared.release.unsent)
+    if not is_first:
+        with result_on_failure(context, arguments, plan.stack, Rollout(earlier, (*names, *later))):
             await _check_images_unchanged(context, arguments, prepared, _with_only(plan, to_send))
             await watch.record_earlier_tasks()
             to_send = await _check_stage(context, prepared, watch, to_send)
-    rollout = Rollout(sent, later)  # Docker may accept any part of this stage
-    warning = "; ".join(filter(None, (f"{', '.join(names)} may be updated", str(rollout), FINISH_ORDERED_ADVICE)))
+    rollout = Rollout(earlier, later)  # Docker may accept any part of this stage
+    is_partial = len(plan.stages) > 1 and to_send
+    state = (
+        f"{', '.join(sorted(to_send))} may be updated" if is_partial else f"stack {plan.stack} may be partly deployed"
+    )
+    warning = "; ".join(filter(None, (state, str(rollout), FINISH_ADVICE)))
     with result_on_failure(context, arguments, plan.stack, rollout), warning_after_change(context, warning):
-        if not sent:
+        if is_first:
             await create_values(context, arguments, prepared.values)
         if not later:  # until now, the old release may have needed what this removes
             await prune(context, arguments, plan)
-        if sent:
+        if not is_first:
             await _send_later_stage(context, arguments, prepared, watch, to_send)
         elif to_send:
             await send_services(context, arguments, _with_only(plan, to_send), prepared.preview)

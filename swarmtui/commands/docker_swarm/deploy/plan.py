@@ -13,6 +13,7 @@ from typing import Any
 
 import attrs
 
+from swarmtui.commands.options.risk import Hazard
 from swarmtui.docker_swarm.validation import name_refusals
 from swarmtui.objects.specs import Dependency
 from swarmtui.objects.stacks import prefix_of, stack_of
@@ -22,13 +23,14 @@ from swarmtui.project.export.stack_file import SwarmFile
 
 PORT_DIGITS_MAX = 5
 BUILT_IN_NETWORKS = ("host", "bridge", "none")
+AT_ONCE_ADVICE = "send all services at once with --no-ordered"
 
 PortOwners = dict[tuple[int, str, str], str]  # service names by port, protocol and mode
 
 
 @attrs.frozen
 class Stage:
-    """The services that `--ordered` sends together, once their `dependencies` are met. All names are the swarm's."""
+    """The services that a deploy sends together, once their `dependencies` are met. All names are the swarm's."""
 
     services: tuple[str, ...]
     dependencies: tuple[Dependency, ...]
@@ -36,7 +38,7 @@ class Stage:
 
 @attrs.define
 class DeployPlan:
-    """The plan of a deploy. Any entry in `errors` prevents it.
+    """The plan of a deploy. Any entry in `errors` prevents it, and so do `hazards` unless the user accepts them.
 
     `tables` is the stack file, unescaped. `existing` is the swarm's JSON by kind (such as `services`) and name.
     `changes` are the lines of the diff that are not about a service's fields.
@@ -49,9 +51,11 @@ class DeployPlan:
     changes: list[str] = attrs.field(factory=list)
     warnings: list[str] = attrs.field(factory=list)
     errors: list[str] = attrs.field(factory=list)
+    hazards: list[Hazard] = attrs.field(factory=list)
+    errors_if_sent: dict[str, str] = attrs.field(factory=dict)  # by service; they do not apply to an unchanged one
     removals: list[tuple[str, Mapping[str, Any]]] = attrs.field(factory=list)  # kind and JSON
     sends_logins: bool = False  # whether docker is run with --with-registry-auth
-    stages: list[Stage] = attrs.field(factory=list)  # empty without --ordered
+    stages: list[Stage] = attrs.field(factory=list)
 
     @property
     def env_to_redact(self) -> dict[str, list[str]]:
@@ -64,7 +68,7 @@ class DeployPlan:
         return prefix_of(self.stack) + key
 
     def stages_after(self, name: str) -> int:
-        """Return how many stages follow that of the service. Without --ordered, all services are in the last one."""
+        """Return how many stages follow that of the service."""
         return next((count for count, stage in enumerate(reversed(self.stages)) if name in stage.services), 0)
 
     def volume_name(self, key: str, declared: Mapping[str, Any]) -> str:
@@ -171,20 +175,13 @@ def _mount_sources(task: Mapping[str, Any]) -> set[str]:
 def _mount_warnings(plan: DeployPlan, service: Mapping[str, Any], deployed: Mapping[str, Any] | None) -> Iterator[str]:
     task = deployed["Spec"]["TaskTemplate"] if deployed else {}
     mounted = _mount_sources(task)
-    had_constraints = bool((task.get("Placement") or {}).get("Constraints"))
     for mount in service.get("volumes", ()):
         if is_bind(mount):
             yield f"bind mount {mount_source(mount)} is not copied; it must exist on every node that runs the service"
-        elif source := volume_key(mount):
-            volume = plan.tables["volumes"][source]
-            name = plan.volume_name(source, volume)
+        elif key := volume_key(mount):
+            name = plan.volume_name(key, plan.tables["volumes"][key])
             if name not in mounted:
-                yield f"no data is copied from this machine to volume {source}"
-            is_local = volume.get("driver", "local") == "local" and not volume.get("driver_opts")
-            # Warn only at the deploy that creates the risk, by adding the volume or by removing the constraints.
-            needs_warning = name not in mounted or had_constraints
-            if is_local and needs_warning and not service.get("deploy", {}).get("placement", {}).get("constraints"):
-                yield f"each node has its own volume {name}, empty at first; add a placement constraint to stay on one"
+                yield f"no data is copied from this machine to volume {key}"
 
 
 def _check_ports(plan: DeployPlan) -> None:
@@ -213,8 +210,8 @@ def _check_pruned_ports(plan: DeployPlan) -> None:
             {owner for port in service.get("ports", ()) for owner in _conflicting_owners(port, owners)}
         ):
             plan.errors.append(
-                f"{key}: it takes a port from {owner}, which --ordered prunes only at the last stage; "
-                f"first remove that with: swarmtui service rm {owner}"
+                f"{key}: it takes a port from {owner}, which is pruned only at the last stage; "
+                f"first remove that with: swarmtui service rm {owner}; or {AT_ONCE_ADVICE}"
             )
 
 
@@ -236,7 +233,9 @@ def _check_moved_ports(plan: DeployPlan) -> None:
     for name, previous_owners in takes_from.items():
         for owner in sorted(previous_owners):
             if plan.stages_after(name) > plan.stages_after(owner):
-                plan.errors.append(f"{name} takes a port from {owner}, which is in a later stage; {advice}")
+                plan.errors.append(
+                    f"{name} takes a port from {owner}, which is in a later stage; {advice}, or {AT_ONCE_ADVICE}"
+                )
             elif plan.stages_after(name) == plan.stages_after(owner):
                 plan.warnings.append(
                     f"{name} takes a port from {owner}, and fails if Docker updates it first; {advice}"

@@ -36,12 +36,18 @@ class StoredService:
 
 
 class Release:
-    """The `specs` that a deploy posts, and the `services` that its preview has found. Both are unredacted, by name."""
+    """The `specs` that a deploy posts, and the `services` that its preview has found. Both are unredacted, by name.
 
-    def __init__(self, specs: Mapping[str, Json], services: Mapping[str, Json], form: StoredForm) -> None:
+    The services named in `unsent` have this release already, and the deploy leaves them alone.
+    """
+
+    def __init__(
+        self, specs: Mapping[str, Json], services: Mapping[str, Json], form: StoredForm, unsent: Collection[str] = ()
+    ) -> None:
+        self.unsent = {name: services[name] for name in unsent}
         self._planned = {name: _comparable_spec(spec, form) for name, spec in specs.items()}
         self._previewed = {name: _stored_service(service, form) for name, service in services.items()}
-        self._sent: dict[str, Json] = {}  # as the engine has stored them
+        self._sent = {name: self._previewed[name].spec for name in unsent}  # as the engine has stored them
 
     def record_sent(self, names: Collection[str], services: Mapping[str, StoredService]) -> None:
         """Record the spec of each service that is read for the first time since it was sent.

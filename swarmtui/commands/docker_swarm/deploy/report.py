@@ -20,7 +20,7 @@ REPLACEMENT_TEXTS = {
     Replacement.ALL: "every task is replaced",
     Replacement.JOB: "the job runs again",
 }
-ROLLBACK_NOTE = "every update, even without a difference, overwrites the spec that a rollback returns to"
+ROLLBACK_NOTE = "an update of a service overwrites the spec that a rollback returns to"
 
 
 @attrs.frozen
@@ -36,15 +36,16 @@ class DeployReport:
     changes: Sequence[str]
     services: Sequence[ServiceDiff]
     conversions: Mapping[str, Sequence[str]]
-    stages: Sequence[Stage]  # empty without --ordered
+    stages: Sequence[Stage]
 
     def lines(self) -> list[str]:
         lines = [f"read {', '.join(self.files)}", *self.changes]
         for service in self.services:
             lines += [_heading(service), *(f"  {line}" for line in self._detail_lines(service))]
         kept = {service.name for service in self.services if _gets_no_new_task(service)}
-        lines += [describe_stage(number, stage, kept) for number, stage in enumerate(self.stages, start=1)]
-        if any(service.replacement for service in self.services):
+        if len(self.stages) > 1:
+            lines += [describe_stage(number, stage, kept) for number, stage in enumerate(self.stages, start=1)]
+        if any(_action_name(service) == "update" for service in self.services):
             lines.append(ROLLBACK_NOTE)
         return lines
 
@@ -60,7 +61,7 @@ class DeployReport:
             for service in self.services
         ]
         fields = {"Stack": self.stack, "Files": list(self.files), "Changes": list(self.changes), "Services": services}
-        return fields | {"Stages": [list(stage.services) for stage in self.stages]} if self.stages else fields
+        return fields | {"Stages": [list(stage.services) for stage in self.stages]}
 
     def _detail_lines(self, service: ServiceDiff) -> Iterator[str]:
         for change in service.fields:

@@ -19,18 +19,18 @@ from swarmtui.health.notes import HealthNote
 from swarmtui.health.problems import Problem, ProblemKind
 from swarmtui.health.slot_progress import SlotProgress
 
-FINISH_ORDERED_ADVICE = "deploy again with --ordered to finish"
+FINISH_ADVICE = "deploy again to finish"
 
 
 @attrs.frozen
 class Rollout:
-    """Who has which release after a deploy with --ordered. A service that has failed is in neither list."""
+    """The services that have the release, and those that were held back. One that has failed is in neither list."""
 
     updated: Sequence[str]
     not_updated: Sequence[str]
 
     def __str__(self) -> str:
-        groups = {"updated": self.updated, "not updated": self.not_updated}
+        groups = {"up to date": self.updated, "not updated": self.not_updated}
         return "; ".join(f"{label}: {', '.join(names)}" for label, names in groups.items() if names)
 
 
@@ -40,14 +40,13 @@ def result_line(
     notes: Sequence[HealthNote],
     *,
     has_failed: bool,
-    rollout: Rollout | None = None,
+    rollout: Rollout,
 ) -> Line:
     text = f"stack {stack} is not healthy ({headline(problems)})" if has_failed else describe_stack(stack, problems)
+    if has_failed and rollout.not_updated:
+        text += f"; {rollout}"
     fields = result_fields(problems, notes)
-    if rollout is not None:
-        fields |= {"Updated": list(rollout.updated), "NotUpdated": list(rollout.not_updated)}
-        if has_failed and str(rollout):
-            text += f"; {rollout}"
+    fields |= {"Updated": list(rollout.updated), "NotUpdated": list(rollout.not_updated)}
     return Line(text, more_fields=fields)
 
 
@@ -60,10 +59,9 @@ def unfinished_problem(state: SlotProgress, limit_s: float, swarm_name: str, lat
     return Problem(ProblemKind.SERVICE, state.name, "UNFINISHED", cause, next_step)
 
 
-def failed_change_problem(stack: str, error: Exception, *, is_ordered: bool = False) -> Problem:
+def failed_change_problem(stack: str, error: Exception) -> Problem:
     """Return the problem of a deploy that has failed before its wait, but after it had sent a change."""
-    next_step = FINISH_ORDERED_ADVICE if is_ordered else "deploy it again to finish"
-    return Problem(ProblemKind.SERVICE, stack, "FAILED", str(error), next_step)
+    return Problem(ProblemKind.SERVICE, stack, "FAILED", str(error), FINISH_ADVICE)
 
 
 def replaced_problem(name: str, swarm_name: str) -> Problem:

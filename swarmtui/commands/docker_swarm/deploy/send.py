@@ -6,6 +6,7 @@ import json
 import re
 from collections.abc import Collection, Iterator
 from contextlib import contextmanager
+from typing import Any
 
 import attrs
 
@@ -39,20 +40,21 @@ _UNSAFE_IN_YAML = re.compile(r"[\x7f-\x9f\u2028\u2029\ud800-\udfff\ufeff\ufffe\u
 
 @attrs.frozen
 class CheckedDeploy:
-    """A deploy that has passed its checks. `running_jobs` are not sent; see `find_running_jobs`."""
+    """A deploy that has passed its checks. It does not send the services in `release.unsent`.
+
+    Those among them that are `paused` have failed in an earlier deploy.
+    """
 
     plan: DeployPlan
     values: ValueChanges
     preview: Preview
     report: DeployReport
-    running_jobs: Collection[str]
     release: Release
+    paused: Collection[str]
 
 
 @contextmanager
-def result_on_failure(
-    context: Context, arguments: Arguments, stack: str, rollout: Rollout | None = None
-) -> Iterator[None]:
+def result_on_failure(context: Context, arguments: Arguments, stack: str, rollout: Rollout) -> Iterator[None]:
     """Show the deploy's result if Docker rejects a change of the body, or if a change has been sent before it fails."""
     earlier_changes = context.swarm.changes_sent
     try:
@@ -61,9 +63,9 @@ def result_on_failure(
         raise  # its result has been shown
     except (CommandFailed, SwarmError) as error:
         is_rejected = isinstance(error, CommandFailed | SwarmRefused)
-        has_sent = context.swarm.changes_sent != earlier_changes or bool(rollout and rollout.updated)
+        has_sent = context.swarm.changes_sent != earlier_changes or bool(rollout.updated)
         if (is_rejected or has_sent) and not arguments.get_flag("detach"):
-            problem = failed_change_problem(stack, error, is_ordered=rollout is not None)
+            problem = failed_change_problem(stack, error)
             context.out.show(result_line(stack, [problem], (), has_failed=True, rollout=rollout))
         raise
 
@@ -128,8 +130,23 @@ def _file_for_docker(plan: DeployPlan) -> bytes:
 
     Docker's parser cannot read surrogate pairs, so only the characters that YAML forbids are escaped.
     """
-    text = json.dumps(escape_dollars(plan.tables), ensure_ascii=False)
+    services = {key: _with_empty_values_kept(service) for key, service in plan.tables["services"].items()}
+    text = json.dumps(escape_dollars(plan.tables | {"services": services}), ensure_ascii=False)
     return _UNSAFE_IN_YAML.sub(lambda match: f"\\u{ord(match[0]):04x}", text).encode()
+
+
+def _with_empty_values_kept(service: dict[str, Any]) -> dict[str, Any]:
+    """Write an empty variable as the name `TOKEN=` without a value, which docker stores just like that.
+
+    It would fill `TOKEN: ""` from its own environment. That cannot be cleared, because its credential helpers need it.
+    """
+    environment: dict[str, Any] = {}
+    for name, value in service.get("environment", {}).items():
+        if value == "":
+            environment[f"{name}="] = None
+        else:
+            environment[name] = value
+    return service | {"environment": environment} if environment else service
 
 
 def _docker_arguments(arguments: Arguments, plan: DeployPlan, *options: str) -> tuple[str, ...]:

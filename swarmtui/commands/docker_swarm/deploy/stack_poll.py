@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 
 import attrs
 
+from swarmtui.commands.docker_swarm.deploy.diff import Json
+from swarmtui.commands.docker_swarm.deploy.unchanged import without_earlier_rollback
 from swarmtui.docker_swarm.client import DockerSwarm
 from swarmtui.docker_swarm.end_causes import with_end_causes
 from swarmtui.docker_swarm.snapshot import Snapshot, SnapshotBuilder
@@ -18,8 +20,13 @@ from swarmtui.objects.states import NodeState
 NO_VERSION = -1
 
 
-async def poll_stack(swarm: DockerSwarm, stack: str, names: Collection[str]) -> tuple[Snapshot, list[ServiceVerdict]]:
-    """Return the swarm with the tasks of the whole stack, and a verdict on each named service that exists."""
+async def poll_stack(
+    swarm: DockerSwarm, stack: str, names: Collection[str], unsent: Mapping[str, Json]
+) -> tuple[Snapshot, list[ServiceVerdict]]:
+    """Return the swarm with the tasks of the whole stack, and a verdict on each named service that exists.
+
+    For `unsent`, see `without_earlier_rollback`.
+    """
     builder = SnapshotBuilder()
     await swarm.read_nodes(builder)
     await swarm.read_services(builder, with_counts=False)
@@ -34,7 +41,7 @@ async def poll_stack(swarm: DockerSwarm, stack: str, names: Collection[str]) -> 
     snapshot = builder.build(swarm.cluster, swarm.now())
     await swarm.container_ends.ask_about_new(snapshot.tasks)
     snapshot = with_end_causes(snapshot, swarm.container_ends)
-    services = (service for service in snapshot.services if service.id in service_ids)
+    services = (without_earlier_rollback(service, unsent) for service in snapshot.services if service.id in service_ids)
     return snapshot, [judge_deployed_service(service, snapshot, current_ids) for service in services]
 
 

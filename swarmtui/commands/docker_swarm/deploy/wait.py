@@ -9,6 +9,7 @@ from contextlib import suppress
 import trio
 
 from swarmtui.commands.docker_swarm.deploy.exits import (
+    KnownValues,
     SuspectedCheck,
     TaskExits,
     describe_last_output,
@@ -43,19 +44,21 @@ from swarmtui.health.swarm_deploy import DeployedService
 from swarmtui.health.swarm_migration import describe_unverified_runs, lost_run_trouble
 from swarmtui.health.troubles import Trouble
 from swarmtui.health.verdict import ServiceVerdict
+from swarmtui.objects.dependencies import describe_waiting
 from swarmtui.objects.records import Task
 from swarmtui.objects.slots.crash_loops import RECOVERED_AFTER_S, find_crash_loop
 from swarmtui.objects.stacks import STACK_LABEL
 from swarmtui.objects.states import DependencyCondition, NodeState, TaskState
 
 POLL_S = 0.5
+HOLD_NOTE_AFTER_S = 30.0
 
 
 class StackWatch:
     """Waits for a deployed stack. Call `record_earlier_tasks` before the deploy, so that old failures are ignored.
 
-    A deploy in stages calls that and `wait` once for each stage. The waits then share their time limit, and each also
-    follows the services of the earlier ones. `credentials` are hidden in the output of a failed task.
+    A deploy calls that and `wait` once for each stage. The waits share their time limit, and each also follows the
+    services of the earlier ones. The `known` values are hidden in the output of a failed task.
     A wait ends at once if someone else replaces the `release`.
     """
 
@@ -64,7 +67,7 @@ class StackWatch:
         swarm: DockerSwarm,
         stack: str,
         out: Output,
-        credentials: Collection[str],
+        known: KnownValues,
         *,
         quiet: bool,
         release: Release | None = None,
@@ -72,9 +75,10 @@ class StackWatch:
         self._swarm = swarm
         self._stack = stack
         self._out = out
-        self._credentials = credentials
+        self._known = known
         self._quiet = quiet
         self._release = release
+        self._unsent = release.unsent if release else {}
         self._label_filter = [f"{STACK_LABEL}={stack}"]
         self._earlier_exit_ids: set[str] = set()
         self._earlier_live_ids: set[str] = set()
@@ -86,7 +90,8 @@ class StackWatch:
         self._exits = TaskExits(())
         self._services: dict[str, DeployedService] = {}  # all that have been sent, by name
         self._deadline = math.inf
-        self._gate: Gate | None = None  # None without --ordered
+        self._gate = Gate()
+        self._hold_note_at = math.inf
         self._states: list[SlotProgress] = []  # of the services, at the last successful poll
         self._verdicts: Sequence[ServiceVerdict] = ()
         self._snapshot: Snapshot | None = None
@@ -109,8 +114,8 @@ class StackWatch:
         """Wait until the services are healthy, or raise CommandFailed. Raises TryLater if the swarm is unreachable.
 
         In each case, the last line that it shows has the result. `migrations` names the services that must complete.
-        It is no failure if only their runs are under way at the limit. If one fails, or if Docker rolls a service
-        back, the result says which of the `released` services have been updated.
+        If one fails, or if Docker rolls a service back, the result says which of the `released` services have been
+        updated.
 
         If the `gate` holds services back, this waits only until it opens, and then shows no result.
         """
@@ -119,7 +124,8 @@ class StackWatch:
                 name, self._earlier_exit_ids, self._earlier_live_ids, is_migration=name in migrations
             )
             self._states.append(SlotProgress(name, SlotMark.MOVING, "its state was not read yet"))
-        self._gate = gate
+        self._gate = gate or Gate()
+        self._hold_note_at = trio.current_time() + HOLD_NOTE_AFTER_S if self._held else math.inf
         self._deadline = min(self._deadline, trio.current_time() + limit_s)
         with trio.move_on_at(self._deadline) as timeout:
             await self._poll_until_settled(self._services.values())
@@ -131,10 +137,10 @@ class StackWatch:
         if not unhealthy:
             with trio.move_on_at(self._deadline):
                 await self._wait_for_recoveries(self._services.values())
-        has_failed = bool(self._held) or not all(self._services[state.name].is_migrating for state in unhealthy)
+        has_failed = bool(self._held or unhealthy)
         found = filter(None, map(self._find_trouble, unhealthy))
         troubles = [with_new_release(trouble, released, self._verdicts, migrations) for trouble in found]
-        await self._report_result(unhealthy if has_failed else (), troubles, self._list_unfinished(limit_s))
+        await self._report_result(unhealthy, troubles, self._list_unfinished(limit_s))
         if has_failed:
             raise CommandFailed(self._describe_failure(limit_s, has_timed_out=timeout.cancelled_caught))
 
@@ -158,23 +164,19 @@ class StackWatch:
 
     @property
     def _held(self) -> Sequence[str]:
-        return self._gate.held if self._gate else ()
+        return self._gate.held
 
     def _is_gate_open(self) -> bool:
-        if self._gate is None:
-            return False
         return self._gate.is_open(self._states, self._verdicts, self._earlier_exit_ids, self._started_ids)
 
-    def _make_rollout(self, failed_names: Collection[str] = ()) -> Rollout | None:
-        if self._gate is None:
-            return None
+    def _make_rollout(self, failed_names: Collection[str] = ()) -> Rollout:
         return Rollout([name for name in self._services if name not in failed_names], self._held)
 
     def _find_trouble(self, state: SlotProgress) -> Trouble | None:
         deployed = self._services[state.name]
         lost_run = self._lost_runs.get(state.name)
         trouble = lost_run or deployed.trouble or self._stalls.get(state.name) or exited_dependency_trouble(state)
-        if trouble is None or self._gate is None:
+        if trouble is None:
             return trouble
         services = {verdict.service.name: verdict.service for verdict in self._verdicts}
         has_remedy = bool(lost_run or deployed.stopped_run)
@@ -182,7 +184,7 @@ class StackWatch:
 
     def _list_unfinished(self, limit_s: float) -> list[Problem]:
         """Return a problem for each service that is neither ready nor in trouble."""
-        later_step = self._gate.next_step if self._gate and self._held else ""
+        later_step = self._gate.next_step if self._held else ""
         return [
             unfinished_problem(state, limit_s, self._swarm.name, later_step)
             for state in self._states
@@ -192,11 +194,13 @@ class StackWatch:
     def _describe_failure(self, limit_s: float, *, has_timed_out: bool) -> str:
         see = f"see: swarmtui stack ps --no-trunc {self._stack}"
         if not has_timed_out:
-            return f"the deploy of stack {self._stack} failed; {see}"
-        if self._gate and self._held:
+            way_around = f"; {self._gate.way_around}" if self._held else ""
+            return f"the deploy of stack {self._stack} failed; {see}{way_around}"
+        if self._held:
             return (
                 f"the deploy of stack {self._stack} has stopped after {limit_s:g} s, and Docker continues only the "
-                f"stages that were sent; {see}; unless one of them fails, {self._gate.next_step}"
+                f"stages that were sent; {see}; unless one of them fails, {self._gate.next_step}; "
+                f"{self._gate.way_around}"
             )
         return f"stack {self._stack} is not healthy after {limit_s:g} s, and Docker continues; {see}"
 
@@ -204,7 +208,7 @@ class StackWatch:
         """Show the result of a deploy that has lost the swarm, and return the error to raise."""
         problem = outage_problem(outage, self._swarm.name)
         self._out.show(result_line(self._stack, [problem], (), has_failed=True, rollout=self._make_rollout()))
-        if self._gate and self._held:
+        if self._held:
             return TryLater(
                 f"stack {self._stack} is partly deployed, and its state is unknown: {outage}; "
                 f"once the swarm answers, {self._gate.next_step}"
@@ -239,7 +243,7 @@ class StackWatch:
             if suspicion := suspicions.get(state.name):
                 self._out.show(Failure(suspicion.text))
             if task := self._find_task_to_quote(state.name):
-                for line in await describe_last_output(self._swarm, task, self._credentials):
+                for line in await describe_last_output(self._swarm, task, self._known):
                     self._out.show(Note(line))
             if next_step := next_steps.get(state.name):
                 self._out.show(Note(f"{state.name}: {next_step}"))
@@ -314,10 +318,18 @@ class StackWatch:
                 answered_at = trio.current_time()
                 if is_settled or {*marks} == {SlotMark.RUNNING} or self._is_gate_open():
                     return
+                self._report_long_hold()
             await trio.sleep(POLL_S)
 
+    def _report_long_hold(self) -> None:
+        """Say once what the next stage waits for. A dependency may never be healthy without a service that is held."""
+        if trio.current_time() >= self._hold_note_at:
+            self._hold_note_at = math.inf
+            self._out.show(Note(f"the next stage {describe_waiting(self._gate.dependencies)}; {self._gate.way_around}"))
+
     async def _poll_services(self, services: Collection[DeployedService]) -> list[SlotProgress]:
-        snapshot, self._verdicts = await poll_stack(self._swarm, self._stack, {service.name for service in services})
+        names = {service.name for service in services}
+        snapshot, self._verdicts = await poll_stack(self._swarm, self._stack, names, self._unsent)
         await self._check_release()  # after the poll, so that its verdicts are known to be about this release
         polled_at = trio.current_time()
         self._exits.observe(self._tasks_of_release())
@@ -334,11 +346,11 @@ class StackWatch:
                 service.restart_timers()
             verdict = verdicts[service.name]
             await self._inspect_ended_tasks(service, verdict)
-            state = service.observe(verdict, polled_at, _last_healthy_at(services))
+            quiet_s = _quiet_time_s(verdict, snapshot) if service.name in self._unsent else 0.0
+            state = service.observe(verdict, polled_at, _last_healthy_at(services), quiet_s)
             state = self._review_lost_run(state, lost_run_trouble(verdict.service, snapshot.tasks, snapshot.nodes))
-            states.append(self._gate.review(state, verdict) if self._gate else state)
-        if self._gate:
-            self._started_ids = await find_started_tasks(self._swarm, self._gate.starting_tasks(self._verdicts))
+            states.append(self._gate.review(state, verdict))
+        self._started_ids = await find_started_tasks(self._swarm, self._gate.starting_tasks(self._verdicts))
         return states
 
     async def _inspect_ended_tasks(self, service: DeployedService, verdict: ServiceVerdict) -> None:
@@ -358,7 +370,7 @@ class StackWatch:
     def _review_lost_run(self, state: SlotProgress, lost_run: Trouble | None) -> SlotProgress:
         """Say at once that a job waits for a node that is down. It has not failed: the node may only be cut off."""
         reported = self._lost_runs.pop(state.name, None)
-        is_awaited = self._gate is not None and self._gate.awaits(state.name, DependencyCondition.COMPLETED)
+        is_awaited = self._gate.awaits(state.name, DependencyCondition.COMPLETED)
         is_decided = state.mark in (SlotMark.RUNNING, SlotMark.FAILED)  # by its tasks on the other nodes
         if lost_run is None or (is_decided and not is_awaited):
             return state
@@ -366,6 +378,14 @@ class StackWatch:
         if lost_run != reported:
             self._out.show(Note(str(lost_run)))
         return SlotProgress(state.name, SlotMark.WAITING, lost_run.detail)
+
+
+def _quiet_time_s(verdict: ServiceVerdict, snapshot: Snapshot) -> float:
+    """Return for how long the service has run without a change, so that it need not be watched for as long again."""
+    if verdict.convergence.stuck:  # this deploy may be making room for it
+        return 0.0
+    changed_at = max([verdict.service.updated_at, *(task.updated_at for task in verdict.tasks)])
+    return max(0.0, snapshot.time - changed_at)
 
 
 def _last_healthy_at(services: Collection[DeployedService]) -> float:

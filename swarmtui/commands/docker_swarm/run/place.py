@@ -7,7 +7,7 @@ from collections.abc import Collection
 from msgspec import Struct
 
 from swarmtui.commands.docker_swarm.docker_cli import docker_command_line
-from swarmtui.commands.docker_swarm.moves import local_volumes
+from swarmtui.commands.docker_swarm.volumes.rules import local_volumes
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.objects.constraints import meets_placement
 from swarmtui.objects.records import Node, Service, Task

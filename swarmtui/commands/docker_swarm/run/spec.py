@@ -20,6 +20,8 @@ from swarmtui.objects.stacks import STACK_LABEL
 NAME_LENGTH_MAX = 63
 # Every engine has this driver. Unlike json-file, it keeps bytes that are not UTF-8. It must not rotate or drop output.
 LOG_DRIVER = {"Name": "local", "Options": {"max-size": "1t", "max-file": "1", "compress": "false", "mode": "blocking"}}
+# For a node that insists on a buffer. Docker drops output only if that is full, and allocates it as needed.
+BUFFERED_LOG_OPTIONS = {"mode": "non-blocking", "max-buffer-size": "1t"}
 
 Json = dict[str, Any]
 
@@ -41,14 +43,26 @@ def one_off_spec(service: Mapping[str, Any], one_off: OneOff, node_id: str = "",
     labels = {ONE_OFF_LABEL: source["Name"]}
     if stack := (source.get("Labels") or {}).get(STACK_LABEL):
         labels[ONE_OFF_STACK_LABEL] = stack
-    suffix = f"-run-{secrets.token_hex(3)}"
     return {
-        "Name": source["Name"][: NAME_LENGTH_MAX - len(suffix)] + suffix,
+        "Name": _new_name(source["Name"]),
         "Labels": labels,
         "TaskTemplate": template,
         "Mode": {"Replicated": {"Replicas": 1}},
         "EndpointSpec": {"Mode": "dnsrr"},  # it needs no virtual address
     }
+
+
+def with_buffered_log(spec: Json) -> Json:
+    """Return the spec of a one-off command under a new name, for a node that buffers its logs."""
+    buffered = copy.deepcopy(spec)
+    buffered["Name"] = _new_name(spec["Labels"][ONE_OFF_LABEL])
+    buffered["TaskTemplate"]["LogDriver"]["Options"] |= BUFFERED_LOG_OPTIONS
+    return buffered
+
+
+def _new_name(source_name: str) -> str:
+    suffix = f"-run-{secrets.token_hex(3)}"
+    return source_name[: NAME_LENGTH_MAX - len(suffix)] + suffix
 
 
 def _hide_from_traffic(template: Json) -> None:

@@ -6,7 +6,7 @@ import signal
 import pytest
 
 from swarmtui.commands.docker_swarm import waiting
-from swarmtui.commands.docker_swarm.run import options, output, service
+from swarmtui.commands.docker_swarm.run import command, options, output, service
 from swarmtui.commands.registry import REGISTRY
 from tests.commands.docker_swarm.shell import Shell, writes
 from tests.console.support.swarm_screen import run_scene
@@ -126,10 +126,10 @@ def test_a_drain_says_that_it_stops_the_command_and_advises_no_restart(shell, on
     shell("--write run solo work", expect=3)
     fake_swarm.find("nodes", "n1")["Status"]["State"] = "ready"
     (name,) = one_offs.left
-    said = shell("--write drain n1").err
+    said = shell("--write drain --accept-risk n1").err
     assert f"this stops the one-off command {name}" in said
     assert f"restart {name}" not in said
-    assert f"{name} must leave" not in said
+    assert f"task of {name} may" not in said
 
 
 def test_a_service_that_someone_removes_has_no_result(shell, one_offs, fake_swarm):
@@ -272,3 +272,28 @@ def test_a_failed_leftover_is_only_a_note_and_goes_with_its_stack(shell, one_off
         assert f"service rm {name}" in shell(f"--write {change}", expect=1).err
     shell("--write stack rm shop")
     assert not one_offs.left
+
+
+def test_on_a_node_that_buffers_its_logs_the_command_gets_a_buffer_that_drops_nothing(shell, one_offs):
+    def refuse_blocking_log(task):
+        one_offs.end(
+            task, "rejected", error="logger: max-buffer-size option is only supported with 'mode=non-blocking'"
+        )
+        del task["Status"]["ContainerStatus"]
+
+    one_offs.steps = [refuse_blocking_log, lambda task: one_offs.end(task, "failed", 7)]
+    assert shell("--write run solo work", expect=7) == ("", "")
+    assert [spec["TaskTemplate"]["LogDriver"]["Options"]["mode"] for spec in one_offs.specs] == [
+        "blocking",
+        "non-blocking",
+    ]
+    assert not one_offs.left
+
+
+def test_input_is_refused_before_anything_is_created(shell, one_offs, tmp_path, monkeypatch):
+    (tmp_path / "dump.sql").write_text("rows")
+    with (tmp_path / "dump.sql").open() as dump:
+        monkeypatch.setattr(command, "STANDARD_INPUT", dump.fileno())
+        said = shell("--write run solo psql", expect=1).err
+    assert "add </dev/null; otherwise use: swarmtui --docker prod --write exec solo COMMAND" in said
+    assert not one_offs.specs

@@ -1,0 +1,251 @@
+"""Plans a deploy, and checks it against the swarm before anything is changed."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection, Mapping, Sequence
+from pathlib import Path
+from typing import Any
+
+from swarmtui.commands.docker_swarm.deploy.checks import (
+    check_emptied_variables,
+    check_networks,
+    check_specs,
+    check_unsupported_runs,
+    check_volume_subpaths,
+    placement_warnings,
+)
+from swarmtui.commands.docker_swarm.deploy.diff import (
+    Deployed,
+    ServiceDiff,
+    diff_service,
+    find_stalled_updates,
+    read_deployed_stack,
+    without_replacements,
+)
+from swarmtui.commands.docker_swarm.deploy.images import Registries, check_images
+from swarmtui.commands.docker_swarm.deploy.migrations import (
+    check_migrations,
+    find_running_jobs,
+    stopped_migration_warnings,
+)
+from swarmtui.commands.docker_swarm.deploy.plan import (
+    DeployPlan,
+    check_former_volumes,
+    former_stack_warnings,
+    keep_order_of_mounts,
+    plan_services,
+)
+from swarmtui.commands.docker_swarm.deploy.ports import label_port_changes
+from swarmtui.commands.docker_swarm.deploy.preview import Preview
+from swarmtui.commands.docker_swarm.deploy.release import Release
+from swarmtui.commands.docker_swarm.deploy.report import DeployReport
+from swarmtui.commands.docker_swarm.deploy.secrets import (
+    ValueChanges,
+    ValueReader,
+    plan_secrets_and_configs,
+)
+from swarmtui.commands.docker_swarm.deploy.send import (
+    CheckedDeploy,
+    docker_warnings,
+    preview_services,
+)
+from swarmtui.commands.docker_swarm.deploy.stages import plan_stages
+from swarmtui.commands.docker_swarm.deploy.unchanged import find_login_renewals, find_unchanged
+from swarmtui.commands.docker_swarm.paused_updates import find_failed_updates, resumed_update_warnings
+from swarmtui.commands.docker_swarm.volumes.checks import find_deploy_hazards, find_option_hazards
+from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
+from swarmtui.commands.framework.output import Failure, Note
+from swarmtui.commands.options.risk import ACCEPT_RISK
+from swarmtui.commands.selection.files import PIPED_NAME
+from swarmtui.commands.stack.export import restriction_hazards
+from swarmtui.commands.stack.translation import Translated
+from swarmtui.docker_swarm import credentials
+from swarmtui.docker_swarm.client import DockerSwarm
+from swarmtui.docker_swarm.engine import version_numbers
+from swarmtui.docker_swarm.redaction import redacted
+from swarmtui.docker_swarm.specs import read_service_spec
+from swarmtui.health.stalled_update import repeated_deploy_warning
+from swarmtui.objects.stacks import check_stack_name
+from swarmtui.project.export.cluster_toml import unescape_dollars
+
+
+async def prepare_deploy(
+    context: Context, arguments: Arguments, project: Translated, reader: ValueReader, shown_warnings: Sequence[str]
+) -> CheckedDeploy:
+    """Plan and check the deploy. Print errors and new warnings, and raise CommandFailed if there are errors."""
+    swarm = context.swarm
+    registries = Registries(context.swarm, context.place.environment)
+    service_list = await swarm.get_unredacted("/services")
+    services = {service["Spec"]["Name"]: service for service in service_list}
+    plan, values = await _make_plan(context, arguments, project, reader, services, registries)
+    known_credentials = set(credentials.find_in_pairs(project.variables))  # hidden even within a command line
+
+    async def compare() -> tuple[Preview, Deployed, list[ServiceDiff]]:
+        """Find out what docker would post for the plan as it is now, and compare that with the deployed services."""
+        preview = await preview_services(context, arguments, plan, values, registries)
+        specs = [preview.specs[name] for name in sorted(preview.specs)]
+        networks = {network["Target"] for spec in specs for network in spec["TaskTemplate"].get("Networks", ())}
+        updated = {name: service for name, service in services.items() if name in preview.specs}
+        deployed = await read_deployed_stack(swarm, updated, networks)
+        return preview, deployed, [diff_service(spec, deployed, known_credentials) for spec in specs]
+
+    try:
+        if not plan.errors:
+            preview, deployed, diffs = await compare()
+            # Only the diff shows which tasks would keep their old ports. The label changes the specs, so compare again.
+            if to_replace := [diff.name for diff in diffs if diff.keeps_old_ports]:
+                label_port_changes(plan, to_replace)
+                preview, deployed, diffs = await compare()
+            plan.warnings += docker_warnings(preview)
+            check_migrations(plan, project.file, preview.specs)
+            check_specs(plan, preview, version_numbers(swarm.api_version))
+            unsent = _choose_unsent(arguments, project, plan, diffs, deployed)
+            paused = await _check_earlier_updates(swarm, plan, diffs, deployed, unsent)
+            diffs = without_replacements(diffs, unsent)
+            plan.errors += [error for name, error in plan.errors_if_sent.items() if name not in unsent]
+            plan.warnings += stopped_migration_warnings(plan, project.file, diffs, deployed)
+            report = _build_report(context, project, plan, preview, deployed, diffs)
+            check_volume_subpaths(plan, preview.specs, report.services)
+            check_networks(plan, preview.created)
+            await _check_volumes(swarm, plan, preview, diffs, deployed)
+            is_refused = plan.hazards and not arguments.get(ACCEPT_RISK)
+            if not plan.errors and not is_refused:
+                plan.warnings += [hazard.problem for hazard in plan.hazards]
+                release = Release(preview.specs, deployed.services, deployed.form, unsent)
+                return CheckedDeploy(plan, values, preview, report, release, paused)
+    finally:
+        for warning in plan.warnings:
+            if warning not in shown_warnings:
+                context.out.show(Note(warning))
+    refusals = () if arguments.get(ACCEPT_RISK) else (hazard.refusal for hazard in plan.hazards)
+    for error in (*plan.errors, *refusals):
+        context.out.show(Failure(error))
+    raise CommandFailed(f"cannot deploy stack {plan.stack}; nothing was changed")
+
+
+def _choose_unsent(
+    arguments: Arguments, project: Translated, plan: DeployPlan, diffs: Sequence[ServiceDiff], deployed: Deployed
+) -> set[str]:
+    """Return the services that the deploy leaves alone, and add the exceptions to the rule to its diff."""
+    running_jobs = find_running_jobs(plan, project.file, diffs, deployed)
+    plan.changes += [f"wait for the run of {name} that is under way" for name in sorted(running_jobs)]
+    renewals = find_login_renewals(diffs, deployed) if arguments.get_flag("with_registry_auth") else set()
+    plan.changes += [
+        f"send {name} again to renew its login, which overwrites the spec that a rollback returns to"
+        for name in sorted(renewals)
+    ]
+    return running_jobs | (find_unchanged(diffs) - renewals)
+
+
+async def _check_earlier_updates(
+    swarm: DockerSwarm, plan: DeployPlan, diffs: Sequence[ServiceDiff], deployed: Deployed, unsent: Collection[str]
+) -> list[str]:
+    """Warn of the updates that are paused or have stalled, and return the paused ones that the deploy leaves alone."""
+    sent_services = (service for name, service in deployed.services.items() if name not in unsent)
+    plan.warnings += await resumed_update_warnings(swarm, sent_services)
+    plan.warnings += map(repeated_deploy_warning, await find_stalled_updates(swarm, diffs, deployed))
+    paused = sorted(await find_failed_updates(swarm, (deployed.services[name] for name in unsent)))
+    plan.warnings += [
+        f"the update of {name} has failed, and stays paused, because its spec is the same" for name in paused
+    ]
+    return paused
+
+
+async def _check_volumes(
+    swarm: DockerSwarm, plan: DeployPlan, preview: Preview, diffs: Sequence[ServiceDiff], deployed: Deployed
+) -> None:
+    plan.hazards += await find_option_hazards(
+        swarm, preview.specs.values(), deployed.services.values(), deployed.nodes.values()
+    )
+    service_ids = {name: service["ID"] for name, service in deployed.services.items()}
+    hazards = await find_deploy_hazards(swarm, map(read_service_spec, preview.specs.values()), service_ids)
+    starting = {diff.name for diff in diffs if diff.starts_tasks}
+    for name, hazard in hazards.items():
+        if name in starting:
+            plan.hazards.append(hazard)
+        else:
+            plan.warnings.append(f"this deploy replaces no task of {name}, but later {hazard.problem}; {hazard.advice}")
+
+
+async def _make_plan(
+    context: Context,
+    arguments: Arguments,
+    project: Translated,
+    reader: ValueReader,
+    services: Mapping[str, Any],
+    registries: Registries,
+) -> tuple[DeployPlan, ValueChanges]:
+    """Check the project against the swarm. `services` is the unredacted JSON of all the swarm's services, by name."""
+    swarm = context.swarm
+    file = project.file
+    should_prune = arguments.get_flag("prune")
+    try:
+        stack = arguments.get_text("stack") or check_stack_name(project.name)
+    except ValueError as error:
+        raise WrongUsage(f"{error}; specify one: stack deploy STACK") from None
+    existing = {}
+    for kind in ("secrets", "configs"):
+        stored_values = await swarm.get_unredacted(f"/{kind}")
+        existing[kind] = {value["Spec"]["Name"]: value for value in stored_values}
+    existing["services"] = {name: redacted(service) for name, service in services.items()}
+    networks = await swarm.get_unredacted("/networks")
+    existing["networks"] = {network["Name"]: network for network in networks if network["Scope"] == "swarm"}
+
+    plan = DeployPlan(stack, unescape_dollars(file.tables), existing, warnings=list(file.notes))
+    plan.conversions += file.conversions
+    keep_order_of_mounts(plan)
+    if not arguments.get_text("stack"):
+        plan.warnings += former_stack_warnings(plan, project.former_names)
+    check_former_volumes(plan, project.former_volumes)
+    plan_stages(plan, file, is_ordered=not arguments.get_flag("no_ordered"))
+    plan_services(plan, file, prune=should_prune)
+    # Keep the labels that earlier deploys have added.
+    label_port_changes(plan)
+    plan.hazards += restriction_hazards(file)
+    check_unsupported_runs(plan, file)
+    check_emptied_variables(plan, services, context.place.environment)
+    values = plan_secrets_and_configs(plan, file.sources, reader, swarm.cluster_id, prune=should_prune)
+    logins = [await registries.get_login(service.get("image", "")) for service in plan.tables["services"].values()]
+    plan.sends_logins = any(login.header for login in logins)
+    if arguments.get_text("resolve_image") != "never":
+        await check_images(plan, swarm, file.built_services, registries)
+    if built := ", ".join(sorted(file.built_services - file.omitted_services)):
+        plan.warnings.append(f"{built}: a deploy does not build images; after a change, run: swarmtui build --push")
+    if warning := await swarm.client_warning():
+        plan.warnings.append(warning)
+    return plan, values
+
+
+def _build_report(
+    context: Context,
+    project: Translated,
+    plan: DeployPlan,
+    preview: Preview,
+    deployed: Deployed,
+    diffs: Sequence[ServiceDiff],
+) -> DeployReport:
+    specs = [preview.specs[name] for name in sorted(preview.specs)]
+    for diff in diffs:
+        if diff.ignored_fields:
+            fields = ", ".join(diff.ignored_fields)
+            plan.warnings.append(
+                f"{diff.name}: Docker Engine {context.swarm.info.version} is too old for {fields}, and ignores it"
+            )
+    plan.warnings += [text for spec in specs for text in placement_warnings(spec, deployed.nodes.values())]
+    changes = [*(f"create {kind} {name}" for kind, name in sorted(preview.created)), *plan.changes]
+    conversions = defaultdict[str, list[str]](list)
+    for conversion in plan.conversions:
+        if conversion.service:
+            conversions[plan.full_name(conversion.service)].append(conversion.text)
+        else:
+            changes.append(conversion.text)
+    files = [_file_name(context.place.working_directory, path) for path in project.paths]
+    return DeployReport(plan.stack, files, changes, diffs, conversions, plan.stages)
+
+
+def _file_name(start: Path, path: Path) -> str:
+    if path.name == PIPED_NAME:
+        return "standard input"
+    return str(path.relative_to(start) if path.is_relative_to(start) else path)

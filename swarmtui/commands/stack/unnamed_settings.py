@@ -1,0 +1,174 @@
+"""Keeps development settings from reaching a Docker swarm through a file or a value that nobody has named.
+
+`up` merges an override file and reads `.env` by itself, so those usually hold what suits a laptop. A file counts as
+named if it is on the command line, or in the shell's COMPOSE_FILE or COMPOSE_ENV_FILES.
+
+Whether a deploy depends on a `.env` or on a variable is found out by translating the project again without it. So a
+`.env` for another tool, or a variable of an inactive profile, is no reason to refuse.
+"""
+
+from __future__ import annotations
+
+import os
+import shlex
+from collections.abc import Callable, Collection, Iterable, Sequence
+from contextlib import suppress
+from pathlib import Path
+
+from msgspec.structs import replace
+
+from swarmtui.commands.framework.command import Arguments, Context
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.selection.files import COMPOSE_FILE, OVERRIDE_FILES, SEPARATOR
+from swarmtui.commands.selection.resolved import ResolvedProject
+from swarmtui.commands.selection.surroundings import Surroundings
+from swarmtui.commands.stack.files import select_files
+from swarmtui.commands.stack.translation import Translated, translate_project
+from swarmtui.objects.stacks import check_stack_name
+from swarmtui.project.file_text import is_yaml
+
+VARIABLES_TRIED_MAX = 20  # each costs a translation; of more unset variables, all are named
+TRIAL_VALUE = "unset"
+FILE_FLAGS = ("-c", "--compose-file")
+
+
+def read_deployed_project(context: Context, arguments: Arguments) -> Translated:
+    """Translate the project for a deploy. Raises CommandFailed if it depends on something unnamed or unset."""
+    resolved = select_files(context, arguments)
+    project = translate_project(context, arguments, resolved, to_deploy=True)
+    is_stack_named = bool(arguments.get_text("stack"))
+    stack = "" if is_stack_named else _name_for_stack(project)
+
+    def differs(other: ResolvedProject, skips_included_dot_envs: bool = False) -> bool:
+        try:
+            variant = translate_project(
+                context, arguments, other, to_deploy=True, skips_included_dot_envs=skips_included_dot_envs
+            )
+        except CommandFailed:
+            return True
+        is_renamed = variant.name != project.name and not is_stack_named
+        return is_renamed or variant.file.tables != project.file.tables or variant.file.sources != project.file.sources
+
+    refuse_unnamed_overrides(context, arguments, resolved, stack)
+    _refuse_unnamed_dot_env(context, arguments, resolved, stack, differs)
+    if project.file.included_dot_envs and differs(resolved, skips_included_dot_envs=True):
+        raise CommandFailed(
+            f"the deploy would take values from {', '.join(project.file.included_dot_envs)}, which nobody has named; "
+            f"give its entry in include an env_file: that file, another, or {os.devnull}"
+        )
+    unset_names = _find_used_variables(project.file.unset_variables, resolved, differs)
+    problems = [*map(_describe_unset, unset_names), *project.file.env_file_gaps]
+    if problems:
+        raise CommandFailed("\n".join(problems))
+    return project
+
+
+def refuse_unnamed_overrides(
+    context: Context, arguments: Arguments, resolved: ResolvedProject, stack: str = ""
+) -> None:
+    """Raise CommandFailed if a file would be merged that nobody has named. `stack` is added to the advised commands."""
+    later_paths = resolved.paths[1:]
+    if names := _named_files(context, arguments):  # the name of a directory still brings its override file
+        base_names = set(map(os.path.basename, names))
+        unnamed = [path for path in later_paths if path.name in OVERRIDE_FILES and path.name not in base_names]
+    else:
+        unnamed = list(later_paths)
+    if not unnamed:
+        return
+    other_paths = [path for path in resolved.paths if path not in unnamed]
+    raise _choice_error(
+        f"this would merge {', '.join(_relative(context, path) for path in unnamed)}",
+        without=_command_line(context, arguments, stack, files=other_paths),
+        with_it=_command_line(context, arguments, stack, files=resolved.paths),
+    )
+
+
+def _refuse_unnamed_dot_env(
+    context: Context,
+    arguments: Arguments,
+    resolved: ResolvedProject,
+    stack: str,
+    differs: Callable[[ResolvedProject], bool],
+) -> None:
+    env_files = resolved.variables
+    first_path = resolved.paths[0]
+    if env_files.variables_replacing_dot_env(is_compose=is_yaml(first_path.name)) is not None:
+        return
+    found = None if _named_files(context, arguments) else Surroundings(context, ()).nearest_project()
+    listed_in = found.listed_in if found else None  # the directory whose `.env` has chosen the files
+    has_values = bool(env_files.project_variables(first_path))
+    if not listed_in and not (
+        has_values and differs(replace(resolved, variables=replace(env_files, names=[os.devnull])))
+    ):
+        return
+    dot_env = _relative(context, (first_path.parent if has_values or not listed_in else listed_in) / ".env")
+    raise _choice_error(
+        f"the deploy would take values from {dot_env}",
+        without=_command_line(context, arguments, stack, env_file=os.devnull),
+        with_it=_command_line(context, arguments, stack, env_file=dot_env, files=resolved.paths if listed_in else ()),
+        goal="name production's file with --env-file, or choose",
+    )
+
+
+def _find_used_variables(
+    names: Collection[str], resolved: ResolvedProject, differs: Callable[[ResolvedProject], bool]
+) -> list[str]:
+    """Return those of the unset variables whose value would change the deploy."""
+
+    def is_any_used(tried: Iterable[str]) -> bool:
+        shell = {**resolved.variables.shell, **dict.fromkeys(tried, TRIAL_VALUE)}
+        return differs(replace(resolved, variables=replace(resolved.variables, shell=shell)))
+
+    if not names or not is_any_used(names):
+        return []
+    return [name for name in sorted(names) if len(names) > VARIABLES_TRIED_MAX or is_any_used([name])]
+
+
+def _describe_unset(name: str) -> str:
+    return f"variable {name} is not set; set it in the shell or an --env-file, or write ${{{name}:-}} to leave it empty"
+
+
+def _named_files(context: Context, arguments: Arguments) -> Sequence[str]:
+    shell = context.place.environment
+    listed = (name.strip() for name in shell.get(COMPOSE_FILE, "").split(shell.get(SEPARATOR) or os.pathsep))
+    return arguments.get_texts("compose_file") or context.place.project.paths or list(filter(None, listed))
+
+
+def _name_for_stack(project: Translated) -> str:
+    """Return today's name, which may come from the very file that an advised command leaves out."""
+    with suppress(ValueError):  # the deploy then asks for a name
+        return check_stack_name(project.name)
+    return ""
+
+
+def _choice_error(problem: str, *, without: str, with_it: str, goal: str = "choose") -> CommandFailed:
+    return CommandFailed(
+        f"{problem}, which nobody has named and which may hold settings for development; {goal}:\n"
+        f"without it: {without}\n"
+        f"with it: {with_it}"
+    )
+
+
+def _command_line(
+    context: Context, arguments: Arguments, stack: str, *, files: Sequence[Path] = (), env_file: str = ""
+) -> str:
+    """Repeat the user's command with these `files` in place of its own, an `env_file`, and the name of the `stack`."""
+    words = ["swarmtui", *arguments.global_words]
+    if env_file:
+        words += ["--env-file", env_file]
+    words += ["stack", "deploy" if "stack" in arguments.values else "config"]
+    for path in files:
+        words += ["-c", _relative(context, path)]
+    words += _without_files(arguments.words) if files else arguments.words
+    if stack:
+        words.append(stack)
+    return shlex.join(words)
+
+
+def _without_files(words: Sequence[str]) -> list[str]:
+    pairs = zip(["", *words], words, strict=False)
+    return [word for previous, word in pairs if previous not in FILE_FLAGS and not word.startswith(FILE_FLAGS)]
+
+
+def _relative(context: Context, path: Path) -> str:
+    return os.path.relpath(path, context.place.working_directory.resolve())

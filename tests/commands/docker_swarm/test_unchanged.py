@@ -1,0 +1,89 @@
+"""A deploy does not send a service that has its spec already."""
+
+import copy
+
+import pytest
+
+from swarmtui.commands.docker_swarm.deploy import wait
+from swarmtui.health import swarm_deploy
+from tests.commands.docker_swarm.stack_files import WEB, accept_network, as_deployed_from_file, updates, write
+from tests.commands.docker_swarm.stack_files import shell as shell
+from tests.docker_swarm.fake_state import now
+from tests.support.waiting import FOREVER_S
+
+pytestmark = pytest.mark.slow
+
+DEPLOY = "--write stack deploy --resolve-image never"
+
+
+@pytest.fixture(autouse=True)
+def web(shell, fake_swarm, monkeypatch):
+    monkeypatch.setattr(wait, "POLL_S", 0.01)
+    monkeypatch.setattr(swarm_deploy, "STEADY_MAX_S", 0)
+    fake_swarm.intercept = accept_network
+    service = fake_swarm.find("services", "shop_web")
+    service["PreviousSpec"] = copy.deepcopy(service["Spec"])
+    service["PreviousSpec"]["TaskTemplate"]["ContainerSpec"]["Image"] = "box:0"
+    return service
+
+
+def test_a_deploy_of_one_service_keeps_the_rollback_of_another(shell, fake_swarm, web):
+    fake_swarm.add_service("shop_api", 3, stack="shop")
+    as_deployed_from_file(fake_swarm, "shop_api")
+    write({"web": WEB, "api": WEB | {"image": "box:2", "depends_on": ["web"]}})
+    result = shell(f"{DEPLOY} --format json").json[-1]
+    assert (result["Healthy"], result["Updated"], updates(fake_swarm)) == (True, ["shop_web", "shop_api"], ["shop_api"])
+    assert web["PreviousSpec"]["TaskTemplate"]["ContainerSpec"]["Image"] == "box:0"
+
+
+@pytest.mark.parametrize("options", ["", "--detach", "--no-ordered", "--with-registry-auth"])
+@pytest.mark.parametrize("state", ["paused", "rollback_paused"])
+def test_a_retry_fails_while_the_update_is_paused_and_does_not_resume_it(shell, fake_swarm, web, state, options):
+    web["UpdateStatus"] = {"State": state, "StartedAt": now()}
+    said = shell(f"{DEPLOY} {options}", expect=1).err
+    assert "resume with: swarmtui --docker prod --write service update shop_web\n" in said
+    assert not updates(fake_swarm)
+
+
+@pytest.mark.parametrize(("state", "is_sent"), [("completed", True), ("rollback_completed", True), ("updating", False)])
+def test_a_login_is_renewed_only_once_the_update_has_finished(shell, fake_swarm, web, state, is_sent):
+    web["UpdateStatus"] = {"State": state}
+    said = shell(f"{DEPLOY} --detach --with-registry-auth").err
+    assert ("send shop_web again to renew its login" in said) is bool(updates(fake_swarm)) is is_sent
+
+
+@pytest.mark.parametrize(
+    ("earlier_state", "is_same_update", "code"),
+    [
+        ("rollback_completed", True, 0),
+        ("rollback_started", True, 0),
+        ("rollback_completed", False, 1),
+        ("updating", True, 1),
+    ],
+)
+def test_only_a_rollback_during_the_deploy_fails_it(shell, fake_swarm, web, earlier_state, is_same_update, code):
+    web["UpdateStatus"] = {"State": earlier_state, "StartedAt": now(-60)}
+    later = {"State": "rollback_completed"} | ({} if is_same_update else {"StartedAt": now()})
+
+    def finish_during_wait(request):
+        if "_up-to-date" in str(request.query) and "label" in str(request.query):
+            web["UpdateStatus"] |= later
+
+    fake_swarm.intercept = finish_during_wait
+    shell(DEPLOY, expect=code)
+    assert not updates(fake_swarm)
+
+
+def test_a_service_that_has_long_been_steady_is_not_watched_again(shell, fake_swarm, monkeypatch):
+    monkeypatch.setattr(swarm_deploy, "STEADY_MAX_S", FOREVER_S)
+    fake_swarm.clock_ahead_s = 2 * FOREVER_S
+    assert "stack shop is healthy" in shell(DEPLOY).out
+
+
+def test_another_release_of_an_unchanged_service_is_noticed(shell, fake_swarm, web):
+    def deploy_another(request):
+        if request.path == "/tasks" and "label" in str(request.query) and "UpdateStatus" not in web:
+            fake_swarm.update_service(web, web["PreviousSpec"])
+
+    fake_swarm.intercept = deploy_another
+    assert "shop_web REPLACED" in shell(DEPLOY, expect=1).out
