@@ -15,9 +15,11 @@ from swarmtui.commands.waiting.services import UpdateOutcome, wait_for_service
 from swarmtui.docker_swarm.errors import ChangeUnconfirmed, NoSwarmLeader, SwarmError, SwarmRefused, SwarmUnreachable
 from swarmtui.health.notes import describe_new_tasks
 from swarmtui.health.swarm_advice import paused_swarm_update_advice, with_swarm_advice
+from swarmtui.health.swarm_migration import disables_health_check
 from swarmtui.health.swarm_rollback import judge_rollback
 from swarmtui.health.troubles import Trouble
 from swarmtui.health.verdict import ServiceVerdict
+from swarmtui.objects.migrations import is_migration
 from swarmtui.placement.node_usage import has_failed
 
 POLL_S = 0.5
@@ -94,7 +96,14 @@ async def wait_until_converged(
             until_updated=until_updated,
             stall_timeout_s=PULL_STALL_TIMEOUT_S,
         )
-        await retry_through_outages(context, wait)
+        try:
+            await retry_through_outages(context, wait)
+        except _MigrationCompleted as ending:
+            context.out.show(Note(str(ending)))
+
+
+class _MigrationCompleted(Exception):
+    """Ends a wait. Docker pauses an update whose task ends quickly, but for a migration that is its success."""
 
 
 class DockerUpdateOutcome(UpdateOutcome):
@@ -115,6 +124,8 @@ class DockerUpdateOutcome(UpdateOutcome):
             self._out.show(Note(f"{service.name}: {why_new}"))
         status = service.update_status
         if status is not None and status.state.is_paused and verdict.convergence.has_done_its_work:
+            if is_migration(service) and all(map(disables_health_check, verdict.completed_tasks)):
+                raise _MigrationCompleted(f"{service.name} has completed")
             rollback = judge_rollback(service, verdict.tasks, verdict.nodes)
             advice = paused_swarm_update_advice(service, rollback, verdict.convergence)
             # This fails as the docker command does, because a server that Docker stops may exit with code 0 too.

@@ -10,8 +10,9 @@ Whether a deploy depends on a `.env` or on a variable is found out by translatin
 from __future__ import annotations
 
 import os
+import re
 import shlex
-from collections.abc import Callable, Collection, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from contextlib import suppress
 from pathlib import Path
 
@@ -25,10 +26,14 @@ from swarmtui.commands.selection.surroundings import Surroundings
 from swarmtui.commands.stack.files import select_files
 from swarmtui.commands.stack.translation import Translated, translate_project
 from swarmtui.objects.stacks import check_stack_name
+from swarmtui.parsing.env_file import read_env_file
+from swarmtui.parsing.text_files import decode_text
+from swarmtui.parsing.user_files import read_user_file
 from swarmtui.project.file_text import is_yaml
 
 VARIABLES_TRIED_MAX = 20  # each costs a translation; of more unset variables, all are named
 TRIAL_VALUE = "unset"
+_REFERENCE = re.compile(r"\$\{?([A-Za-z_]\w*)")
 FILE_FLAGS = ("-c", "--compose-file")
 
 
@@ -57,7 +62,11 @@ def read_deployed_project(context: Context, arguments: Arguments) -> Translated:
             f"give its entry in include an env_file: that file, another, or {os.devnull}"
         )
     unset_names = _find_used_variables(project.file.unset_variables, resolved, differs)
-    problems = [*map(_describe_unset, unset_names), *project.file.env_file_gaps]
+    problems = [
+        *map(_describe_unset, unset_names),
+        *_find_gaps_in_named_env_files(resolved, differs),
+        *project.file.env_file_gaps,
+    ]
     if problems:
         raise CommandFailed("\n".join(problems))
     return project
@@ -114,14 +123,34 @@ def _find_used_variables(
     names: Collection[str], resolved: ResolvedProject, differs: Callable[[ResolvedProject], bool]
 ) -> list[str]:
     """Return those of the unset variables whose value would change the deploy."""
-
-    def is_any_used(tried: Iterable[str]) -> bool:
-        shell = {**resolved.variables.shell, **dict.fromkeys(tried, TRIAL_VALUE)}
-        return differs(replace(resolved, variables=replace(resolved.variables, shell=shell)))
-
-    if not names or not is_any_used(names):
+    if not names or not differs(_with_trial_values(resolved, names)):
         return []
-    return [name for name in sorted(names) if len(names) > VARIABLES_TRIED_MAX or is_any_used([name])]
+    if len(names) > VARIABLES_TRIED_MAX:
+        return sorted(names)
+    return [name for name in sorted(names) if differs(_with_trial_values(resolved, [name]))]
+
+
+def _find_gaps_in_named_env_files(
+    resolved: ResolvedProject, differs: Callable[[ResolvedProject], bool]
+) -> Iterator[str]:
+    """Yield a message for each line that refers to an unset variable, if that changes the deploy.
+
+    The variable is not named, because it is often the rest of a password that has a dollar sign.
+    """
+    env_files = resolved.variables
+    variables: dict[str, str] = {}
+    for path in env_files.paths(is_compose=is_yaml(resolved.paths[0].name)):
+        text = decode_text(read_user_file(path))
+        parsed = read_env_file(text, env_files.shell, variables)
+        variables |= parsed.variables
+        unset_names = set(_REFERENCE.findall(text)).difference(variables, env_files.shell)
+        if parsed.notes and differs(_with_trial_values(resolved, unset_names)):
+            yield from (f"{path.name}: {note}" for note in parsed.notes)
+
+
+def _with_trial_values(resolved: ResolvedProject, names: Iterable[str]) -> ResolvedProject:
+    shell = {**resolved.variables.shell, **dict.fromkeys(names, TRIAL_VALUE)}
+    return replace(resolved, variables=replace(resolved.variables, shell=shell))
 
 
 def _describe_unset(name: str) -> str:

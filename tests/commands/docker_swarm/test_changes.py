@@ -5,6 +5,7 @@ import copy
 import pytest
 
 from swarmtui.commands.docker_swarm.removal import delays_removal
+from swarmtui.objects.migrations import MIGRATION_LABEL
 from tests.commands.docker_swarm.shell import writes
 from tests.commands.docker_swarm.stack_files import templates
 from tests.docker_swarm.fake_engine import NO_LEADER
@@ -187,6 +188,11 @@ def test_a_paused_update_says_if_the_migration_has_completed(shell, fake_swarm, 
     error = shell("--write service update --quiet --force solo", expect=1).err
     assert ("exited with code 0" in error) is (end == "complete")
     assert "try again with" in error
+
+    service["Spec"]["Labels"][MIGRATION_LABEL] = "true"
+    service["Spec"]["TaskTemplate"]["ContainerSpec"]["Healthcheck"] = {"Test": ["NONE"]}
+    said = shell("--write restart solo", expect=0 if end == "complete" else 1).err
+    assert ("solo has completed" in said) is (end == "complete")
 
 
 @pytest.mark.slow

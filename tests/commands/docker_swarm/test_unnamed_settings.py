@@ -139,6 +139,15 @@ def test_an_unset_variable_in_a_services_env_file_is_refused_without_its_name(sh
     assert "hunter2" not in refusal
 
 
+def test_an_unset_variable_in_a_named_env_file_is_refused_if_its_value_is_used(shell):
+    write_text("prod.env", "WHO=nobody\nURL=postgres://app:${DB_PASSWORD}@db\n")
+    write({"web": WEB | {"user": "$WHO"}})
+    shell(f"--env-file prod.env {DRY_RUN}")
+    write({"web": WEB | {"environment": ["URL"]}})
+    refusal = shell(f"--env-file prod.env {DRY_RUN}", expect=1).err
+    assert "prod.env: line 2: URL refers to a variable that is not set" in refusal
+
+
 def test_an_empty_value_stays_empty(shell, fake_swarm, monkeypatch):
     for name in ("TOKEN", "DEBUG", "PASSED"):
         monkeypatch.setenv(name, "of-the-runner")

@@ -53,7 +53,12 @@ from swarmtui.commands.docker_swarm.deploy.send import (
 from swarmtui.commands.docker_swarm.deploy.stages import plan_stages
 from swarmtui.commands.docker_swarm.deploy.unchanged import find_login_renewals, find_unchanged
 from swarmtui.commands.docker_swarm.paused_updates import find_failed_updates, resumed_update_warnings
-from swarmtui.commands.docker_swarm.volumes.checks import find_deploy_hazards, find_option_hazards
+from swarmtui.commands.docker_swarm.volumes.checks import (
+    find_automatic_rollback_hazards,
+    find_deploy_hazards,
+    find_option_hazards,
+)
+from swarmtui.commands.docker_swarm.volumes.rules import guarded_volumes
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.commands.framework.output import Failure, Note
@@ -68,6 +73,7 @@ from swarmtui.docker_swarm.redaction import redacted
 from swarmtui.docker_swarm.specs import read_service_spec
 from swarmtui.health.stalled_update import repeated_deploy_warning
 from swarmtui.objects.stacks import check_stack_name
+from swarmtui.objects.states import FailureAction
 from swarmtui.project.export.cluster_toml import unescape_dollars
 
 
@@ -160,13 +166,18 @@ async def _check_volumes(
         swarm, preview.specs.values(), deployed.services.values(), deployed.nodes.values()
     )
     service_ids = {name: service["ID"] for name, service in deployed.services.items()}
-    hazards = await find_deploy_hazards(swarm, map(read_service_spec, preview.specs.values()), service_ids)
+    specs = [spec for spec in map(read_service_spec, preview.specs.values()) if guarded_volumes(spec)]
+    hazards = await find_deploy_hazards(swarm, specs, service_ids)
     starting = {diff.name for diff in diffs if diff.starts_tasks}
     for name, hazard in hazards.items():
         if name in starting:
             plan.hazards.append(hazard)
         else:
             plan.warnings.append(f"this deploy replaces no task of {name}, but later {hazard.problem}; {hazard.advice}")
+    # A deploy that adds the constraint together with a new release is safe only if Docker does not undo both.
+    undoable = {spec.name for spec in specs if spec.update_config.failure_action is FailureAction.ROLLBACK}
+    names = (undoable & starting & deployed.services.keys()) - hazards.keys()
+    plan.hazards += await find_automatic_rollback_hazards(swarm, [deployed.services[name] for name in names])
 
 
 async def _make_plan(

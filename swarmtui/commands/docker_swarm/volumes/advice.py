@@ -35,8 +35,7 @@ def hazard_of_deploy(move: Move, nodes: Sequence[Node]) -> Hazard:
 
 def hazard_of_change(move: Move, nodes: Sequence[Node], context_name: str) -> Hazard:
     remedy = _find_remedy(move, nodes)
-    words = shlex.join(("service", "update", "--detach", *remedy.options, move.spec.name))
-    command = docker_command_line(context_name, words)
+    command = _remedy_command(move, remedy, context_name)
     return Hazard(_describe(move), f"{remedy.goal} give it {remedy.settings}, in its file or with: {command}")
 
 
@@ -44,6 +43,21 @@ def hazard_of_rollback(move: Move, nodes: Sequence[Node]) -> Hazard:
     """A new constraint would not help a rollback, because adding it overwrites the previous spec."""
     remedy = _find_remedy(move, nodes)
     return Hazard(_describe(move), f"{remedy.goal} deploy the earlier release with {remedy.settings}")
+
+
+def hazard_of_automatic_rollback(move: Move, nodes: Sequence[Node], context_name: str) -> Hazard:
+    """The `move` is that of the spec which the deploy replaces."""
+    remedy = _find_remedy(move, nodes)
+    command = _remedy_command(move, remedy, context_name)
+    return Hazard(
+        f"if its update fails, Docker returns to the present placement of {move.spec.name}, and then {_describe(move)}",
+        f"{remedy.goal} give it {remedy.settings} before this deploy, with: {command}",
+    )
+
+
+def _remedy_command(move: Move, remedy: _Remedy, context_name: str) -> str:
+    words = ("service", "update", "--detach", *remedy.options, move.spec.name)
+    return docker_command_line(context_name, shlex.join(words))
 
 
 def _describe(move: Move) -> str:

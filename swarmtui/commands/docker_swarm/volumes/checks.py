@@ -6,7 +6,12 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any
 
-from swarmtui.commands.docker_swarm.volumes.advice import hazard_of_change, hazard_of_deploy, hazard_of_rollback
+from swarmtui.commands.docker_swarm.volumes.advice import (
+    hazard_of_automatic_rollback,
+    hazard_of_change,
+    hazard_of_deploy,
+    hazard_of_rollback,
+)
 from swarmtui.commands.docker_swarm.volumes.options import find_doubtful_volumes, ignored_option_hazards, wanted_volumes
 from swarmtui.commands.docker_swarm.volumes.rules import (
     Move,
@@ -32,6 +37,13 @@ async def find_deploy_hazards(
     """Return the hazard of each service if it gets new tasks, by name. `service_ids` has those that exist, by name."""
     moves, nodes = await _find_moves(swarm, specs, service_ids)
     return {move.spec.name: hazard_of_deploy(move, nodes) for move in moves}
+
+
+async def find_automatic_rollback_hazards(swarm: DockerSwarm, services: Collection[Json]) -> list[Hazard]:
+    """Return the hazards if Docker, after a failed update, returns to the specs that these services have now."""
+    specs = (read_service_spec(service["Spec"]) for service in services)
+    moves, nodes = await _find_moves(swarm, specs, {service["Spec"]["Name"]: service["ID"] for service in services})
+    return [hazard_of_automatic_rollback(move, nodes, swarm.context) for move in moves]
 
 
 async def find_option_hazards(

@@ -162,3 +162,15 @@ def test_a_deploy_that_replaces_no_task_only_warns(shell):
     said = shell(DRY_RUN).err
     assert PROBLEM in said
     assert CONSTRAINT in said
+
+
+def test_a_constraint_that_dockers_own_rollback_would_undo_must_be_deployed_first(shell, database):
+    settings = {"placement": {"constraints": ["node.hostname==n1"]}, "update_config": {"failure_action": "rollback"}}
+    write({"db": DB | {"deploy": settings}}, volumes={"data": {}})
+    shell(DRY_RUN)
+    write({"db": DB | {"deploy": settings, "image": "box:2"}}, volumes={"data": {}})
+    said = shell(DRY_RUN, expect=1).err
+    assert "if its update fails, Docker returns to the present placement of shop_db" in said
+    assert "with: docker --context prod service update --detach --constraint-add node.hostname==n1 shop_db;" in said
+    constrain(database, "node.hostname==n1")
+    shell(DRY_RUN)
