@@ -25,7 +25,6 @@ from swarmtui.client.cluster import Cluster, connect_to
 from swarmtui.client.connection import Connection
 from swarmtui.client.errors import ClientError, OldPortWarning, StartFailed
 from swarmtui.client.start_protocol import OwnerFailed, Started, StartReply, StartRequest, StartWarning, decode_reply
-from swarmtui.datadir.markers.shell_variables import NAMES as PROGRAM_VARIABLES
 from swarmtui.datadir.old_port_uses import OldPortReader
 from swarmtui.objects.encoding.codec import encode_json
 from swarmtui.objects.templates import VOLUME_VARIABLE_PREFIX
@@ -35,6 +34,7 @@ if TYPE_CHECKING:
     from swarmtui.client.blocking import BlockingCluster
 
 OWNER_MODULE = "swarmtui.commands.temporary"
+PROGRAM_VARIABLES = ("PATH", "VIRTUAL_ENV")
 
 
 def start(

@@ -2,6 +2,7 @@
 
     CLUSTER-HASH        the admin socket of a node or a host
     CLUSTER-HASH-PID    the socket of a warm process; PID is the host's pid
+    CLUSTER.shell       a file with the variables of the latest `up` (`datadir.markers.saved_shell`)
 
 A warm process has swarmtui already imported, so it runs commands quickly. It may serve only commands with the same
 interpreter, package, user and namespaces, so its HASH is computed from these. `installed_code_hash` detects upgrades.
@@ -28,6 +29,7 @@ NAMESPACES = ("mnt", "net", "pid", "user")
 CODE_VARIABLES = ("PYTHONPATH", "LD_PRELOAD")  # variables that change which code is loaded
 PRIVATE_DIRECTORY = 0o700
 BACKLOG = 128
+SHELL_SUFFIX = ".shell"
 STARTING = b"."  # tells a command that a warm process is being started for it
 HASH_BYTES = 8  # short, because a socket's path is limited to 107 bytes
 
@@ -62,15 +64,19 @@ def is_peer_same_user(connection: Any) -> bool:
     return peer_credentials(connection)[1] == os.geteuid()
 
 
-def listen_at(path: str) -> int:
-    """Listen at `path`, replacing any stale socket, and return the descriptor. Raises OSError."""
-    directory = os.path.dirname(path)
+def make_private(directory: str) -> None:
+    """Create the socket directory unless it exists. Raises OSError, also if another user can access it."""
     try:
         os.mkdir(directory, PRIVATE_DIRECTORY)
     except FileExistsError:
         pass
     if not is_private(directory):
         raise PermissionError(f"{directory} is not this user's alone")
+
+
+def listen_at(path: str) -> int:
+    """Listen at `path`, replacing any stale socket, and return the descriptor. Raises OSError."""
+    make_private(os.path.dirname(path))
     remove(path)
     listener = _socket.socket(_socket.AF_UNIX)
     try:
@@ -92,7 +98,8 @@ def socket_paths() -> list[str]:
     """Return the paths of all sockets, or none if the directory is not private."""
     try:
         directory = socket_directory()
-        return [f"{directory}/{name}" for name in os.listdir(directory)] if is_private(directory) else []
+        names = os.listdir(directory) if is_private(directory) else []
+        return [f"{directory}/{name}" for name in names if SHELL_SUFFIX not in name]
     except OSError:
         return []
 

@@ -1,4 +1,4 @@
-"""Tasks use the PATH of the last `up`, and a changed PATH is detected when it selects another program."""
+"""A changed PATH is detected when it selects another program, and the variables of secrets are withheld."""
 
 from __future__ import annotations
 
@@ -8,12 +8,9 @@ import pytest
 
 from swarmtui.agent.task.programs import changed_program
 from swarmtui.datadir.markers.shell_variables import (
-    FILE_NAME,
     WITHHELD_NAME,
     record_withheld_names,
     release_withheld_names,
-    save_shell_variables,
-    with_saved_shell,
     withheld_names,
 )
 
@@ -24,17 +21,6 @@ def program(directory: Path, name: str) -> str:
     path.write_text("#!/bin/sh\n")
     path.chmod(0o755)
     return str(path)
-
-
-def test_only_path_and_virtual_env_come_from_the_last_up(tmp_path: Path) -> None:
-    first = {"PATH": "/bin", "VIRTUAL_ENV": "/old", "TOKEN": "1"}
-    assert with_saved_shell(tmp_path, first) == first
-    save_shell_variables(tmp_path, {"PATH": "/venv/b\udcffn:/bin", "TOKEN": "2"})
-    assert with_saved_shell(tmp_path, first) == {"PATH": "/venv/b\udcffn:/bin", "TOKEN": "1"}
-    assert (tmp_path / FILE_NAME).stat().st_mode & 0o077 == 0
-    for text in ("", "[]", '{"PATH": 1}', "{"):
-        (tmp_path / FILE_NAME).write_text(text)
-        assert with_saved_shell(tmp_path, first) == first
 
 
 @pytest.mark.parametrize(

@@ -22,12 +22,12 @@ from swarmtui.agent.task.credentials import make_task_credentials
 from swarmtui.agent.task.directory import TaskDirectory
 from swarmtui.agent.task.environment import Program, TaskEnvironment, make_program
 from swarmtui.agent.task.executor import Exit, OnProgress, TaskAction, TaskFailed, TaskRejected, ignore_progress
+from swarmtui.agent.task.inheritance import write_record
 from swarmtui.agent.task.other_user import can_reach, task_account
 from swarmtui.agent.task.ports import Ports, fixed_task_port
 from swarmtui.agent.task.sweep import MARK
 from swarmtui.agent.task.volume_claims import WritableVolume
 from swarmtui.datadir.layout import NodeLayout
-from swarmtui.datadir.markers.shell_variables import save_shell_variables, with_saved_shell
 from swarmtui.datadir.user_state import state_directory
 from swarmtui.objects.health import enabled_health_check, needs_task_port
 from swarmtui.objects.notations import check_signal
@@ -69,8 +69,8 @@ class ProcessExecutor:
             raise TaskRejected(str(error)) from None
         except OSError as error:
             raise TaskRejected(f"cannot create the task's directory: {error.strerror or error}") from None
-        with suppress(OSError):  # `up` then assumes that the task has the PATH of the previous `up`.
-            save_shell_variables(directory.path, with_saved_shell(self._env.state_directory, self._env.shell_variables))
+        # A logout can delete the saved variables, so the last ones that were read are kept.
+        self._env = self._env.with_saved_shell()
         port = self._choose_port(task)
         release = functools.partial(self._ports.release, port)
         try:
@@ -78,6 +78,8 @@ class ProcessExecutor:
         except BaseException:
             release()
             raise
+        with suppress(OSError):  # a full disk must not keep the task from starting
+            write_record(directory.path, program.inheritance)
         grace_s = task.spec.container_spec.stop_grace_period_ns / SECOND_NS
         stop = StopSettings(stop_signal, grace_s)
         check = enabled_health_check(task.spec.container_spec)

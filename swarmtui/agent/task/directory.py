@@ -1,7 +1,7 @@
 """The layout of a task's directory, `nodes/NAME/tasks/ID/` in the cluster's private directory.
 
     status.json     the status that must survive a restart of the node: STARTING or a terminal state
-    shell.json      the PATH that a process got, which `up` compares with its own (`markers.shell_variables`)
+    inherited.json  digests of the variables that a process got, which `up` compares with its own (`inheritance`)
     private/        the task's own directory, mode 0700 (SWARMTUI_TASK_DIR)
     secrets/        the task's secrets and configs, while it runs (SWARMTUI_SECRETS)
     cluster.json, task.pem    only for a task that runs as another user (`datadir.task_copies`)

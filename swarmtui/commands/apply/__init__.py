@@ -6,9 +6,10 @@ steps            what a plan consists of
 records          translates a decision to the service's stored fields
 carry_out        performs the steps, and plans again after a conflict
 held_back        the changes that are not applied, because a dependency's port is taken
+restart_order    which services stop before a process restarts for its variables
 file_specs       compares a stored service with the file
 orphans          --remove-orphans, also for `down`
 notes            what the user is told afterwards
 
-changed_programs, common_data, dropped_mounts, orphan_writers and reassigned_ports find one kind of fact each.
+common_data, dropped_mounts, orphan_writers, outdated_processes and reassigned_ports find one kind of fact each.
 """

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import enum
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 
 from msgspec import Struct
 
@@ -61,6 +61,13 @@ class LeaveOut(Struct, frozen=True):
     waits: bool = False  # whether the next step waits until its tasks have stopped
 
 
+class StopForRestart(Struct, frozen=True):
+    """Stop these services together, and wait for them. The next plan starts them again."""
+
+    services: Sequence[Service]
+    reasons: Mapping[str, str]  # why each one restarts, by name
+
+
 class EndTask(Struct, frozen=True):
     """End a task whose container another program has stopped. Its node would first wait for that to start it again."""
 
@@ -82,11 +89,21 @@ class WriteServices(Struct, frozen=True):
 class MarkerFile(enum.Enum):
     """The files that are written in `.swarmtui/`."""
 
-    PROJECT = enum.auto()  # the command's markers, such as its files, its PATH and the variables of its secrets
+    PROJECT = enum.auto()  # the command's markers, such as its files, its shell and the variables of its secrets
     SERVICES = enum.auto()  # the directories of the volumes, and which file each secret or config came from
 
 
-Step = MarkerFile | LeaveOut | EndTask | RemoveOrphans | OldTask | NewValue | ReassignedPort | WriteServices
+Step = (
+    MarkerFile
+    | LeaveOut
+    | StopForRestart
+    | EndTask
+    | RemoveOrphans
+    | OldTask
+    | NewValue
+    | ReassignedPort
+    | WriteServices
+)
 """An `OldTask` is waited for, a `NewValue` is stored, and a `ReassignedPort` takes the port from its stopped owner."""
 
 

@@ -6,6 +6,7 @@ cluster_files    the selected files with their variables
 file_choice      which files a cluster uses
 manual_jobs      the error for a job that is named in place of a service
 inherited        the variables that processes get from the shell and `.env`
+shell            saves the variables from which the processes start
 timing           `up --timing`
 temporary_rules  refuses files that would lead a test to the development cluster's data
 project_config   `config`, which prints the project

@@ -13,7 +13,6 @@ demo_port              the longer of those steps
 foreground, hints      `up --foreground`, and advice about the user's shell
 followed_host          tells `up --foreground` that its cluster has stopped
 differences            reports the settings and nodes in the file that `up` does not apply
-shell_changes          warns of shell variables that the processes of a running cluster do not get
 
 The steps of an `up`:
 

@@ -21,6 +21,7 @@ from swarmtui.commands.framework.refusal import CommandRefusal
 from swarmtui.commands.framework.up_behind_console import RestOfUp
 from swarmtui.commands.loading.file_choice import load_with_chosen_files
 from swarmtui.commands.loading.loaded_project import LoadedProject
+from swarmtui.commands.loading.shell import note_overridden_variables, save_first_shell
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.ports.moved.option import choosing_ports
 from swarmtui.commands.up.create import Deployment, prepare_cluster, provide_project_images
@@ -63,6 +64,8 @@ async def _decide_and_prepare(
     file_notes = project.file.notes if project.file is not None else ()
     for note in (*file_notes, *survey.notes):
         context.out.show(Note(note))
+    if not options.for_run:  # `run` says that of its own service
+        note_overridden_variables(context, project, project.services.values())
     with ExitStack() as locks:
         if plan.provides_images:  # a build can take minutes, after which the facts may be outdated
             project = await provide_project_images(context, options, project, locks)
@@ -158,6 +161,7 @@ async def _start_or_upgrade_host(context: Context, deployment: Deployment, plan:
     if was_running:  # there is no wait in which to preload
         await context.machine.ensure_host(directory, timeout_s)
     else:
+        save_first_shell(context, deployment.project)
         await start_host(context, directory, timeout_s)
     context.interrupted = STILL_RUNNING
     if plan.may_upgrade:

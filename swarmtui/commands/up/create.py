@@ -14,6 +14,7 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.loading.file_choice import remember_project_files
 from swarmtui.commands.loading.loaded_project import FormerCluster, LoadedProject
+from swarmtui.commands.loading.shell import replace_saved_shell
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.ports.moved.option import record_port_table
 from swarmtui.commands.resources.data_rules import record_data_rules
@@ -24,7 +25,6 @@ from swarmtui.datadir.cluster_records import prune_records, remember_cluster
 from swarmtui.datadir.markers.for_run import update_run_marker
 from swarmtui.datadir.markers.left_out import record_left_out, set_holds_pending
 from swarmtui.datadir.markers.no_deps import record_start
-from swarmtui.datadir.markers.shell_variables import save_shell_variables, with_saved_shell
 from swarmtui.engine.address import NoEngine, find_engine
 from swarmtui.objects.manifest import Manifest
 
@@ -36,7 +36,6 @@ class Deployment(Struct, frozen=True):
     project: LoadedProject
     manifest: Manifest
     was_running: bool
-    previous_path: str | None  # the PATH that was saved before this command
     shared_data: tuple[str, ...] = ()  # a warning for each volume or directory that another run writes to
     image_locks: ExitStack = field(default_factory=ExitStack)  # held until the services are applied (`build_lock`)
 
@@ -46,7 +45,6 @@ async def prepare_cluster(
 ) -> Deployment:
     """Carry out the steps in order. `state` is what the directory held before the first of them."""
     was_running = state is DirectoryState.RUNNING
-    previous_path = with_saved_shell(project.directory, {}).get("PATH")  # RECORD_PROJECT replaces it with this shell's
     for step in steps:
         match step:
             case Prepare.TAKE_BACK_VOLUMES:
@@ -63,7 +61,7 @@ async def prepare_cluster(
                 from swarmtui.commands.up.taken_names import claim_names  # loads an HTTP client
 
                 await claim_names(context, project, was_running=was_running)
-    return Deployment(options, project, context.machine.manifest(project.directory), was_running, previous_path)
+    return Deployment(options, project, context.machine.manifest(project.directory), was_running)
 
 
 async def provide_project_images(
@@ -94,8 +92,8 @@ def _record_project(context: Context, options: UpOptions, project: LoadedProject
             # Processes inherit the host's environment, except for the variables that hold secrets. These are recorded
             # before the host starts, because the services that the cluster already has may start at once.
             withhold_secret_variables(directory, project.file.sources, project.first_path)
-    with suppress(OSError):  # the user has been told that the directory is not writable
-        save_shell_variables(directory, context.place.environment)
+    if is_running and not options.for_run:
+        replace_saved_shell(context, project)
     engines = []
     if project.has_containers:
         with suppress(NoEngine):

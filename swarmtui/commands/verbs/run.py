@@ -179,7 +179,7 @@ async def _run_one_off(
         publishes = is_own_command or arguments.get_flag("service_ports")
         request = RunOverrides(command, overrides, wants_terminal(arguments), publishes)
         return await run_container(context, service, request, one_off_project, fails_on_signal=fails_on_signal)
-    from swarmtui.commands.run.kept_path import kept_path_note
+    from swarmtui.commands.loading.shell import note_overridden_variables
     from swarmtui.commands.run.wrong_server import ports_to_watch, warning_of_wrong_servers
 
     watched_ports = {} if arguments.get_flag("no_deps") else ports_to_watch(context, project, deployed)
@@ -187,10 +187,7 @@ async def _run_one_off(
     entrypoint_override = arguments.get(ENTRYPOINT)
     entrypoint = _entrypoint_of_process(service, project) if entrypoint_override is None else ()
     command = (*(entrypoint_override or ()), *command)
-    typed_words = (*entrypoint, *command) if command else ()
-    path_note = kept_path_note(project.directory, service, typed_words, context.place.environment)
-    if path_note and "PATH" not in overrides:
-        context.out.show(Note(path_note))
+    note_overridden_variables(context, project, [service], overrides)
     with context.machine.prepare_one_off(
         service, entrypoint, command, one_off_project, context.place.environment
     ) as program:

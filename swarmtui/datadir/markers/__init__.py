@@ -12,8 +12,8 @@ left_out         left-out, in-project  up                     the starting host,
                  hold-services         up                     the host, agents        once services are held
 for_run          for-run               run                    run                     at the next up
 exited           exited                a foreground up        host, agents, ps, logs  at down, or the next start
-shell_variables  shell.json            up                     agents, run             at the next up
-                 withheld/NAME         up, stack deploy       agents, run, up         once no file has the secret
+saved_shell      shell-directory.json  up                     agents, status --wait   at the next up
+shell_variables  withheld/NAME         up, stack deploy       agents, run, up         once no file has the secret
 moved_ports      moved-ports.json      up, run                host, agents, commands  never
 no_deps          no-deps               up --no-deps           the host                at an up without that flag
 piped_env        piped-env.json        up, run, a restart     agents, run             when the cluster stops

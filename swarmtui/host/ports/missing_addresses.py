@@ -27,7 +27,7 @@ def with_missing_addresses(
     if not port.is_taken:
         return port
     node = manifest.nodes[0]
-    environment = TaskEnvironment(manifest, node, layout.node(node.name).directory, os.environ)
+    environment = TaskEnvironment(manifest, node, layout.node(node.name).directory, os.environ).with_saved_shell()
 
     def inherited(spec: ServiceSpec) -> Mapping[str, str]:
         return read_inherited(spec.task_template, environment).variables

@@ -61,7 +61,7 @@ def test_the_file_digest_of_the_first_release_is_unchanged() -> None:
         ("", {"scale": {"web": 1}}, Action.UPDATE, 1, 0),
         ("", {"recreate": Renewal.of(["web"])}, Action.RECREATE, 3, 1),
         ("", {"facts": {"newer_images": {"web": "sha256:2"}}}, Action.RECREATE, 3, 1),
-        ("", {"facts": {"changed_programs": {"web": "/venv/sleep"}}}, Action.RESTART, 3, 1),
+        ("", {"facts": {"outdated_processes": {"web": "/venv/sleep"}}}, Action.RESTART, 3, 1),
     ],
 )
 def test_a_service_that_was_scaled_by_hand_gets_one_action(keys, options, action, replicas, forced) -> None:

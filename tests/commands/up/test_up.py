@@ -738,20 +738,6 @@ async def test_down_in_a_copy_never_touches_the_original(run_command, machine, c
     assert cluster.running
 
 
-async def test_a_changed_path_restarts_only_the_affected_services(run_command, empty, tmp_path, autojump_clock):
-    (tmp_path / "cluster.toml").write_text('[services.web]\ncommand = "app"\n[services.other]\ncommand = "tool"\n')
-    for directory, names in (("system", ("app", "tool")), ("venv", ("app",))):
-        (tmp_path / directory).mkdir()
-        for name in names:
-            (tmp_path / directory / name).write_text("")
-            (tmp_path / directory / name).chmod(0o755)
-    run_command.environment = {"PATH": f"{tmp_path}/system"}
-    await run_command("up -d")
-    run_command.environment = {"PATH": f"{tmp_path}/venv:{tmp_path}/system"}
-    assert f"restarted web: its command now resolves to {tmp_path}/venv/app" in texts(await run_command("up -d"))
-    assert not any("restarted" in text for text in texts(await run_command("up -d")))
-
-
 async def test_services_are_created_once_every_node_has_registered(
     run_command, empty, tmp_path, autojump_clock, monkeypatch
 ):

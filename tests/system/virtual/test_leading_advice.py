@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.system.virtual.projects import compose, warnings_of
+from tests.system.virtual.projects import compose
 from tests.system.virtual.world import World, simulated
 
 pytestmark = pytest.mark.slow
@@ -32,28 +32,3 @@ async def test_lock_names_the_plain_key_while_it_waits(world: World):
     assert said.count("blocked by the plain key locks/job") == 2  # at once, and at the timeout
     await world.must(said.splitlines()[0].rpartition(": swarmtui ")[2])
     assert not world.store.keys("locks/")
-
-
-@simulated
-async def test_run_says_if_this_shell_would_run_another_program(world: World):
-    shells = {}
-    for name in ("old", "new", "empty"):
-        (world.root / name).mkdir()
-        shells[name] = {"PATH": f"{world.root / name}:{world.root / 'old'}:/usr/bin:/bin"}
-    for name in ("old", "new"):
-        (world.root / name / "true").touch(mode=0o755)
-    compose(world, web={}, check={"command": "true"}, pinned={"environment": shells["old"]})
-    await world.must("up -d --managers 1", environment=shells["old"])
-
-    async def is_warned(line: str, shell: str = "new") -> bool:
-        return "keeps the PATH of the latest up" in await warnings_of(world, line, environment=shells[shell])
-
-    assert await is_warned("run web true")
-    assert await is_warned("run web sh -c true")
-    assert await is_warned("run check")
-    assert not await is_warned("run web true", "empty")
-    assert not await is_warned("run web sleep 0")
-    assert not await is_warned("run pinned true")
-    assert not await is_warned("run -e PATH web true")
-    await world.must("up -d", environment=shells["new"])
-    assert not await is_warned("run web true")

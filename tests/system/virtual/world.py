@@ -50,6 +50,7 @@ class World:
             "PATH": os.defpath,
             "HOME": str(root),
             "XDG_STATE_HOME": str(root / "state"),
+            "XDG_RUNTIME_DIR": str(root),
             "DOCKER_HOST": "unix:///nowhere/docker.sock",
             "SWARMTUI_WARM": "0",
         }

@@ -15,6 +15,7 @@ from swarmtui.commands.framework.output import Note
 from swarmtui.commands.loading.cluster_files import read_unselected_services
 from swarmtui.commands.loading.inherited import inherited_variables
 from swarmtui.commands.loading.loaded_project import LoadedProject, SelectedFiles
+from swarmtui.commands.loading.shell import shell_of_cluster
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.ports.edited.rules import (
     EditedPort,
@@ -25,7 +26,6 @@ from swarmtui.commands.ports.edited.rules import (
 from swarmtui.commands.ports.taken.by_program import find_taken_by_program
 from swarmtui.commands.ports.taken.port import TakenPort
 from swarmtui.commands.query.views import TableSnapshot
-from swarmtui.datadir.host_info import host_environment
 from swarmtui.objects.fixed_ports import is_forwarded
 from swarmtui.objects.moved_ports.table import NO_MOVED_PORTS, settings_with_local_ports
 from swarmtui.objects.port_waits import called_dependencies, index_by_name
@@ -50,7 +50,7 @@ async def check_edited_ports(
             taken = await find_taken_by_program(context, wanted, port)
             if taken is None:
                 continue
-            edited = _read_settings(context, project, tables, taken, new_ports)
+            edited = _read_settings(context, options, project, tables, taken, new_ports)
             if refusal := refusal_for_old_address(edited, options):
                 raise refusal.error
             if warning := warning_of_old_address(edited, uses_free_ports=project.ports is not None):
@@ -107,10 +107,16 @@ def _port_settings(project: LoadedProject, specs: Iterable[ServiceSpec], shell: 
 
 
 def _read_settings(
-    context: Context, project: LoadedProject, tables: TableSnapshot, taken: TakenPort, new_ports: Collection[int]
+    context: Context,
+    options: UpOptions,
+    project: LoadedProject,
+    tables: TableSnapshot,
+    taken: TakenPort,
+    new_ports: Collection[int],
 ) -> EditedPort:
-    # Processes keep the shell that started the cluster.
-    shell = host_environment(project.directory) or context.place.environment
+    shell = context.place.environment
+    if options.for_run:  # It leaves a running cluster its shell.
+        shell = shell_of_cluster(context, project.directory) or shell
     in_file = _port_settings(project, _callers(project, taken.service), shell)
     active = (service.spec for service in tables.services if service.run_state is RunState.RUNNING)
     unselected = [spec for spec in active if spec.name in in_file and spec.name not in project.services]

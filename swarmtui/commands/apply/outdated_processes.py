@@ -1,0 +1,67 @@
+"""Finds the processes that would now get other variables, or another program, than when they started."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Mapping
+
+from swarmtui.agent.task.directory import TaskDirectory
+from swarmtui.agent.task.environment import TaskEnvironment, read_inherited
+from swarmtui.agent.task.executor import TaskRejected
+from swarmtui.agent.task.inheritance import InheritanceRecord, changed_names, read_record
+from swarmtui.agent.task.programs import find_changed_programs
+from swarmtui.client.targets import has_process
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.datadir.layout import Layout
+from swarmtui.objects.records import Service, Task
+from swarmtui.objects.slots.lifecycle import is_runnable
+
+NAMES_SHOWN_MAX = 5
+
+
+def find_outdated_processes(
+    context: Context, services: Iterable[Service], tasks: Iterable[Task], shell: Mapping[str, str]
+) -> dict[str, str]:
+    """Return why each service's processes are outdated, by its name. A reason names variables, but no values.
+
+    A job's run is left to end. A task that has yet to start reads its variables again before it does.
+    """
+    manifest = context.cluster.manifest
+    layout = Layout(context.cluster.directory)
+    nodes = {node.id: node for node in manifest.nodes}
+    by_id = {service.id: service for service in services if not service.is_job}
+    reasons: dict[str, str] = {}
+    for task in tasks:
+        if task.service_id not in by_id or task.node_id not in nodes or task.service_name in reasons:
+            continue
+        if task.spec.is_container or not (has_process(task) and is_runnable(task)):
+            continue
+        node = layout.node(nodes[task.node_id].name)
+        old = read_record(TaskDirectory(node.tasks, task.id).path)
+        if old is None:
+            continue
+        try:
+            inherited = read_inherited(task.spec, TaskEnvironment(manifest, nodes[task.node_id], node.directory, shell))
+        except TaskRejected as error:
+            raise CommandFailed(str(error)) from None
+        if reason := why_outdated(by_id[task.service_id], old, InheritanceRecord.of(inherited, task.id)):
+            reasons[task.service_name] = reason
+    return reasons
+
+
+def why_outdated(service: Service, old: InheritanceRecord, new: InheritanceRecord) -> str:
+    """Say how a process that starts now differs from one that runs, or return ""."""
+    if names := changed_names(old, new):
+        shown = names.difference(old.private_names, new.private_names)
+        return f"its variables have changed ({list_names(shown)})" if shown else "its variables have changed"
+    if old.path == new.path:
+        return ""
+    programs = find_changed_programs({service.name: service.spec}, old.path, new.path)
+    return f"its command now resolves to {programs[service.name]}" if programs else ""
+
+
+def list_names(names: Collection[str]) -> str:
+    shown = sorted(names)[:NAMES_SHOWN_MAX]
+    if len(names) > NAMES_SHOWN_MAX:
+        shown.append(f"and {len(names) - NAMES_SHOWN_MAX} more")
+    return ", ".join(shown)
