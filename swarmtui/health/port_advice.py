@@ -59,5 +59,5 @@ def waiting_advice(service: Service, task: Task) -> str:
 
 def taken_port_choices(dependency: str, names: Sequence[str]) -> str:
     """Say how to start the project's services with these names, on their dependency or on the holder of its port."""
-    on_purpose = f"swarmtui up --no-deps {' '.join(names)}, or: swarmtui stop {dependency} && swarmtui up"
+    on_purpose = f"swarmtui up --no-deps {' '.join(names)}, or: swarmtui up --scale {dependency}=0"
     return f"free the port and run: swarmtui up; or, to use that server on purpose, run: {on_purpose}"

@@ -1,7 +1,8 @@
-"""Decides whether services work now, for `status --wait`.
+"""Decides whether services work now, for `status --wait` and `up --wait`.
 
 A service works if it meets the TEST policy of `readiness`, each of its tasks has just passed its health check, and none
-of its ports is known to fail or may be about to. A migration must have completed.
+of its ports is known to fail or may be about to. A migration must have completed, and what a running service requires
+must not be stopped or gone.
 """
 
 from __future__ import annotations
@@ -21,6 +22,8 @@ from swarmtui.objects.records import Node, Service, Task
 from swarmtui.objects.slots.crash_loops import RECOVERED_AFTER_S
 from swarmtui.objects.slots.exits import TaskExit
 from swarmtui.objects.slots.lifecycle import is_runnable
+from swarmtui.objects.specs import replicas_of
+from swarmtui.objects.states import DependencyCondition
 from swarmtui.objects.updates import current_update
 from swarmtui.wire.host_calls import HostReport
 
@@ -54,6 +57,7 @@ class Finding(Struct, frozen=True):
     reason: str = ""
     is_final: bool = False  # waiting cannot help
     trouble: Trouble | None = None
+    lacks_only_checks: bool = False  # nothing is known against it
 
 
 def tasks_to_check(verdicts: Sequence[ServiceVerdict]) -> list[Task]:
@@ -76,12 +80,34 @@ def judge_working(verdict: ServiceVerdict, poll: HealthPoll, check_failures: Map
         return Finding(service, evidence, f"{name} is stopped; start it with: swarmtui start {name}", is_final=True)
     if service.wants_none:
         return Finding(service, evidence, f"{name} is scaled to 0", is_final=True)
+    if lacking := _lacking_dependency(verdict, poll.services):
+        return Finding(service, evidence, lacking, is_final=True)
     recorded = next(iter(find_troubles([verdict], poll.host, poll.time)), None)
     if recorded is not None and _has_failed_for_good(verdict, recorded, poll):
         return Finding(service, evidence, recorded.text, is_final=True, trouble=recorded)
     if trouble := _failed_check(verdict, check_failures) or recorded:
         return Finding(service, evidence, trouble.text, trouble=trouble)
-    return Finding(service, evidence, _why_not_yet(verdict, poll, check_failures))
+    if reason := _why_not_yet(verdict, poll):
+        return Finding(service, evidence, reason)
+    if any(task.id not in check_failures for task in tasks_to_check([verdict])):
+        return Finding(service, evidence, f"the health check of {name} has not ended", lacks_only_checks=True)
+    return Finding(service, evidence)
+
+
+def _lacking_dependency(verdict: ServiceVerdict, services: Sequence[Service]) -> str:
+    """Name a required service that is stopped or gone. A migration has done its work, and 0 replicas are on purpose."""
+    if not verdict.convergence.running:
+        return ""
+    for dependency in verdict.service.awaited:
+        if not dependency.required or dependency.condition is DependencyCondition.COMPLETED:
+            continue
+        other = next((service for service in services if service.name == dependency.service), None)
+        problem = f"{verdict.service.name} requires {dependency.service}"
+        if other is None:
+            return f"{problem}, which is gone; start it with: swarmtui up --wait"
+        if other.stopped and not other.schedule and replicas_of(other.mode) != 0:
+            return f"{problem}, which is stopped; start it with: swarmtui start {other.name}"
+    return ""
 
 
 def _evidence(verdict: ServiceVerdict) -> Evidence:
@@ -114,7 +140,7 @@ def _failed_check(verdict: ServiceVerdict, check_failures: Mapping[str, str]) ->
     return None
 
 
-def _why_not_yet(verdict: ServiceVerdict, poll: HealthPoll, check_failures: Mapping[str, str]) -> str:
+def _why_not_yet(verdict: ServiceVerdict, poll: HealthPoll) -> str:
     """Say why a service without a trouble is not known to work, or return ""."""
     name = verdict.service.name
     host = poll.host
@@ -130,8 +156,6 @@ def _why_not_yet(verdict: ServiceVerdict, poll: HealthPoll, check_failures: Mapp
     reported_ids = {ports.task_id for ports in host.task_ports or ()}
     if host.has_outdated_ports and any(task.id in reported_ids for task in verdict.tasks):
         return f"the ports of {name} have not been checked yet"
-    if any(task.id not in check_failures for task in tasks_to_check([verdict])):
-        return f"the health check of {name} has not ended"
     return ""
 
 

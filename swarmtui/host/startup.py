@@ -15,6 +15,7 @@ from swarmtui.datadir.markers.left_out import (
     are_holds_pending,
     set_holds_pending,
     transactions_to_hold,
+    transactions_to_roll_back,
     transactions_to_stop,
 )
 from swarmtui.host.feed import Feed
@@ -78,6 +79,10 @@ class Startup:
         if records is None:
             return False
         services = [record for record in records if isinstance(record, Service)]
+        tasks = [record for record in records if isinstance(record, Task)]
+        if rollbacks := transactions_to_roll_back(self._directory, services, tasks, wall_time()):
+            await self._managers.propose_in_order(rollbacks)
+            return False  # The next attempt reads the new versions.
         if not await self._managers.propose_in_order(transactions_to_hold(self._directory, services)):
             return False
         cluster = next((record for record in records if isinstance(record, Cluster)), None)

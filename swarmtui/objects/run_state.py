@@ -22,7 +22,7 @@ from typing import Any
 class RunState(enum.StrEnum):
     RUNNING = "running"  # The orchestrators keep its tasks running.
     HELD = "held"  # The orchestrators leave it alone, so that nothing outdated starts before `up` has updated it.
-    STOPPED = "stopped"  # The user stopped it, and may be running the program by hand, so `up` does not start it.
+    STOPPED = "stopped"  # The user stopped it, and may be running the program by hand.
     LEFT_OUT = "left out"  # It is stopped only because `up` did not select it.
 
 

@@ -171,6 +171,7 @@ class TaskCause(enum.StrEnum):
     RUNS_HOOK = "runs-hook"  # its program has started, and its `post_start` hooks run
     STEP_FAILED = "step-failed"  # a `pre_start` step has failed, so its program did not run
     EXITED = "exited"  # with a code other than 0: the signal, the exceeded limit or the last line of stderr
+    DAEMONIZED = "daemonized"  # its program went into the background, and was killed there
     NODE_STOPPING = "node-stopping"  # it still runs, but its node is about to stop it
     NODE_RESTARTED = "node-restarted"
     WITHDRAWN = "withdrawn"  # it was shut down before it started, so that a new task takes its place

@@ -39,6 +39,10 @@ class _CommandPipes:
         self._on_wait = on_wait
         self._results: dict[Path, bytes | OSError] = {}
 
+    @property
+    def is_used(self) -> bool:
+        return bool(self._results)
+
     def read(self, path: Path) -> bytes:
         real_path = path.resolve()
         if real_path not in self._results:
@@ -66,6 +70,12 @@ def reading_pipes_once(on_wait: Callable[[Path], None] | None = None) -> Iterato
         yield
     finally:
         _command_pipes.reset(token)
+
+
+def has_read_pipe() -> bool:
+    """Whether this command has read a pipe, which a later command cannot read again."""
+    pipes = _command_pipes.get()
+    return bool(_inherited_data) or (pipes is not None and pipes.is_used)
 
 
 def read_user_file(path: Path) -> bytes:

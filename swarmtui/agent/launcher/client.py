@@ -71,6 +71,7 @@ class ProcessExit(Struct, frozen=True):
     lost: bool = False
     reason: str = ""
     exceeded_limit: str = ""
+    has_daemonized: bool = False
 
 
 def _process_exit(notification: ExitNotification) -> ProcessExit:
@@ -79,6 +80,7 @@ def _process_exit(notification: ExitNotification) -> ProcessExit:
         notification.last_error_line,
         reason=notification.reason,
         exceeded_limit=notification.exceeded_limit,
+        has_daemonized=notification.has_daemonized,
     )
 
 

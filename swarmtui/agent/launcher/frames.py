@@ -20,7 +20,7 @@ A request has its name in `do` and a number `n` that the response repeats. A fai
 The launcher also sends two notifications:
 
     exit     task, status (exit code, or minus the signal), last (line of stderr), left (surviving processes), reason,
-             limit (the one that it exceeded)
+             limit (the one that it exceeded), daemon (only if the program went into the background)
              All processes of the task have exited, or both recorded pipes have closed.
     lost     task, reason
              The task's output could not be stored. Sent at most once per task.
@@ -114,6 +114,11 @@ class ExitNotification:
     def exceeded_limit(self) -> str:
         """A message about the resource limit that the task exceeded, or ""."""
         return str(self._frame.get("limit", ""))
+
+    @property
+    def has_daemonized(self) -> bool:
+        """Whether the program went into the background, where the launcher killed it."""
+        return bool(self._frame.get("daemon"))
 
 
 class LauncherFrameReader:

@@ -403,6 +403,8 @@ class Launcher:
         self._report_lost_output(running)
         last_error_line = running.recorder.last_error_line
         frame = frames.exit_frame(running.task_id, status, last_error_line, survivor_count, reason, exceeded_limit)
+        if isinstance(running, RunningTask) and running.has_daemonized:
+            frame["daemon"] = True
         with contextlib.suppress(OSError):  # The node has just died, which the next iteration detects.
             self._send(frame)
 

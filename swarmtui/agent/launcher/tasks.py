@@ -51,6 +51,7 @@ class RunningTask:
         self.pending_input = b""  # input that is not written yet
         self.status: int | None = None  # the main process's exit code, or minus its signal; None while it runs
         self.is_output_loss_reported = False
+        self.has_daemonized = False  # whether it exited with 0, and left processes outside its group
         self.reason = ""  # why the launcher killed the task, or what it could not kill
         # Once the main process has exited, the process table is scanned until the task's other processes are gone too.
         self.ended_at = 0.0  # when LINGER_S begins: at the exit, or at the last scan within the grace period
@@ -241,6 +242,7 @@ class LauncherTasks:
         """Add a hint to the task's exit reason if the program daemonized itself."""
         daemons = [process.pid for process in survivors if process.group != running.root.pid]
         if daemons and running.status == 0 and not running.stop_signal and not running.reason:
+            running.has_daemonized = True
             running.reason = (
                 f"{_format_pids(daemons)} went into the background and stopped with the task; "
                 "run the program in the foreground"

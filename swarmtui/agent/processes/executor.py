@@ -236,6 +236,7 @@ class ProcessWorkload:
             process_exit.lost,
             process_exit.reason,
             exceeded_limit=process_exit.exceeded_limit,
+            has_daemonized=process_exit.has_daemonized,
             has_outlasted_grace=may_be_killed and trio.current_time() >= self._grace_ends_at,
         )
 

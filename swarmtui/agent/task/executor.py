@@ -64,6 +64,7 @@ class Exit:
     cause: str = ""
     exceeded_limit: str = ""
     has_outlasted_grace: bool = False  # whether it was killed at the end of its `stop_grace_period`
+    has_daemonized: bool = False  # whether the program went into the background, and was killed there
 
     @property
     def is_non_zero(self) -> bool:

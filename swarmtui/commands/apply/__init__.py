@@ -9,6 +9,7 @@ held_back        the changes that are not applied, because a dependency's port i
 restart_order    which services stop before a process restarts for its variables
 file_specs       compares a stored service with the file
 orphans          --remove-orphans, also for `down`
+unapplied        what has changed since the last `up`, for `status --wait`
 notes            what the user is told afterwards
 
 common_data, dropped_mounts, orphan_writers, outdated_processes and reassigned_ports find one kind of fact each.

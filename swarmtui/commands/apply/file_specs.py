@@ -56,9 +56,12 @@ def is_written_from_file(file: ServiceSpec, stored: ServiceSpec) -> bool:
 
 def with_file_digest(file: ServiceSpec, spec: ServiceSpec) -> ServiceSpec:
     """Label `spec` with a digest of the service's entry in the file, by which a later change of that is noticed."""
+    return attrs.evolve(spec, labels={**spec.labels, FILE_LABEL: file_digest(file)})
+
+
+def file_digest(file: ServiceSpec) -> str:
     text = json.dumps(fields_for_digest(without_record_ids(file)), sort_keys=True)
-    digest = hashlib.sha256(text.encode()).hexdigest()[:DIGEST_LENGTH]
-    return attrs.evolve(spec, labels={**spec.labels, FILE_LABEL: digest})
+    return hashlib.sha256(text.encode()).hexdigest()[:DIGEST_LENGTH]
 
 
 def without_file_labels(spec: ServiceSpec) -> ServiceSpec:

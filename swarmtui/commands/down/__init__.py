@@ -9,4 +9,5 @@ named_services  does the same for `down SERVICE`
 deletion        deletes a cluster's data, or some of its volumes
 option_steps    the steps for --timeout, --remove-orphans and --rmi; shutdown_timeout applies the first to a shutdown
 report          what is about to be deleted, and what was kept; unsaved_state finds keys and secrets for that
+without_cluster --rmi and --volumes in a project that has no cluster
 """

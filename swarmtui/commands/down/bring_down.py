@@ -9,15 +9,17 @@ import attrs
 
 from swarmtui.commands.down.deletion import delete_data, delete_volumes
 from swarmtui.commands.down.facts import DownSubject, find_subject, read_down_facts
-from swarmtui.commands.down.plan import DownFacts, DownOptions, DownStep, DownTarget, plan_down
+from swarmtui.commands.down.plan import DownFacts, DownOptions, DownStep, DownTarget, plan_down, reused_from_compose
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.docker_text import counted
+from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note, cluster_line
 from swarmtui.commands.framework.refusal import CommandRefusal
 from swarmtui.commands.machine.deleted_cluster import remove_leftovers
 from swarmtui.commands.machine.shutdown import shut_down
 from swarmtui.commands.progress.forced_kills import warning_of_kills
-from swarmtui.commands.selection.project import ProjectNotStarted
+from swarmtui.commands.selection.project import NoData, ProjectNotStarted, select
+from swarmtui.commands.selection.scopes import Scope
 from swarmtui.datadir.cluster_records import describe_cluster, remember_cluster
 from swarmtui.datadir.markers.exited import clear_exited_marker
 from swarmtui.datadir.markers.home import exists_elsewhere
@@ -29,12 +31,11 @@ from swarmtui.util.exception_groups import open_unwrapping_nursery
 async def bring_down(context: Context, options: DownOptions) -> None:
     try:
         subject = await find_subject(context, options)
-    except ProjectNotStarted as error:  # Compose scripts often start with `down` and expect it to succeed
+    except NoData as error:  # Scripts often start or end with `down`, and expect it to succeed.
+        if not (isinstance(error, ProjectNotStarted) or options.volumes):
+            raise
         context.out.show(Note(str(error)))
-        subject = None
-    if options.rmi and (subject is None or subject.target is not DownTarget.CLUSTER):
-        context.out.show(Note("the images stay, because --rmi needs the project's cluster; see: swarmtui images"))
-    if subject is None:
+        await _finish_without_cluster(context, options)
         return
     if options.volumes and subject.target is DownTarget.DELETED and exists_elsewhere(subject.record.manifest.id):
         problem = f"{subject.directory} was moved and still exists, perhaps in the trash, so nothing was deleted"
@@ -57,6 +58,22 @@ async def bring_down(context: Context, options: DownOptions) -> None:
                 context.out.show(Note(note))
         for step in plan:
             await _carry_out(context, step, subject, facts, options)
+    if subject.target is DownTarget.DELETED:
+        await _finish_without_cluster(context, options)
+    elif options.rmi and subject.target is not DownTarget.CLUSTER:
+        raise CommandFailed("the images stay, because they may be another directory's", advice="see: docker images")
+
+
+async def _finish_without_cluster(context: Context, options: DownOptions) -> None:
+    """Do what concerns only the project's files and the engine."""
+    if not (options.rmi or options.volumes) or not select(context, Scope.FILES).files:
+        return
+    from swarmtui.commands.down.without_cluster import fail_if_compose_has_volumes, remove_project_images
+
+    if options.rmi:
+        await remove_project_images(context, options)
+    if options.volumes and not options.services:
+        await fail_if_compose_has_volumes(context, options)
 
 
 async def _carry_out(
@@ -114,7 +131,7 @@ async def _stop(context: Context, directory: Path, name: str, timeout_s: float |
 
 
 async def _delete(context: Context, subject: DownSubject, facts: DownFacts) -> None:
-    from swarmtui.commands.down.report import describe_deleted, describe_kept
+    from swarmtui.commands.down.report import describe_deleted, describe_kept, kept_data_error
 
     directory = subject.directory
     record = subject.record
@@ -122,9 +139,13 @@ async def _delete(context: Context, subject: DownSubject, facts: DownFacts) -> N
         record = describe_cluster(directory, record.manifest)  # stopping may have recorded more
     had_free_ports = has_port_table(directory) and subject.target in (DownTarget.CLUSTER, DownTarget.COPY)
     kept_volumes = await delete_data(context, subject.target, directory, record, facts.rules)
-    for text in describe_kept(kept_volumes, directory, are_found_again=subject.target is not DownTarget.ABANDONED):
+    reused = reused_from_compose(kept_volumes, facts.rules) if subject.target is DownTarget.CLUSTER else []
+    others = {volume: reason for volume, reason in kept_volumes.items() if volume not in reused}
+    for text in describe_kept(others, directory, are_found_again=subject.target is not DownTarget.ABANDONED):
         context.out.show(Note(text))
     if had_free_ports:
         context.out.show(Note("the moved ports are forgotten too, so the next up needs --free-ports again"))
     text = describe_deleted(facts.name, directory, subject.original, has_kept=bool(kept_volumes))
     context.out.show(cluster_line(text, facts.name, "deleted"))
+    if reused:
+        raise kept_data_error(reused, directory)

@@ -19,7 +19,7 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.machine.deleted_cluster import wait_until_ended
 from swarmtui.commands.selection.former_cluster import find_former_cluster
-from swarmtui.commands.selection.identity import read_identity, stated_name
+from swarmtui.commands.selection.identity import files_in_compose, read_identity, stated_name
 from swarmtui.commands.selection.links import entered_project
 from swarmtui.commands.selection.project import Selection, select, select_files_of
 from swarmtui.commands.selection.scopes import SCOPES, Scope
@@ -147,6 +147,10 @@ async def read_down_facts(context: Context, subject: DownSubject, options: DownO
         )
     facts = _with_removed_namesakes(context, subject, facts)
     selection = subject.selection or select_files_of(context, subject.directory)
+    if subject.target is DownTarget.CLUSTER and not (context.place.selector or context.place.project.name):
+        from swarmtui.commands.loading.file_choice import refuse_unless_default_files
+
+        refuse_unless_default_files(context, files_in_compose(context, selection, manifest), options.typed)
     rules, problem = read_rules(context, selection, manifest)
     if facts.keeps_cluster:
         rules = await _only_of_second_file(context, subject, selection, rules)

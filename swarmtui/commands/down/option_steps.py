@@ -30,6 +30,7 @@ from swarmtui.commands.waiting.stop_start import stop_service
 from swarmtui.commands.waiting.stop_timeout import stop_with_timeout
 from swarmtui.datadir.markers.image_engines import image_engines
 from swarmtui.health.convergence import compute_convergence
+from swarmtui.objects.updates import Phase, phase_of
 from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.util.errors import ExpectedError
 
@@ -64,13 +65,16 @@ async def stop_with_options(context: Context, directory: Path, facts: DownFacts,
 
 
 async def _stop_services(context: Context, timeout_s: float) -> None:
-    """Stop the services, except jobs and those with a finished replica, which would run again at the next start."""
+    """Stop the services, except jobs and those with a finished replica, which would run again at the next start.
+
+    A paused update is left to the shutdown too. A stop would hide which replicas still had the version that works.
+    """
     await fetch(context, "service", consistent=True)  # without a quorum, fail once and not for each service
 
     async def stop(id: str) -> None:
         tables = await fetch(context, "service", "task", "node", service_id=id)
         for service in tables.services:
-            if service.id != id or service.is_job:
+            if service.id != id or service.is_job or phase_of(service) is Phase.PAUSED:
                 continue
             if not compute_convergence(service, tables.tasks, tables.nodes).ended:
                 await stop_with_timeout(context, timeout_s, partial(stop_service, context, service), id)
@@ -79,11 +83,21 @@ async def _stop_services(context: Context, timeout_s: float) -> None:
 
 
 async def remove_images(context: Context, directory: Path, options: DownOptions) -> None:
-    """Apply --rmi. An image that another checkout has built is kept."""
+    """Apply --rmi to a stopped cluster."""
     file = _read_cluster_project(context, directory, options)
-    images = service_images(file) if options.rmi == "all" else local_images(file)
+    images = _images_to_remove(file, options)
     services = [name for name, spec in file.services.items() if tagged_image(spec) in images]
     await remove_pin_tags(context, image_engines(directory), context.machine.manifest(directory), services)
-    foreign_images = await images_built_elsewhere(context, images & built_images(file), directory.parent)
+    await remove_own_images(context, file, directory.parent, options)
+
+
+def _images_to_remove(file: ClusterFile, options: DownOptions) -> set[str]:
+    return service_images(file) if options.rmi == "all" else local_images(file)
+
+
+async def remove_own_images(context: Context, file: ClusterFile, project: Path, options: DownOptions) -> None:
+    """An image that another checkout has built is kept."""
+    images = _images_to_remove(file, options)
+    foreign_images = await images_built_elsewhere(context, images & built_images(file), project)
     removable_images = images - foreign_images - await missing_images(context, images)
     await run_docker_per_image(context, "rmi", removable_images, quiet=False, may_fail=True)

@@ -17,6 +17,7 @@ import attrs
 from msgspec import Struct
 
 from swarmtui.commands.framework.refusal import CommandRefusal, RefusalReason
+from swarmtui.commands.framework.typed_command import TypedCommand
 from swarmtui.commands.selection.identity import Intent, ProjectIdentity, identity_refusal
 from swarmtui.engine.labels import Owner
 from swarmtui.objects.specs import ContainerSpec
@@ -107,6 +108,12 @@ def why_kept(volume: Volume, rules: Rules) -> KeepReason | None:
     return None if rules.uses(volume) or rules.is_full_reset else KeepReason.UNUSED
 
 
+def reused_from_compose(kept_volumes: Mapping[Volume, KeepReason], rules: Rules) -> list[Volume]:
+    """Return the volumes of Compose's with which the next `up` would start, so that nothing has started over."""
+    of_compose = (volume for volume, reason in kept_volumes.items() if reason is KeepReason.CREATED_BY_COMPOSE)
+    return [volume for volume in of_compose if rules.uses(volume) and not volume.is_elsewhere]
+
+
 class DownOptions(Struct, frozen=True, kw_only=True):
     services: tuple[str, ...] = ()  # see `named_services`
     volumes: bool = False
@@ -115,6 +122,7 @@ class DownOptions(Struct, frozen=True, kw_only=True):
     rmi: str = ""
     yes: bool = False
     profiles: tuple[str, ...] = ()
+    typed: TypedCommand = TypedCommand("down")
 
 
 @attrs.frozen(kw_only=True)

@@ -137,6 +137,13 @@ def describe_kept(kept_volumes: Mapping[Volume, KeepReason], directory: Path, *,
     return lines
 
 
+def kept_data_error(volumes: Sequence[Volume], directory: Path) -> CommandFailed:
+    return CommandFailed(
+        "kept the volumes that Docker Compose created, so the next `up` would start with their data",
+        advice=f"delete them with: {_deletion_command(volumes, directory)}",
+    )
+
+
 def _deletion_command(volumes: Sequence[Volume], directory: Path) -> str:
     """Return a shell command that deletes the volumes: first those in engines, then the directories."""
     names_by_command: dict[tuple[str, ...], list[str]] = {}

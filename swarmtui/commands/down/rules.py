@@ -60,18 +60,7 @@ def read_rules(context: Context, selection: Selection, cluster: Manifest) -> tup
         default_rules = read_file_rules(context, replace(selection, files=selection.defaults), cluster)
     except CommandFailed:  # these files are not the command's, so their errors are not either
         return rules, ""
-    rules = attrs.evolve(rules, protected=(rules.protected or frozenset()) | (default_rules.protected or set()))
-    if selection.is_named or explicit_selector(context) or not is_yaml(selection.files[0].name):
-        return rules, ""
-    # The command names no files. swarmtui then reads the files that the cluster keeps, but Compose would read the
-    # default ones. To delete no more than Compose would, count only what both lists of files use.
-    return attrs.evolve(
-        rules,
-        services=rules.services & default_rules.services,
-        containers=(*rules.containers, *default_rules.containers),
-        container_volumes=rules.container_volumes & default_rules.container_volumes,
-        process_volumes=rules.process_volumes & default_rules.process_volumes,
-    ), ""
+    return attrs.evolve(rules, protected=(rules.protected or frozenset()) | (default_rules.protected or set())), ""
 
 
 def read_file_rules(context: Context, selection: Selection, cluster: Manifest) -> Rules:

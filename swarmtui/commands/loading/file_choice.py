@@ -1,7 +1,7 @@
-"""Records which project files a cluster uses, and offers to switch back to the directory's default files.
+"""Records which project files a cluster uses, and refuses a command that would read others than it appears to.
 
-A cluster keeps the files of its first `up`. These may differ from the default files, in which case an `up` without -f
-warns, or asks if it starts the cluster. Naming exactly the default files with -f switches the cluster to them.
+A cluster keeps the files of its first `up`. A command without -f appears to read the default files, so it is refused if
+those are others. Naming exactly the default files with -f switches the cluster to them.
 """
 
 from __future__ import annotations
@@ -12,77 +12,120 @@ from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
 
-import attrs
 from msgspec.structs import replace
 
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Note
+from swarmtui.commands.framework.typed_command import TypedCommand
 from swarmtui.commands.loading.loaded_project import LoadedProject, SelectedFiles
 from swarmtui.commands.loading.project import describe_files, load_project, short_path
 from swarmtui.commands.loading.temporary_rules import refuse_project_files
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.selection.files import PIPED_NAME
 from swarmtui.commands.selection.identity import defaults_are_another_project, stated_name
+from swarmtui.commands.selection.project import Selection, explicit_selector
 from swarmtui.commands.selection.surroundings import outer_dot_envs
+from swarmtui.datadir.layout import CLUSTER_FILE_NAME
+from swarmtui.datadir.markers.for_run import run_marker
 from swarmtui.datadir.markers.kept_files import KeptFiles, read_kept_files, write_kept_files
-from swarmtui.datadir.markers.last_files import read_last_files, write_last_files
+from swarmtui.datadir.markers.last_files import LastFiles, read_last_files, write_last_files
+from swarmtui.project.file_text import is_yaml
+
+_NO_FILE = Path(os.devnull)
 
 
 def load_with_chosen_files(context: Context, options: UpOptions) -> LoadedProject:
-    """Like `load_project`, but offer to switch to the directory's default files if the cluster uses different ones."""
+    """Like `load_project`, but raise CommandFailed if that would read other files than it appears to."""
     project = load_project(context, options)
     refuse_project_files(project.existing_cluster)
-    selection = project.selection
-    start = context.place.working_directory
-    if selection is None or selection.is_named or not selection.has_other_defaults:
-        return project
-    names_other_project = project.identity is not None and project.identity.other_name is not None
-    if options.for_run or project.is_copy or names_other_project:
-        return project
-    kept_files = describe_files(selection.files, start)
-    default_files = describe_files(selection.defaults, start)
-    difference = f"this cluster keeps the files of an earlier up, {kept_files}, instead of the default, {default_files}"
-    cluster = context.machine.manifest(project.directory)
-    default_selection = replace(selection, files=selection.defaults)
-    if defaults_are_another_project(context, selection, cluster) and stated_name(context, default_selection):
-        delete = f"swarmtui -p {cluster.name} down --volumes"
-        advice = f"that has another project name; to switch, first delete this cluster's data: {delete}"
-        context.out.show(Note(f"{difference}; {advice}"))
-    elif context.confirm is None or context.machine.is_running(project.directory):
-        flags = _switch_flags(context, selection.defaults)
-        context.out.show(Note(f"{difference}; to return to the default: swarmtui up {flags}"))
-    elif context.confirm(f"T{difference[1:]}.\nUse the default from now on?"):  # the same sentence, capitalized
-        env_files = options.env_file or tuple(map(str, _env_files_to_name(context, selection.defaults[0])))
-        default_options = attrs.evolve(options, file=tuple(map(str, selection.defaults)), env_file=env_files)
-        return load_project(attrs.evolve(context, place=attrs.evolve(context.place, selector=None)), default_options)
+    _refuse_other_kept_files(context, project, options.typed)
     return project
 
 
-def refuse_unused_compose_file(context: Context, project: LoadedProject) -> None:
-    """Raise CommandFailed if `.env` names other files than the cluster keeps, which may mount other volumes."""
-    selection = project.selection
+def refuse_other_files_for_run(context: Context, project: LoadedProject, options: UpOptions) -> None:
+    """Also raise CommandFailed if `run` would undo the files or env files that the running cluster's `up` has named."""
+    _refuse_other_kept_files(context, project, options.typed)
+    source = project.source
+    directory = project.directory
+    if not isinstance(source, SelectedFiles) or project.existing_cluster is None:
+        return
+    if not context.machine.is_running(directory) or run_marker(directory).exists():
+        return
+    last = read_last_files(directory)
+    own = _describe_read_files(source, project.base)
     start = context.place.working_directory
-    if selection is not None and selection.are_defaults_listed and selection.has_other_defaults:
-        kept_files = describe_files(selection.files, start)
-        listed_files = describe_files(selection.defaults, start)
-        flags = _switch_flags(context, selection.defaults)
-        raise CommandFailed(
-            f"COMPOSE_FILE in .env names {listed_files}, "
-            f"but this cluster keeps the files of an earlier up, {kept_files}; "
-            f"name the files with -f, or switch with: swarmtui up {flags}"
-        )
+    last_words = []
+    own_words = []
+    if not source.selection.is_named and last.names and last.names != own.names:
+        last_words += _option_words("-f", _paths(last.names, project.base), start)
+        own_words += _option_words("-f", source.paths, start)
+    if last.env_files and not own.env_files:
+        last_words += _option_words("--env-file", _paths(last.env_files, project.base), start)
+        own_words += _option_words("--env-file", [project.env_file if project.env_file.exists() else _NO_FILE], start)
+    if last_words:
+        lines = [
+            f"the latest up had {shlex.join(last_words)}, and this command would change its services without that",
+            f"to use the same files: {options.typed.with_options(last_words)}",
+            f"to use the others: {options.typed.with_options(own_words)}",
+        ]
+        if "-f" in last_words:
+            lines += _compose_file_line(_paths(last.names, project.base), project.base)
+        raise CommandFailed("\n".join(lines))
 
 
-def _switch_flags(context: Context, paths: Sequence[Path]) -> str:
-    """Return the options of the `up` that switches the cluster to these files."""
+def _refuse_other_kept_files(context: Context, project: LoadedProject, typed: TypedCommand) -> None:
+    names_other_project = project.identity is not None and project.identity.other_name is not None
+    if project.selection is not None and not names_other_project and not explicit_selector(context):
+        refuse_unless_default_files(context, project.selection, typed)
+
+
+def refuse_unless_default_files(context: Context, selection: Selection, typed: TypedCommand) -> None:
+    """Raise CommandFailed if the selection has a cluster's own files, and the directory has other default files."""
+    if selection.is_named or not selection.files or not selection.has_other_defaults:
+        return
     start = context.place.working_directory
-    words = []
-    for path in paths:
-        words += ["-f", short_path(path, start)]
-    for path in _env_files_to_name(context, paths[0]):
-        words += ["--env-file", short_path(path, start)]
-    return shlex.join(words)
+    own_words = _option_words("-f", selection.files, start)
+    if selection.piped:  # only the cluster has their text
+        own_words = ["--cluster", os.path.relpath(selection.base, start)]
+    default_words = _option_words("-f", selection.defaults, start)
+    default_words += _option_words("--env-file", _env_files_to_name(context, selection.defaults[0]), start)
+    use_default = f"to use the default: {typed.with_options(default_words)}"
+    cluster = context.machine.manifest(selection.directory)
+    default_selection = replace(selection, files=selection.defaults)
+    if defaults_are_another_project(context, selection, cluster) and stated_name(context, default_selection):
+        delete = f"swarmtui -p {cluster.name} down --volumes"
+        use_default = f"the default has another project name, so to use it, first delete this cluster's data: {delete}"
+    own_files = describe_files(selection.files, start)
+    lines = [
+        f"this cluster was started with {own_files}, but the default is {describe_files(selection.defaults, start)}",
+        f"to use the cluster's: {typed.with_options(own_words)}",
+        use_default,
+    ]
+    if not selection.piped and selection.defaults[0].name != CLUSTER_FILE_NAME:
+        lines += _compose_file_line(selection.files, selection.base)
+    raise CommandFailed("\n".join(lines))
+
+
+def _compose_file_line(paths: Sequence[Path], base: Path) -> list[str]:
+    if not all(is_yaml(path.name) for path in paths):
+        return []
+    names = os.pathsep.join(os.path.relpath(path, base) for path in paths)
+    return [f"to make those the default, put this into .env: COMPOSE_FILE={shlex.quote(names)}"]
+
+
+def _option_words(flag: str, paths: Sequence[Path], start: Path) -> list[str]:
+    return [word for path in paths for word in (flag, short_path(path, start))]
+
+
+def _paths(names: Sequence[str], base: Path) -> list[Path]:
+    return [Path(os.path.normpath(base / name)) for name in names]
+
+
+def _describe_read_files(source: SelectedFiles, base: Path) -> LastFiles:
+    env_files = source.resolved.variables.paths(is_compose=is_yaml(source.paths[0].name))
+    names = tuple(os.path.relpath(path, base) for path in source.paths)
+    return LastFiles(names, tuple(os.path.relpath(path, base) for path in env_files))
 
 
 def _env_files_to_name(context: Context, first_file: Path) -> list[Path]:
@@ -101,9 +144,12 @@ def remember_project_files(context: Context, options: UpOptions, project: Loaded
         return
     selection = project.source.selection
     kept_files = read_kept_files(project.directory, context.machine.manifest(project.directory))
-    names = tuple(os.path.relpath(path, project.base) for path in selection.files)
+    read_files = _describe_read_files(project.source, project.base)
+    names = read_files.names
     if not options.for_run:
         _note_dropped_files(context, project, names, kept_files)
+        with suppress(OSError):  # `up` reports a directory that is not writable
+            write_last_files(project.directory, read_files)
     is_from_run = is_new and options.for_run
     # If `run` creates the cluster under a stated name, later commands must state that name too (see `identity`).
     is_named_by_run = (
@@ -126,13 +172,9 @@ def remember_project_files(context: Context, options: UpOptions, project: Loaded
 def _note_dropped_files(
     context: Context, project: LoadedProject, names: tuple[str, ...], kept_files: KeptFiles
 ) -> None:
-    """Name the files of the last `up` that this one does not read, and record `names` for the next."""
-    last_names = read_last_files(project.directory) or kept_files.names
-    if names == last_names:
-        return
+    """Name the files of the last `up` that this one does not read."""
+    last_names = read_last_files(project.directory).names or kept_files.names
     dropped_paths = [project.base / name for name in last_names if name not in names]
     if dropped_paths and not kept_files.is_from_run:
         dropped = describe_files(dropped_paths, context.place.working_directory)
         context.out.show(Note(f"not reading {dropped}, which the last up read; to keep a file, name it with -f"))
-    with suppress(OSError):  # `up` reports a directory that is not writable
-        write_last_files(project.directory, names)

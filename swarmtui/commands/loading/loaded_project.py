@@ -28,6 +28,7 @@ class SelectedFiles(Struct, frozen=True):
     """The project's own files, which the command has named or found."""
 
     file: ClusterFile
+    file_as_read: ClusterFile  # before options, ports and images have changed it
     selection: Selection
     resolved: ResolvedProject  # with which the services that are not selected can be read
     name_in_compose: str  # the name that Compose gives them, whatever the cluster is named; "" for other formats

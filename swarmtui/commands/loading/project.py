@@ -190,8 +190,10 @@ def _read_files(
         with_manual_jobs=options.with_manual_jobs,
     )
     resolved = resolve_project(context, selection, options.profile)
+    file = read_project_files(resolved, choice, name, options.managers, options.workers, cluster)
     return SelectedFiles(
-        file=read_project_files(resolved, choice, name, options.managers, options.workers, cluster),
+        file=file,
+        file_as_read=file,
         selection=selection,
         resolved=resolved,
         name_in_compose=project_name if is_yaml(selection.files[0].name) else "",

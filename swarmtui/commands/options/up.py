@@ -12,6 +12,7 @@ import attrs
 
 from swarmtui.commands.framework.command import Arguments
 from swarmtui.commands.framework.errors import WrongUsage
+from swarmtui.commands.framework.typed_command import TypedCommand
 
 WAIT_TIMEOUT_S = 30.0  # the default of --wait-timeout
 FOREGROUND_OPTIONS = ("exit_code_from", "abort_on_container_exit", "abort_on_container_failure", "foreground", "attach")
@@ -64,8 +65,7 @@ class UpOptions:
 
     # Set by other commands, and not from the command line
     for_run: bool = False  # `run` is starting a service's dependencies
-    run_words: tuple[str, ...] = ()  # what the user has typed after `run`
-    words_before_run: tuple[str, ...] = ()  # the global options, which may select the project
+    typed: TypedCommand = TypedCommand("up")
     with_manual_jobs: bool = False  # the command reads the project without starting it, as `build` does
     # If the file's `name` has changed since the cluster was created, the cluster keeps its old name. With this, the
     # project is read under the new name.
@@ -113,9 +113,7 @@ class UpOptions:
     @property
     def run_without_dependencies(self) -> str:
         """The user's `run` with --no-deps. Without its words, the service's own command would run instead."""
-        from swarmtui.commands.framework.typed_words import hide_secrets, shell_line  # slow to import
-
-        return shell_line(hide_secrets(["swarmtui", *self.words_before_run, "run", "--no-deps", *self.run_words]))
+        return self.typed.with_options(options=["--no-deps"])
 
     @property
     def selection_arguments(self) -> tuple[str, ...]:

@@ -45,8 +45,12 @@ _FILE_ELSEWHERE = (
 )
 
 
-class ProjectNotStarted(NoCluster):
+class NoData(NoCluster):
     """The selected project has no cluster: it was never started, or its data was deleted."""
+
+
+class ProjectNotStarted(NoData):
+    """The same for a Compose project, for which some commands then succeed."""
 
 
 class FileOrigin(enum.Enum):
@@ -65,7 +69,6 @@ class Selection(Struct, frozen=True):
     files: tuple[Path, ...] = ()
     piped: Mapping[Path, str] = {}  # the texts of the files that came from standard input or other pipes
     defaults: tuple[Path, ...] = ()  # the directory's default project files
-    are_defaults_listed: bool = False  # COMPOSE_FILE names `defaults`
     origin: FileOrigin = FileOrigin.FOUND
 
     @property
@@ -241,7 +244,7 @@ class _Selector:
             listed_paths = listed.trusted_paths(start)
             return Selection(directory, listed_paths, self._read_piped(listed.paths), origin=FileOrigin.NAMED)
         defaults = self._surroundings.default_paths(directory.parent)
-        return Selection(directory, paths, piped, defaults, are_defaults_listed=listed is not None)
+        return Selection(directory, paths, piped, defaults)
 
     def _read_piped(self, paths: Sequence[Path]) -> dict[Path, str]:
         """Return the text on standard input for each of the paths that stands for it. Raises CommandFailed."""
@@ -409,5 +412,6 @@ def _describe_missing_cluster(project: FoundFiles, error: NoCluster) -> str:
 def _not_started_error(project: FoundFiles, text: str) -> NoCluster:
     """Return the error for a project without a cluster. As in Compose, `down` treats ProjectNotStarted as success."""
     directory = project.base / DIRECTORY_NAME
-    is_clean = project.is_compose and (not os.path.exists(directory) or is_remainder(directory))
-    return ProjectNotStarted(text) if is_clean else NoCluster(text)
+    if os.path.exists(directory) and not is_remainder(directory):
+        return NoCluster(text)
+    return ProjectNotStarted(text) if project.is_compose else NoData(text)

@@ -5,6 +5,7 @@ file_options           applies --scale and --timing to the file, and checks the 
 checkouts              decides which checkout of a project gets Docker Compose's volumes
 bring_up               gathers, decides, and carries the plan out: detached, in the foreground or behind the console
 create, apply          the steps before the host starts, and the call of `commands.apply` once there is a leader
+verdict                the end of `up --wait`
 result                 the problems and the last line that `up` prints
 last_lines             the last output of the services that have failed
 upgrade                restarts a cluster that runs an older version

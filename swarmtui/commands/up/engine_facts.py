@@ -82,6 +82,17 @@ async def with_compose_history(context: Context, checkout: Checkout, name: str, 
     return await ask_engine(context, ask) or checkout
 
 
+async def list_compose_volumes(context: Context, project: LoadedProject, manifest: Manifest) -> list[str]:
+    """Name the project's own volumes that Docker Compose has created. One with a `name` may be shared."""
+
+    async def ask(engine: Engine) -> list[str]:
+        mounts = (mount for mount in named_mounts(project.services.values()) if not mount.external)
+        volumes = [await find_volume(engine, mount, manifest) for mount in mounts]
+        return [volume.name for volume in volumes if volume.owner is Owner.COMPOSE]
+
+    return await ask_engine(context, ask) or []
+
+
 async def describe_existing_data(
     context: Context, project: LoadedProject, manifest: Manifest, state: DirectoryState
 ) -> list[str]:

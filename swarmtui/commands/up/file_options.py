@@ -12,13 +12,16 @@ from swarmtui.commands.loading.timing import with_timing_profile
 from swarmtui.commands.options.service import scaled_spec
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.ports.ranges import refuse_port_conflicts
+from swarmtui.objects.specs import replicas_of
 from swarmtui.parsing.tables import typo_hint
+from swarmtui.project.compose.pre_start import why_unusable
 
 
 def with_up_options(context: Context, project: LoadedProject, options: UpOptions) -> LoadedProject:
     """Return the project as `up` is to start it. Raises CommandFailed if the options or its ports are invalid."""
     _check_service_names(project, options)
     project = _with_scale(project, options)
+    _refuse_lost_steps(project)
     manifest = context.machine.manifest(project.directory) if project.cluster_exists else None
     file = with_timing_profile(project.file, options.timing, manifest, project.is_second_file)
     if file is None:
@@ -28,7 +31,10 @@ def with_up_options(context: Context, project: LoadedProject, options: UpOptions
 
 
 def _with_scale(project: LoadedProject, options: UpOptions) -> LoadedProject:
-    """Apply --scale as if it were in the file, so that the next `up` restores the file's count, as in Compose."""
+    """Apply --scale as if it were in the file, so that the next `up` restores the file's count, as in Compose.
+
+    A count of 0 asks for another server in the service's place, and lasts (`ApplyRequest.modes_in_file`).
+    """
     for name, replicas in options.scale:
         if problem := describe_manual_job(project.file, name):
             raise CommandFailed(f"--scale: {problem}")
@@ -37,6 +43,22 @@ def _with_scale(project: LoadedProject, options: UpOptions) -> LoadedProject:
         services = {**project.services, name: scaled_spec(project.services[name], replicas)}
         project = project.with_file(attrs.evolve(project.file, services=services))
     return project
+
+
+def _refuse_lost_steps(project: LoadedProject) -> None:
+    """Raise CommandFailed if a service would start without its `pre_start` steps, which may be its migration."""
+    tables = project.file.tables.get("services", {}) if project.file is not None else {}
+    for name, spec in project.services.items():
+        steps = tables.get(name, {}).get("pre_start")
+        if not steps or spec.task_template.container_spec.pre_start or replicas_of(spec.mode) == 0:
+            continue
+        why = "it runs as a process"
+        if spec.task_template.is_container:
+            why = why_unusable(steps)
+        raise CommandFailed(
+            f"cannot run the pre_start steps of {name}: {why}",
+            advice="move them to a service, and wait for it with the condition service_completed_successfully",
+        )
 
 
 def _check_service_names(project: LoadedProject, options: UpOptions) -> None:

@@ -40,6 +40,8 @@ def _held_back_problem(name: str) -> Problem:
 
 
 def _is_told_by_failure(problem: Problem, outcome: HealthOutcome) -> bool:
+    if problem.subject in outcome.not_working:
+        return True
     if problem.kind is ProblemKind.MISSING_TASKS:  # a trouble ends the wait early, while others are still starting
         return bool(outcome.troubles)
     if problem.kind in (ProblemKind.MANAGERS, ProblemKind.FAULT):
@@ -70,8 +72,10 @@ def _last_line(outcome: HealthOutcome, rejected_count: int) -> Line:
 
 
 def _describe_outcome(outcome: HealthOutcome, rejected_count: int) -> str:
-    if names := sorted({trouble.service for trouble in outcome.troubles}):
+    if names := sorted({*outcome.not_working, *(trouble.service for trouble in outcome.troubles)}):
         return f"is running, but there are problems with {', '.join(names)}"
+    if outcome.verdict_failure:
+        return "is running, but not known to work"
     if rejected_count:
         return "is running, but some changes were not applied"
     if outcome.lost_nodes:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from msgspec.structs import replace
 
 from swarmtui.commands.framework.command import YES, Arguments, Command, Context, Needs, Risk, flag, option
+from swarmtui.commands.framework.typed_command import TypedCommand
 from swarmtui.commands.options.compose import REMOVE_ORPHANS, SERVICES, TIMEOUT
 
 
@@ -20,6 +21,7 @@ async def run_down(context: Context, arguments: Arguments) -> None:
         rmi=arguments.get_text("rmi"),
         yes=bool(arguments.get(YES)),
         profiles=context.place.project.profiles,
+        typed=TypedCommand("down", arguments.words, arguments.global_words),
     )
     await bring_down(context, options)
 

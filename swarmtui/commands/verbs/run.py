@@ -28,6 +28,7 @@ from swarmtui.commands.framework.command import (
 )
 from swarmtui.commands.framework.errors import CommandFailed, FailedWith
 from swarmtui.commands.framework.output import Note
+from swarmtui.commands.framework.typed_command import TypedCommand
 from swarmtui.commands.loading.temporary_rules import refuse_project_files
 from swarmtui.commands.options.compose import IMAGE_OPTIONS
 from swarmtui.commands.options.one_off import COMMAND_OPTIONS, ENTRYPOINT, OVERRIDES, wants_terminal, with_overrides
@@ -64,8 +65,7 @@ async def run_run(context: Context, arguments: Arguments) -> None:
     options = attrs.evolve(
         UpOptions.from_arguments(arguments),
         with_manual_jobs=True,
-        run_words=arguments.words,
-        words_before_run=arguments.global_words,
+        typed=TypedCommand("run", arguments.words, arguments.global_words),
     )
     project = _load_with_service(context, options, name)
 

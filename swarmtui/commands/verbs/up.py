@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import attrs
+
 from swarmtui.commands.framework.command import (
     Arguments,
     Command,
@@ -13,6 +15,7 @@ from swarmtui.commands.framework.command import (
     option,
     positional,
 )
+from swarmtui.commands.framework.typed_command import TypedCommand
 from swarmtui.commands.options.compose import IMAGE_OPTIONS, NO_COLOR, REMOVE_ORPHANS, parse_seconds
 from swarmtui.commands.options.project import FILE_OPTIONS, FREE_PORTS
 from swarmtui.commands.options.scale import parse_scale
@@ -30,7 +33,8 @@ def _parse_timing(text: str) -> str:
 async def run_up(context: Context, arguments: Arguments) -> None:
     from swarmtui.commands.up.bring_up import bring_up  # slow to import
 
-    context.follow_up = await bring_up(context, UpOptions.from_arguments(arguments))
+    typed = TypedCommand("up", arguments.words, arguments.global_words)
+    context.follow_up = await bring_up(context, attrs.evolve(UpOptions.from_arguments(arguments), typed=typed))
 
 
 COMMANDS: tuple[Command, ...] = (
@@ -41,7 +45,7 @@ COMMANDS: tuple[Command, ...] = (
         "the built-in default cluster starts. With --managers or --workers and no file, an empty cluster is created "
         "in this directory. With -d, or without a terminal, the command returns once every task is ready: it has "
         "passed its health check or, without one, has run for a second. A port that does not answer is reported, "
-        "but does not fail the command.",
+        "but fails the command only with --wait, which is the command to run after an edit.",
         parameters=(
             positional(
                 "names",
@@ -83,13 +87,16 @@ COMMANDS: tuple[Command, ...] = (
             REMOVE_ORPHANS,
             option(
                 "--scale",
-                "Override the file's number of replicas",
+                "Override the file's number of replicas; 0 lasts until --reset",
                 metavar="SERVICE=N",
                 repeated=True,
                 reader=parse_scale,
             ),
             flag("-d --detach", "Return once the tasks are ready instead of opening the console"),
-            flag("--wait", "Like --detach, but also give a Procfile's web 10s to listen"),
+            flag(
+                "--wait",
+                "Like --detach, but exit with 0 only if the services work, as status --wait does",
+            ),
             flag("-w --watch", "Keep running and restart services when their files change; see watch"),
             flag(
                 "--foreground",
@@ -128,7 +135,7 @@ COMMANDS: tuple[Command, ...] = (
         in_console=False,
         examples=(
             "up",
-            "up -d --wait-timeout 1m",
+            "up --wait --wait-timeout 1m",
             "up web",
             "up -d --free-ports",
             "up -f compose.yaml -f mine.yaml --profile debug",

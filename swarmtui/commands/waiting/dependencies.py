@@ -5,7 +5,7 @@ A one-shot service is one that others wait for until it has completed, such as a
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
@@ -19,9 +19,11 @@ from swarmtui.objects.dependencies import (
     Condition,
     RecordLookup,
     make_lookup,
+    names_to_complete,
     seconds_until_met,
 )
 from swarmtui.objects.records import Service, Task
+from swarmtui.objects.specs import Dependency
 from swarmtui.objects.states import TaskState
 
 _FATAL_KINDS = (TroubleKind.PAUSED, TroubleKind.CRASHING, TroubleKind.NOT_STARTING, TroubleKind.FAILED)
@@ -29,16 +31,37 @@ _FATAL_KINDS = (TroubleKind.PAUSED, TroubleKind.CRASHING, TroubleKind.NOT_STARTI
 
 async def wait_for_one_shots(context: Context, service_ids: Sequence[str], *, quiet: bool) -> None:
     """Wait for the one-shot services in `service_ids` that others in the list depend on. Raises CommandFailed."""
+
+    def unfinished(all_services: Sequence[Service], lookup: RecordLookup) -> set[str]:
+        services = [service for service in all_services if service.id in service_ids]
+        return unfinished_one_shots(services, lookup) & {service.name for service in services}
+
+    await _wait_until_completed(context, unfinished, quiet=quiet)
+
+
+async def wait_for_migrations(context: Context, names: Collection[str]) -> None:
+    """Wait for those of these services that any other waits for until they complete. Raises CommandFailed."""
+
+    def unfinished(services: Sequence[Service], lookup: RecordLookup) -> set[str]:
+        migrations = names_to_complete(services).intersection(names)
+        return {name for name in migrations if seconds_until_met(Dependency(name, Condition.COMPLETED), lookup) > 0}
+
+    if names:
+        await _wait_until_completed(context, unfinished, quiet=False)
+
+
+async def _wait_until_completed(
+    context: Context, unfinished: Callable[[Sequence[Service], RecordLookup], set[str]], *, quiet: bool
+) -> None:
     poller = Poller()
     blocked_starts = BlockedStarts(context.wall())
     async for _ in poller:
         tables = await fetch(context, "service", "task", "node")
         lookup = make_lookup(tables.services, tables.tasks, tables.nodes, context.wall())
-        services = [service for service in tables.services if service.id in service_ids]
-        names = unfinished_one_shots(services, lookup) & {service.name for service in services}
+        names = unfinished(tables.services, lookup)
         if not names:
             return
-        one_shots = [service for service in services if service.name in names]
+        one_shots = [service for service in tables.services if service.name in names]
         first_name = min(names)
         _raise_if_failed(one_shots, tables, lookup)
         for one_shot in one_shots:

@@ -6,7 +6,7 @@ keeps its spec and replica count. Its published ports are released, so that the 
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Sequence
 from functools import partial
 
 import trio
@@ -25,12 +25,13 @@ from swarmtui.commands.waiting.steps import AwaitedSteps
 from swarmtui.health.verdict import ServiceVerdict
 from swarmtui.objects.counting import down_nodes
 from swarmtui.objects.dependencies import starting_order
+from swarmtui.objects.failed_updates import needs_rollback, rolled_back
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.run_state import RunState
 from swarmtui.objects.specs import TaskSpec
 from swarmtui.objects.states import TaskState
 from swarmtui.objects.stopping import time_to_stop_s
-from swarmtui.objects.updates import apply_start, without_hold
+from swarmtui.objects.updates import apply_start, current_update, without_hold
 from swarmtui.wire.host_calls import Power
 
 STOP_MARGIN_S = 5.0  # added to the tasks' stop grace period
@@ -118,8 +119,24 @@ async def wait_until_replaced(context: Context, task: Task) -> list[AwaitedServi
 async def release_held_services(context: Context) -> None:
     """Start the services that this or an earlier `up` held back until the project file was applied."""
     tables = await fetch(context, "service")
-    held = (service for service in tables.services if service.run_state is RunState.HELD)
-    await gather(*(partial(change_service, context.cluster, service, without_hold) for service in held))
+    held = [service for service in tables.services if service.run_state is RunState.HELD]
+    tasks: Sequence[Task] = ()
+    if any(map(current_update, held)):
+        tasks = (await fetch(context, "task")).tasks
+
+    async def release(service: Service) -> None:
+        if needs_rollback(service, tables.services, tasks):
+            await change_service(context.cluster, service, roll_back)
+            context.out.show(Line(f"rolled back {service.name}, because its update had failed"))
+        else:
+            await change_service(context.cluster, service, without_hold)
+
+    def roll_back(current: Service) -> Service:
+        if needs_rollback(current, tables.services, tasks):
+            current = rolled_back(current, context.wall())
+        return without_hold(current)
+
+    await gather(*(partial(release, service) for service in held))
 
 
 async def start_lost_services(context: Context, verdicts: Iterable[ServiceVerdict], names: Collection[str]) -> set[str]:

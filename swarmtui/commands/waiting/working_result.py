@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Awaitable, Callable, Collection, Sequence
 from typing import Any
 
 from msgspec.structs import replace
@@ -13,7 +13,7 @@ from swarmtui.commands.query.status_report import build_status
 from swarmtui.commands.selection.project import describe_other_checkout, select_files_of
 from swarmtui.commands.waiting.cluster_poll import poll_status
 from swarmtui.commands.waiting.last_lines import OUTSIDE_KINDS, declares_secrets, show_last_lines
-from swarmtui.commands.waiting.working import WorkingOutcome, wait_until_working
+from swarmtui.commands.waiting.working import WorkingOutcome, WorkingRequest, wait_until_working
 from swarmtui.health.troubles import TroubleKind
 from swarmtui.health.working import Evidence, Finding
 from swarmtui.objects.records import Service, Task
@@ -24,17 +24,24 @@ _UNSEEN = {Evidence.NONE: "no health check", Evidence.OUTPUT: "only an output ch
 _KINDS_OF_RUNNING_TASKS = (TroubleKind.UNHEALTHY, TroubleKind.NOT_ANSWERING)
 
 
-async def show_status_once_working(context: Context, names: Sequence[str], began_at: float, limit_s: float) -> None:
+async def show_status_once_working(
+    context: Context,
+    names: Sequence[str],
+    began_at: float,
+    limit_s: float,
+    find_unapplied: Callable[[], Awaitable[str]],
+) -> None:
     """Wait as `wait_until_working` does, and print the result. Raises CommandFailed unless the services work."""
     if describe_other_checkout(context, context.cluster.directory):
         raise TryLater("another checkout's cluster does not run this code")
-    outcome = await wait_until_working(context, names, began_at, limit_s)
+    request = WorkingRequest(names=names, began_at=began_at, limit_s=limit_s, find_unapplied=find_unapplied)
+    outcome = await wait_until_working(context, request)
     troubles = [finding.trouble for finding in outcome.findings if finding.trouble is not None]
     status = await build_status(context, *await poll_status(context), troubles)
     text = status.text if outcome.failure else f"{status.text}\n\n{_describe_success(outcome.findings)}"
     context.out.show(replace(status, value={**status.value, "wait": _verdict_json(outcome)}, text=text))
     if outcome.failure:
-        await _show_output(context, outcome.failed)
+        await show_output_of_findings(context, outcome.failed)
         raise CommandFailed(outcome.failure)
 
 
@@ -52,7 +59,7 @@ def _verdict_json(outcome: WorkingOutcome) -> dict[str, Any]:
     services = [
         {
             "name": finding.service.name,
-            "works": not finding.reason,
+            "works": _works(finding, outcome),
             "reason": finding.reason,
             "evidence": finding.evidence.value,
         }
@@ -61,7 +68,14 @@ def _verdict_json(outcome: WorkingOutcome) -> dict[str, Any]:
     return {"works": not outcome.failure, "reason": outcome.failure, "services": services}
 
 
-async def _show_output(context: Context, failed: Sequence[Finding]) -> None:
+def _works(finding: Finding, outcome: WorkingOutcome) -> bool | None:
+    """Return None for a service that was not judged, because the wait has ended for another."""
+    if not finding.reason:
+        return True
+    return False if finding.trouble is not None or finding in outcome.failed else None
+
+
+async def show_output_of_findings(context: Context, failed: Sequence[Finding]) -> None:
     quoted = [finding for finding in failed if _is_caused_by_program(finding)]
     names = {finding.service.name for finding in quoted}
     running_names = {finding.service.name for finding in quoted if _is_caused_by_running_task(finding)}

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from functools import partial
 from pathlib import Path
 
@@ -20,11 +20,13 @@ from swarmtui.commands.images.build_lock import building
 from swarmtui.commands.images.kept_volumes import describe_kept_volumes
 from swarmtui.commands.loading.project import load_project
 from swarmtui.commands.options.up import UpOptions
+from swarmtui.commands.query.views import fetch
 from swarmtui.commands.services.restart import restart_service
 from swarmtui.commands.waiting.polling import Poller
 from swarmtui.commands.watch.container_sync import container_paths, existing_files, record_synced_files, sync_containers
 from swarmtui.commands.watch.failures import FailureReports
 from swarmtui.commands.watch.file_changes import follow_changes
+from swarmtui.commands.watch.published_state import PublishedState
 from swarmtui.commands.watch.watched_directories import DirectoryFilter
 from swarmtui.commands.watch.watched_files import KnownFiles, WatchedFiles
 from swarmtui.datadir.markers.synced_files import SyncedFiles
@@ -81,6 +83,7 @@ async def watch_files(
     watched_names = sorted(name for name, service_rules in rules.items() if service_rules)
     context.out.show(Note(f"watching {', '.join(watched_names)}; press Ctrl-C to stop"))
     loops = LoopDetector()
+    state = PublishedState(context.cluster.directory)
     known_files = {(name, rule): KnownFiles() for name, service_rules in rules.items() for rule in service_rules}
 
     def matching_files(name: str, rule: WatchRule, paths: Iterable[Path]) -> list[Path]:
@@ -92,19 +95,29 @@ async def watch_files(
         return files
 
     async def on_changes(changed: list[Path]) -> None:
+        edits = {}
         for name, service_rules in rules.items():
             files_by_rule = {rule: changed_files_for_rule(name, rule, changed) for rule in service_rules}
-            restarting_rules = [rule for rule in service_rules if rule.restarts and files_by_rule[rule]]
-            build = file.builds.get(name)
-            # If a restarting rule copies nothing, the image is rebuilt with all the files, so nothing is copied.
-            are_copied = all(rule.target for rule in restarting_rules)
-            if name in containers and (are_copied or build is None):
-                for rule in service_rules:
-                    await _sync_files(context, name, files_by_rule[rule], rule, base)
-            if files := sorted({path for rule in restarting_rules for path in files_by_rule[rule]}):
-                await _rebuild_and_restart(context, name, files, base, build, are_copied, reports)
-                for path in loops.record_restart(name, files, trio.current_time()):
-                    context.out.show(Note(_loop_warning(name, _describe_files([path], base))))
+            if any(files_by_rule.values()):
+                edits[name] = files_by_rule
+        with state.applying(edits):
+            for name, files_by_rule in edits.items():
+                await apply_edit(name, files_by_rule)
+
+    async def apply_edit(name: str, files_by_rule: Mapping[WatchRule, Sequence[Path]]) -> None:
+        restarting_rules = [rule for rule in rules[name] if rule.restarts and files_by_rule[rule]]
+        build = file.builds.get(name)
+        # If a restarting rule copies nothing, the image is rebuilt with all the files, so nothing is copied.
+        are_copied = all(rule.target for rule in restarting_rules)
+        if name in containers and (are_copied or build is None):
+            for rule in rules[name]:
+                await _sync_files(context, name, files_by_rule[rule], rule, base)
+        if files := sorted({path for rule in restarting_rules for path in files_by_rule[rule]}):
+            state.failed_versions.pop(name, None)
+            if not await _rebuild_and_restart(context, name, files, base, build, are_copied, reports):
+                state.failed_versions |= await _spec_versions(context, name)
+            for path in loops.record_restart(name, files, trio.current_time()):
+                context.out.show(Note(_loop_warning(name, _describe_files([path], base))))
 
     async def list_and_sync_all() -> None:
         """Note the files that each copying rule matches at the start, and copy them if it has `initial_sync`."""
@@ -178,12 +191,13 @@ async def _rebuild_and_restart(
     build: Build | None,
     are_copied: bool,
     reports: FailureReports,
-) -> None:
+) -> bool:
     """Rebuild the image if needed and restart the service. The leader restarts dependents with `restart: true`.
 
     If the files `are_copied` into the container, rebuild only if some were deleted: only a build can remove a file
-    from a container before it starts.
+    from a container before it starts. Return whether it has succeeded.
     """
+    is_restarted = False
     with _show_errors_and_continue(context, name):
         image_id = ""
         if build is not None:
@@ -197,6 +211,7 @@ async def _rebuild_and_restart(
                 await record_synced_files(context, name, existing, replace=True)
         old_ids = await reports.before_restart(name)
         service = await restart_service(context, name, new_image_id=image_id)
+        is_restarted = True
         if service.stopped:
             outcome = f"{name} stays stopped"
         elif service.schedule:
@@ -207,6 +222,15 @@ async def _rebuild_and_restart(
         context.out.show(Line(f"{outcome}: {_describe_files(files, base)} changed"))
         if image_id and (kept_volumes := describe_kept_volumes(service.spec, service.spec)):
             context.out.show(Note(kept_volumes))
+    return is_restarted
+
+
+async def _spec_versions(context: Context, name: str) -> dict[str, int]:
+    """Return the version of the service's spec by its name, or nothing if the cluster cannot be asked."""
+    with suppress(ExpectedError):
+        services = (await fetch(context, "service")).services
+        return {service.name: service.spec_version for service in services if service.name == name}
+    return {}
 
 
 async def _sync_files(context: Context, name: str, files: Sequence[Path], rule: WatchRule, base: Path) -> None:

@@ -7,7 +7,9 @@ The last column says when a file is deleted or replaced before that.
 module           file                  written by             read by                 deleted or replaced
 ---------------  --------------------  ---------------------  ----------------------  -----------------------------
 kept_files       project-files.json    up                     commands without -f     never
-last_files       last-files.json       up                     up                      at the next up
+last_files       last-files.json       up                     up, run                 at the next up
+applied_files    applied-files.json    up, run                status --wait           at the next up
+watch_states     watching/PID.json     watch                  status --wait           when that watch ends
 left_out         left-out, in-project  up                     the starting host, up   at the next up
                  hold-services         up                     the host, agents        once services are held
 for_run          for-run               run                    run                     at the next up

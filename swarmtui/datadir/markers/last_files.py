@@ -1,4 +1,4 @@
-"""Records which project files the last `up` read, so that the next one can name those that it leaves out."""
+"""Records which project files the last `up` read, so that `up` and `run` can tell if they read others."""
 
 from __future__ import annotations
 
@@ -14,12 +14,13 @@ FILE_NAME = "last-files.json"
 @attrs.frozen
 class LastFiles:
     names: tuple[str, ...] = ()  # the files' paths, relative to the directory that holds `.swarmtui/`
+    env_files: tuple[str, ...] = ()  # likewise, of the files that have replaced `.env`
 
 
-def read_last_files(directory: Path) -> tuple[str, ...]:
-    return (record_marker(directory / FILE_NAME, LastFiles).read() or LastFiles()).names
+def read_last_files(directory: Path) -> LastFiles:
+    return record_marker(directory / FILE_NAME, LastFiles).read() or LastFiles()
 
 
-def write_last_files(directory: Path, names: tuple[str, ...]) -> None:
+def write_last_files(directory: Path, files: LastFiles) -> None:
     """Replace `last-files.json`. Raises OSError."""
-    record_marker(directory / FILE_NAME, LastFiles).write(LastFiles(names))
+    record_marker(directory / FILE_NAME, LastFiles).write(files, durable=False)

@@ -21,11 +21,12 @@ from pathlib import Path
 import attrs
 
 from swarmtui.datadir.markers.marker import lines_marker
+from swarmtui.objects.failed_updates import needs_rollback
 from swarmtui.objects.file_labels import is_from_project
 from swarmtui.objects.operations import Transaction, Update
-from swarmtui.objects.records import Service
+from swarmtui.objects.records import Service, Task
 from swarmtui.objects.run_state import RunState
-from swarmtui.objects.updates import apply_stop, with_hold
+from swarmtui.objects.updates import apply_rollback, apply_stop, with_hold
 
 # These files are in the cluster's directory and have one item per line.
 LEFT_OUT_NAME = "left-out"
@@ -81,6 +82,15 @@ def transactions_to_hold(directory: Path, services: Collection[Service]) -> list
     holds = (Transaction((Update(with_hold(service), version=service.version),)) for service in services_to_hold)
     # Hold first, because a stopped service no longer keeps its dependents from starting.
     return [*holds, *transactions_to_stop(directory, services)]
+
+
+def transactions_to_roll_back(
+    directory: Path, services: Collection[Service], tasks: Collection[Task], wall: float
+) -> list[Transaction]:
+    """Return the rollbacks that the unwanted services need before they stop. `up` makes those of the held ones."""
+    unwanted = _unwanted_services(directory, services)
+    failed = (service for service in unwanted if needs_rollback(service, services, tasks))
+    return [Transaction((Update(apply_rollback(service, wall), version=service.version),)) for service in failed]
 
 
 def _unwanted_services(directory: Path, services: Collection[Service]) -> list[Service]:

@@ -14,10 +14,11 @@ import attrs
 from swarmtui.manager.leadership import SessionKey
 from swarmtui.manager.reconciler import ControlLoop, Decision, Moment
 from swarmtui.manager.shutdown import is_shutting_down, with_exit_as_shutdown
+from swarmtui.objects.dependencies import names_to_complete
 from swarmtui.objects.dispatch import StatusReport
 from swarmtui.objects.operations import OPERATIONS_MAX, Advance, Verdict
-from swarmtui.objects.records import Task, TaskStatus
-from swarmtui.objects.states import TaskState
+from swarmtui.objects.records import Service, Task, TaskStatus
+from swarmtui.objects.states import TaskCause, TaskState
 from swarmtui.store import Change, Store
 
 BATCH_INTERVAL_S = 0.004
@@ -75,6 +76,8 @@ class ReportWriter(ControlLoop):
         cluster_is_shutting_down = is_shutting_down(self.store)
         for task_id, reported in report.statuses:
             status = with_exit_as_shutdown(reported) if cluster_is_shutting_down else reported
+            if status.cause == TaskCause.DAEMONIZED and not self._may_daemonize(task_id):
+                status = attrs.evolve(status, state=TaskState.FAILED, message="failed")
             if not self._should_store(task_id, status, key.node_id):
                 continue
             pending.unstored_count += 1
@@ -91,6 +94,13 @@ class ReportWriter(ControlLoop):
         """Whether the task was reported to have ended, and that status is still on its way to the store."""
         batches = (self._waiting, *self._in_flight.values())
         return any(task_id in batch and batch[task_id].status.state.is_terminal for batch in batches)
+
+    def _may_daemonize(self, task_id: str) -> bool:
+        """Whether the task is meant to end. A helper that it leaves behind, such as a build daemon, is no failure."""
+        task = self.store.get(Task, task_id)
+        if task is None or task.job_iteration:
+            return True
+        return task.service_name in names_to_complete(self.store.all(Service))
 
     def _should_store(self, task_id: str, status: TaskStatus, node_id: str) -> bool:
         task = self.store.get(Task, task_id)

@@ -34,6 +34,14 @@ def read_steps(value: object) -> tuple[Hook, ...]:
     return tuple(steps)
 
 
+def why_unusable(value: object) -> str:
+    try:
+        read_steps(value)
+    except UnusableSteps as error:
+        return str(error)
+    return ""
+
+
 def _read_step(table: FileTable) -> Hook:
     if table.flag("per_replica", False):
         table.refuse("per_replica", "only false is supported")

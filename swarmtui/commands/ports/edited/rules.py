@@ -88,9 +88,9 @@ def _is_bare_port(setting: str) -> bool:
 
 def _advice_to_change(forgotten: Mapping[str, Sequence[str]], edited: EditedPort, options: UpOptions) -> str:
     advice = "change that too, and repeat this command"
-    if any(name in edited.shell_names for names in forgotten.values() for name in names):
-        advice += " (after a change in your shell, first run: swarmtui down)"
-    on_purpose = f"swarmtui stop {edited.old.service} && swarmtui up"
+    if options.for_run and any(name in edited.shell_names for names in forgotten.values() for name in names):
+        advice += " (after a change in your shell, first run: swarmtui up -d)"
+    on_purpose = f"swarmtui up --scale {edited.old.service}=0"
     if options.for_run:
         on_purpose = options.run_without_dependencies
     return f"{advice}; or, to use that server on purpose, run: {on_purpose}"

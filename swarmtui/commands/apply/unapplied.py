@@ -1,0 +1,185 @@
+"""Records what `up` has applied, and finds what has changed since, for `status --wait`.
+
+The files are read again as the command that applied each service read them, and the services are compared one by one.
+So a comment is no change, and neither is a change by hand, a restart or an image that `watch` has built.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from contextlib import suppress
+from pathlib import Path
+
+import attrs
+
+from swarmtui.commands.apply.facts import read_snapshot
+from swarmtui.commands.apply.file_specs import file_digest
+from swarmtui.commands.apply.outdated_processes import find_outdated_processes
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.loading.cluster_files import Choice, read_project_files
+from swarmtui.commands.loading.loaded_project import LoadedProject, SelectedFiles
+from swarmtui.commands.loading.shell import shell_of_cluster
+from swarmtui.commands.options.up import UpOptions
+from swarmtui.commands.query.views import TableSnapshot, fetch
+from swarmtui.commands.resources.secrets import non_external_sources, plan_value
+from swarmtui.commands.selection.resolved import ResolvedProject
+from swarmtui.commands.selection.variables import EnvFiles
+from swarmtui.datadir.host_info import host_environment
+from swarmtui.datadir.markers.applied_files import AppliedService, Reading, read_readings, write_readings
+from swarmtui.datadir.markers.shell_variables import withheld_names
+from swarmtui.objects.matching import matches_spec
+from swarmtui.objects.records import Service
+from swarmtui.objects.specs import ServiceSpec
+from swarmtui.objects.updates import is_automatic_rollback
+from swarmtui.parsing.user_files import has_read_pipe
+from swarmtui.project.cluster_file import ClusterFile
+from swarmtui.project.compose.secrets import ValueSource
+from swarmtui.project.file_text import is_yaml
+
+APPLY = "apply that with: swarmtui up --wait"
+
+
+def record_applied(project: LoadedProject, options: UpOptions, accepted: Sequence[ServiceSpec]) -> None:
+    """Record the services that a command has applied. Those from a pipe cannot be compared later, and are forgotten."""
+    source = project.source
+    if not isinstance(source, SelectedFiles):
+        return
+    file = source.file_as_read
+    services = {
+        spec.name: AppliedService(file_digest(file.services[spec.name]), file_digest(spec)) for spec in accepted
+    }
+    other_names = {*file.services, *file.inactive_services} - services.keys()
+    readings = [_with_only(reading, other_names) for reading in read_readings(project.directory)]
+    if not source.resolved.piped and not has_read_pipe():
+        readings.append(_describe_reading(source.resolved, project.base, options, services))
+    with suppress(OSError):  # `up` reports a directory that is not writable
+        write_readings(project.directory, [reading for reading in readings if reading.services])
+
+
+def _with_only(reading: Reading, names: Collection[str]) -> Reading:
+    return attrs.evolve(reading, services={name: entry for name, entry in reading.services.items() if name in names})
+
+
+def _describe_reading(
+    project: ResolvedProject, base: Path, options: UpOptions, services: Mapping[str, AppliedService]
+) -> Reading:
+    def relative(paths: Sequence[Path]) -> tuple[str, ...]:
+        return tuple(os.path.relpath(path, base) for path in paths)
+
+    return Reading(
+        files=relative(project.paths),
+        env_files=relative(project.variables.paths(is_compose=is_yaml(project.paths[0].name))),
+        outer_directories=relative(project.variables.outer),
+        entered=str(project.entered or base),
+        profiles=project.profiles,
+        project_name=project.name,
+        named_services=options.names,
+        no_deps=options.no_deps,
+        services=services,
+    )
+
+
+async def find_unapplied(context: Context, names: Collection[str]) -> str:
+    """Say what `up` would change in these services, or in all that are not stopped. Return "" if nothing."""
+    directory = context.cluster.directory
+    tables = await fetch(context, "service", "task")
+    judged = {service.name: service for service in tables.services if _is_judged(service, names)}
+    shell = _shell_with_secrets(context, directory)
+    readings = read_readings(directory)
+    applied_names = {name for reading in readings for name in reading.services}
+    changes: dict[str, str] = {}
+    for reading in readings:
+        if judged.keys().isdisjoint(reading.services):
+            continue
+        try:
+            file = _read_again(context, reading, shell)
+        except CommandFailed as error:
+            return f"the project's files are not applied: {error}"
+        changes |= _changed_services(reading, file, judged)
+        changes |= await _changed_values(context, file, judged.keys() & reading.services.keys())
+        if not names:
+            changes |= {name: f"{name} is new in the files" for name in file.services if name not in applied_names}
+    for name, reason in _outdated_processes(context, judged, tables, shell).items():
+        changes.setdefault(name, f"{name} is outdated, because {reason}")
+    return f"{'; '.join(changes.values())}; {APPLY}" if changes else ""
+
+
+def _is_judged(service: Service, names: Collection[str]) -> bool:
+    if names:
+        return service.name in names or service.id in names
+    return not service.stopped
+
+
+def _shell_with_secrets(context: Context, directory: Path) -> dict[str, str]:
+    """Return the cluster's shell. The files may also use the variables of secrets, which are not saved with it."""
+    saved = shell_of_cluster(context, directory)
+    others = {**host_environment(directory), **context.place.environment}
+    if not saved:
+        return others
+    return {name: others[name] for name in withheld_names(directory) if name in others} | dict(saved)
+
+
+def _read_again(context: Context, reading: Reading, shell: Mapping[str, str]) -> ClusterFile:
+    """Raises CommandFailed."""
+    base = context.cluster.directory.parent
+
+    def absolute(names: Sequence[str]) -> tuple[Path, ...]:
+        return tuple(Path(os.path.normpath(base / name)) for name in names)
+
+    variables = EnvFiles(reading.env_files, base, shell, absolute(reading.outer_directories))
+    project = ResolvedProject(
+        absolute(reading.files), variables, reading.profiles, name=reading.project_name, entered=Path(reading.entered)
+    )
+    choice = Choice(services=reading.named_services, no_deps=reading.no_deps, may_be_empty=True)
+    manifest = context.cluster.manifest
+    return read_project_files(project, choice, manifest.name, existing=manifest)
+
+
+def _changed_services(reading: Reading, file: ClusterFile, judged: Mapping[str, Service]) -> Iterator[tuple[str, str]]:
+    for name, applied in reading.services.items():
+        if name not in judged or name in file.inactive_services:
+            continue
+        if name not in file.services:
+            yield name, f"{name} is gone from the files"
+        elif file_digest(file.services[name]) != applied.read_digest:
+            yield name, f"{name} has changed in the files"
+        elif _is_reverted(judged[name], applied):
+            yield name, f"{name} was rolled back from the version in the files"
+
+
+def _is_reverted(service: Service, applied: AppliedService) -> bool:
+    """An automatic rollback also reverts the service's copy of its entry in the file."""
+    if service.update_status is None or service.file_spec is None:
+        return False
+    return is_automatic_rollback(service.update_status) and file_digest(service.file_spec) != applied.stored_digest
+
+
+async def _changed_values(context: Context, file: ClusterFile, names: Collection[str]) -> dict[str, str]:
+    """Name the secrets and configs whose value has changed in the files."""
+    specs = (spec for spec in file.services.values() if spec.name in names)
+    sources = [source for source in non_external_sources(specs, file.sources) if _is_in_files(context, source)]
+    if not sources:
+        return {}
+    tables = await read_snapshot(context, file)
+    changed = (f"{source.kind} {source.name}" for source in sources if plan_value(context, source, tables))
+    return {subject: f"{subject} has changed" for subject in changed}
+
+
+def _is_in_files(context: Context, source: ValueSource) -> bool:
+    """Whether the value comes from a regular file or from `.env`. That of a shell's variable is not saved."""
+    if source.file:
+        return os.path.isfile(source.file)
+    shells = {**host_environment(context.cluster.directory), **context.place.environment}
+    return source.content is not None and source.variable not in shells
+
+
+def _outdated_processes(
+    context: Context, judged: Mapping[str, Service], tables: TableSnapshot, shell: Mapping[str, str]
+) -> dict[str, str]:
+    """A task that does not match its service is skipped, because it is about to be replaced."""
+    services = {service.id: service for service in judged.values()}
+    tasks = (task for task in tables.tasks if task.service_id in services)
+    staying = [task for task in tasks if matches_spec(task, services[task.service_id])]
+    return find_outdated_processes(context, services.values(), staying, shell)
