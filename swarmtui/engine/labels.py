@@ -23,6 +23,10 @@ RUN = "swarmtui.run"
 TASK = "swarmtui.task"
 STACK = "swarmtui.stack"  # on a network: the stack that owns it
 SLOT = "swarmtui.slot"  # on a container that the next task of its slot may reuse
+# Beside SLOT, so that a restarted node can reuse the container (`agent.containers.reuse`):
+SETTINGS = "swarmtui.settings"  # a digest of what must be unchanged for that
+LINK = "swarmtui.link"  # the path through which it mounts its task's files
+PORTS = "swarmtui.ports"  # the ports on which it receives forwarded connections, as in "20001:80,20002:443"
 SERVICE = "swarmtui.service"  # the service's name
 STEP = "swarmtui.step"  # on the container of a `pre_start` step, in place of SERVICE
 VERSION = "swarmtui.version"  # equal on the containers that share a run of their `pre_start` steps

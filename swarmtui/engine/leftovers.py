@@ -1,4 +1,7 @@
-"""Removes the containers that dead nodes left. Contacts only engines that a node has used."""
+"""Removes the containers that dead nodes left. Contacts only engines that a node has used.
+
+Until `down`, a Compose container is only stopped, and the networks stay with it (`markers.kept_containers`).
+"""
 
 from __future__ import annotations
 
@@ -8,10 +11,12 @@ from pathlib import Path
 
 from swarmtui.datadir.files import read_text_or_empty
 from swarmtui.datadir.markers.exited import keeps_stopped_containers
+from swarmtui.datadir.markers.kept_containers import keeps_containers
 from swarmtui.engine.address import NoEngine, find_engine
 from swarmtui.engine.labels import CLUSTER, NODE, SERVICE
 
 ENGINE_NAME = "engine"  # a file in the node's directory that holds the engine's address
+RUN_NAME = "engine-run"  # a file beside it, which identifies the node's latest process that has started a container
 
 
 def node_engines(directory: Path) -> list[str]:
@@ -30,7 +35,7 @@ def cluster_engines(directory: Path, environment: Mapping[str, str]) -> list[str
 async def remove_node_containers(
     directory: Path, cluster_id: str, node_id: str, report: Callable[[str], object]
 ) -> bool:
-    """Remove a stopped node's containers. Return True if the node has used an engine and no container remains."""
+    """Remove a stopped node's containers. Return True if the node has used an engine and none still runs."""
     address = read_text_or_empty(directory / ENGINE_NAME)
     labels = {CLUSTER: cluster_id, NODE: node_id}
     if not address:
@@ -46,8 +51,9 @@ async def remove_all_containers(nodes: Iterable[Path], cluster_id: str, report: 
         cluster = files[0].parents[2]  # Each file is .swarmtui/nodes/NAME/engine.
         keep_stopped = keeps_stopped_containers(cluster)
         labels = {CLUSTER: cluster_id}
-        is_removed = await _remove(cluster, address, labels, report, with_networks=True, keep_stopped=keep_stopped)
-        if is_removed and not keep_stopped:
+        is_final = not keeps_containers(cluster)
+        is_removed = await _remove(cluster, address, labels, report, with_networks=is_final, keep_stopped=keep_stopped)
+        if is_removed and is_final and not keep_stopped:
             for file in files:
                 if read_text_or_empty(file) == address:
                     file.unlink(missing_ok=True)
@@ -57,7 +63,7 @@ async def remove_exited_containers(directory: Path, cluster_id: str, service: st
     """Remove one service's exited containers during a shutdown. `remove_all_containers` retries any failures."""
     from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 
-    if keeps_stopped_containers(directory):
+    if keeps_stopped_containers(directory) or keeps_containers(directory):
         return
     labels = {CLUSTER: cluster_id, SERVICE: service}
     for address in node_engines(directory):
@@ -75,6 +81,8 @@ async def remove_unused_networks(directory: Path, cluster_id: str) -> None:
     """
     from swarmtui.engine.api import Engine, EngineAway, EngineRefused
 
+    if keeps_containers(directory):
+        return
     for address in node_engines(directory):
         with suppress(EngineAway, EngineRefused):
             async with aclosing(Engine(address)) as engine:
@@ -100,7 +108,13 @@ async def _remove(
     try:
         async with aclosing(Engine(address)) as engine:
             await adopt_volumes(engine, cluster, labels)
-        count = await remove_containers(address, labels, with_networks=with_networks, keep_stopped=keep_stopped)
+        count = await remove_containers(
+            address,
+            labels,
+            with_networks=with_networks,
+            keep_stopped=keep_stopped,
+            keep_reusable=keeps_containers(cluster),
+        )
     except (EngineAway, EngineRefused, OSError) as error:
         report(f"containers may be left at {address} (removal is retried at the next start): {error}")
         return False

@@ -1,4 +1,4 @@
-"""Removes the containers with the given labels. The launcher runs this as a program when its node dies:
+"""Removes the containers with the given labels. This also runs as a program, if `swarmtui run` is killed:
 
 python -m swarmtui.engine.removal ENGINE LABEL=VALUE…
 """
@@ -7,21 +7,30 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Awaitable, Callable, Mapping
+from contextlib import suppress
 from functools import partial
 
 import trio
 
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused
-from swarmtui.engine.labels import CLUSTER, TASK
+from swarmtui.engine.labels import CLUSTER, RUN, SETTINGS, TASK
+from swarmtui.engine.responses import Json
 
 
 async def remove_containers(
-    address: str, labels: Mapping[str, str], *, with_networks: bool = False, keep_stopped: bool = False
+    address: str,
+    labels: Mapping[str, str],
+    *,
+    with_networks: bool = False,
+    keep_stopped: bool = False,
+    keep_reusable: bool = False,
+    only_run: str = "",
 ) -> int:
     """Remove the matching containers and return their count. Try all of them before raising any error.
 
     `with_networks` also removes the networks with these labels, and `keep_stopped` spares the containers that have
-    exited.
+    exited. `keep_reusable` only kills those that a later task can reuse. `only_run` spares the containers of a node's
+    other processes, except reusable ones, which keep the label of the process that created them.
     """
     if not labels.get(CLUSTER):
         raise ValueError("the cluster label is required")
@@ -34,14 +43,25 @@ async def remove_containers(
         except (EngineAway, EngineRefused) as error:
             errors.append(error)
 
+    async def kill(id: str) -> None:
+        with suppress(EngineRefused):  # It has just exited.
+            await engine.signal(id, "SIGKILL")
+            await engine.wait(id)
+
     try:
         # A TASK label means that the container is from `swarmtui run`, so its anonymous volumes are removed too.
         remove_container = partial(engine.remove, with_volumes=TASK in labels)
         containers = await engine.list_containers(labels)
-        container_ids = [
-            container["Id"] for container in containers if not (keep_stopped and container["State"] == "exited")
-        ]
+        if only_run:
+            containers = [container for container in containers if _is_of_run(container, only_run)]
+        if keep_stopped:
+            containers = [container for container in containers if container["State"] != "exited"]
+        kept = [container for container in containers if keep_reusable and _is_reusable(container)]
+        container_ids = [container["Id"] for container in containers if container not in kept]
         async with trio.open_nursery() as nursery:
+            for container in kept:
+                if container["State"] != "exited":
+                    nursery.start_soon(remove, kill, container["Id"])
             for id in container_ids:
                 nursery.start_soon(remove, remove_container, id)
         networks = []
@@ -55,6 +75,14 @@ async def remove_containers(
     if errors:
         raise errors[0]
     return len(container_ids)
+
+
+def _is_reusable(container: Json) -> bool:
+    return SETTINGS in container["Labels"] and container["State"] not in ("created", "dead", "removing")
+
+
+def _is_of_run(container: Json, run: str) -> bool:
+    return _is_reusable(container) or container["Labels"].get(RUN) == run
 
 
 def main() -> int:

@@ -5,8 +5,11 @@ Such a container is reused after a restart and keeps running while unhealthy. Th
 
 from __future__ import annotations
 
+from pathlib import PurePosixPath
+
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import TaskSpec
+from swarmtui.objects.states import MountType
 
 COMPOSE_LABEL = "swarmtui.compose"
 NAME_LABEL = "swarmtui.container-name"  # the name that the container gets in the engine
@@ -14,6 +17,15 @@ NAME_LABEL = "swarmtui.container-name"  # the name that the container gets in th
 
 def is_compose_container(spec: TaskSpec) -> bool:
     return spec.is_container and spec.container_spec.labels.get(COMPOSE_LABEL) == "true"
+
+
+def volumes_inside_binds(spec: TaskSpec) -> set[str]:
+    """Return the paths of the anonymous volumes that a Compose file declares inside a bind mount."""
+    mounts = spec.container_spec.mounts if is_compose_container(spec) else ()
+    binds = {PurePosixPath("/", mount.target) for mount in mounts if mount.type is MountType.BIND}
+    anonymous = (mount for mount in mounts if mount.type is MountType.VOLUME and not mount.source)
+    paths = (PurePosixPath("/", mount.target) for mount in anonymous)
+    return {str(path) for path in paths if not binds.isdisjoint(path.parents)}
 
 
 def may_reuse_container(task: Task) -> bool:

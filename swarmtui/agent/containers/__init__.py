@@ -11,9 +11,10 @@ data_uses            finds other containers that write to the same volumes and d
 shared_directories   tells which of those directories hold source code or no data
 hidden_state         hides `.swarmtui/` from the container
 reuse, naming        pass a stopped container, and its name, on to the slot's next task
+reuse_labels         let a restarted node recognize such a container
 probe, output_check  run health checks
 hooks                runs lifecycle commands
 pre_start            runs a service's steps once for all replicas, each in a `step_container`
 discovery            lets a service's names lead only to its healthy tasks
-cleanup              has containers removed when their node dies
+cleanup              has containers ended when their node dies
 """

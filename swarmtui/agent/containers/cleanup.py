@@ -1,9 +1,9 @@
-"""Arranges for containers to be removed when their node dies, and networks when their cluster stops.
+"""Arranges for containers to be ended when their node dies, and networks to be removed when their cluster stops.
 
 Before a node creates a container, it writes the engine's address to the file `engine` in its directory, and registers
-`engine.removal` with the launcher, to be run when the node dies. If the launcher is killed too, the node uses that file
-to clean up at its next start. The host also uses the file at `down`, to remove containers and the cluster's networks.
-Only objects with this cluster's labels are removed.
+`engine.node_cleanup` with the launcher, to be run when the node dies. If the launcher is killed too, the node uses that
+file to clean up at its next start. The host also uses the file at `down`, to remove containers and the cluster's
+networks. Only objects with this cluster's labels are removed.
 """
 
 from __future__ import annotations
@@ -14,25 +14,27 @@ from typing import Any
 from swarmtui.agent.launcher.client import LauncherLink
 from swarmtui.agent.task.environment import TaskEnvironment
 from swarmtui.datadir.files import read_text_or_empty
+from swarmtui.datadir.markers.marker import text_marker
 from swarmtui.datadir.markers.volume_engines import record_volume_engine
 from swarmtui.engine.api import Engine
-from swarmtui.engine.labels import CLUSTER, NODE, RUN
-from swarmtui.engine.leftovers import ENGINE_NAME
+from swarmtui.engine.leftovers import ENGINE_NAME, RUN_NAME
 from swarmtui.program import command
 from swarmtui.storage.files import replace_file
 
 REMOVAL = "swarmtui.engine.removal"
+NODE_CLEANUP = "swarmtui.engine.node_cleanup"
 REMOVE_LIMIT_S = 10.0  # for a task that removes a container of its own
 
 
 async def register_removal(engine: Engine, env: TaskEnvironment, run: str, launcher: LauncherLink) -> None:
-    """Have the launcher remove this node's containers when the node dies. `run` identifies the node's process.
+    """Have the launcher end this node's containers when the node dies. `run` identifies the node's process.
 
-    Call this before creating each container, because the launcher may have been restarted. If it raises LauncherLost or
-    LauncherRefused, do not create the container.
+    Call this before creating each container, because the launcher may have been restarted. If it raises OSError,
+    LauncherLost or LauncherRefused, do not create the container.
     """
-    labels = {CLUSTER: env.manifest.id, NODE: env.node.id, RUN: run}
-    await launcher.set_cleanup_command(removal_command(engine.address, labels))
+    text_marker(env.directory / RUN_NAME).write(run, durable=False)
+    arguments = (engine.address, str(env.directory), env.manifest.id, env.node.id, run)
+    await launcher.set_cleanup_command(command(NODE_CLEANUP, *arguments))
 
 
 def record_engine(engine: Engine, env: TaskEnvironment, config: Mapping[str, Any]) -> None:

@@ -5,6 +5,7 @@ Missing images are pulled. While the engine is unreachable, tasks wait for it an
 
 from __future__ import annotations
 
+import contextlib
 import functools
 import secrets
 from collections.abc import Iterable, Mapping
@@ -18,6 +19,7 @@ from swarmtui.agent.containers.outages import retry_while_engine_down
 from swarmtui.agent.containers.pre_start import pull_step_images_early, version_digest
 from swarmtui.agent.containers.request import ContainerPlan, add_secrets, make_config, set_image
 from swarmtui.agent.containers.reuse import StoppedContainers
+from swarmtui.agent.containers.reuse_labels import kept_ports
 from swarmtui.agent.containers.volumes import add_slot_volumes, with_expanded_mounts, writable_volumes
 from swarmtui.agent.launcher.client import LauncherLink
 from swarmtui.agent.task.directory import TaskDirectory
@@ -48,7 +50,8 @@ class ContainerExecutor:
         self._run_id = secrets.token_hex(8)
         self._tasks_directory = NodeLayout(env.directory).tasks
         self._engine: Engine | None = None
-        self._stopped_containers = StoppedContainers(env)
+        self._has_read_kept_ports = False
+        self._stopped_containers = StoppedContainers(env, self._run_id)
 
     async def prepare(self, task: Task, addresses: Mapping[str, str], on_progress: OnProgress) -> ContainerWorkload:
         engine = self._find_engine()
@@ -66,6 +69,7 @@ class ContainerExecutor:
         mounted = await retry_while_engine_down(
             engine, on_progress, functools.partial(self._make_mountable_directory, engine, directory, reference)
         )
+        await retry_while_engine_down(engine, on_progress, functools.partial(self._avoid_kept_ports, engine))
         ports = self._choose_ports(task)
         release = functools.partial(self._release_ports, ports)
         try:
@@ -76,7 +80,7 @@ class ContainerExecutor:
                 config["Labels"][RENEWAL] = task.container_token or "none"
                 await pull_step_images_early(engine, self._env, task, config["Labels"], on_progress)
             add_secrets(config, task, mounted.path, image)
-            add_slot_volumes(config, task, self._env, image)
+            add_slot_volumes(config, task, self._env, image, image_id)
         except BaseException:
             release()
             raise
@@ -144,6 +148,13 @@ class ContainerExecutor:
                 raise TaskRejected(str(error)) from None
         return self._engine
 
+    async def _avoid_kept_ports(self, engine: Engine) -> None:
+        """Leave their ports to the containers that the cluster has kept, because those cannot get others."""
+        if not self._has_read_kept_ports:
+            with contextlib.suppress(EngineRefused):
+                self._ports.avoid(await kept_ports(engine, self._env))
+            self._has_read_kept_ports = True
+
     def _choose_ports(self, task: Task) -> tuple[PortConfig, ...]:
         """Allocate a local port for each container port that receives forwarded connections."""
         bindings: dict[int, PortConfig] = {}
@@ -164,8 +175,9 @@ class ContainerExecutor:
 
     async def remove(self, task_id: str) -> None:
         """Remove the task's stopped container, if it was kept."""
-        if self._engine is not None:
-            await self._stopped_containers.discard(self._engine, task_id)
+        if self._stopped_containers.has_container_of(task_id):
+            with contextlib.suppress(TaskRejected):
+                await self._stopped_containers.discard(self._find_engine(), task_id)
 
 
 async def _find_image_id(engine: Engine, name: str) -> str:

@@ -1,9 +1,10 @@
 """Keeps a Compose service's stopped container for the slot's next task, so that its files survive a restart.
 
-A container's labels, port bindings and mounts cannot be changed. A container is therefore reused only by the node
-process that created it, and the next task takes over its ports. Task files are mounted through a symbolic link, which
-is updated for each new task. An engine in a VM keeps the files that it first mounted, so the secret files themselves
-pass from task to task, and are empty in between.
+A container's labels, port bindings and mounts cannot be changed. A container is therefore reused only by the node that
+created it, and the next task takes over its ports. After a restart, the node recognizes it by its `reuse_labels`.
+
+Task files are mounted through a symbolic link, which is updated for each new task. An engine in a VM keeps the files
+that it first mounted, so the secret files themselves pass from task to task, and are empty in between.
 """
 
 from __future__ import annotations
@@ -19,21 +20,25 @@ from msgspec import Struct
 from swarmtui.agent.containers.hidden_state import hidden_directories_exist
 from swarmtui.agent.containers.naming import rename_container
 from swarmtui.agent.containers.request import ContainerPlan
+from swarmtui.agent.containers.reuse_labels import (
+    LINKS_NAME,
+    labelled_ports,
+    links_directory,
+    reuse_labels,
+    settings_digest,
+)
 from swarmtui.agent.containers.sharing import has_outdated_mounts
 from swarmtui.agent.task.environment import TaskEnvironment
 from swarmtui.agent.task.secret_files import SECRETS_NAME, refill_files, set_aside_emptied
 from swarmtui.datadir.layout import NodeLayout
-from swarmtui.datadir.markers.recreate import container_token
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused
-from swarmtui.engine.labels import CLUSTER, SLOT, slot_key
+from swarmtui.engine.labels import CLUSTER, LINK, NODE, RUN, SETTINGS, SLOT, slot_key
 from swarmtui.engine.responses import Json
 from swarmtui.engine.virtual_machine import wait_for_release
 from swarmtui.objects.compose_containers import may_reuse_container
 from swarmtui.objects.records import Task
-from swarmtui.objects.secret_references import without_values
 from swarmtui.platforms.free_ports import is_free
 
-LINKS_NAME = "containers"  # beside the directory of the node's tasks
 _SHARED_NAMESPACES = ("NetworkMode", "PidMode", "IpcMode")
 
 
@@ -46,23 +51,26 @@ class _StartedContainer(Struct, eq=False):
     """A container that this node has started, and that may pass from one task of its slot to the next."""
 
     plan: ContainerPlan  # of its latest task
-    settings: object  # from `_reuse_settings`; only a task with equal settings may reuse the container
+    settings: str  # from `settings_digest`; only a task with equal settings may reuse the container
     stopped_id: str = ""  # the container's ID, set once it has stopped
 
     @property
     def emptied_secrets(self) -> Path:
-        """The directory that holds the container's emptied secret files between two tasks."""
-        return self.plan.directory.with_suffix(".emptied")
+        return _emptied_secrets(self.plan.directory)
 
 
 class StoppedContainers:
     """The stopped containers that one node keeps for reuse."""
 
-    def __init__(self, env: TaskEnvironment) -> None:
+    def __init__(self, env: TaskEnvironment, run: str) -> None:
         self._env = env
+        self._run = run  # identifies this process of the node
         self._containers_by_task: dict[str, _StartedContainer] = {}  # keyed by the ID of each task that it was given to
-        for node_directory in (env.directory, NodeLayout(env.directory).private):
-            shutil.rmtree(node_directory / LINKS_NAME, ignore_errors=True)
+        self._earlier_links = _read_links(env)  # of the containers that earlier processes have left, by their last task
+        self._recovered_ids: set[str] = set()  # those containers, once this process has taken them over
+
+    def has_container_of(self, task_id: str) -> bool:
+        return task_id in self._containers_by_task or task_id in self._earlier_links
 
     async def take_over_slot(self, engine: Engine, plan: ContainerPlan) -> tuple[ContainerPlan, ReusedContainer | None]:
         """Return the plan to start, and the container to reuse, if any. Remove the slot's other stopped containers.
@@ -71,8 +79,10 @@ class StoppedContainers:
         """
         if not may_reuse_container(plan.task):
             return plan, None
-        settings = self._reuse_settings(plan)
+        settings = settings_digest(plan, self._env)
         containers = await self._list_slot_containers(engine, plan.task)
+        for container in filter(self._is_left_by_earlier_run, containers):
+            self._recover(container, plan)
         kept_by_id = {started.stopped_id: started for started in self._containers_by_task.values()}
         slot_container = kept_by_id.get(containers[0]["Id"]) if containers else None
         reused = None
@@ -85,16 +95,31 @@ class StoppedContainers:
                 await engine.remove(container["Id"])
         if slot_container and reused and self._is_still_kept(slot_container):
             refill_files(slot_container.emptied_secrets, plan.directory / SECRETS_NAME)
-            linked_plan = _mount_through_symlink(plan, slot_container.plan.directory)
-            slot_container.plan = attrs.evolve(linked_plan, ports=slot_container.plan.ports)
+            plan_with_ports = attrs.evolve(plan, ports=slot_container.plan.ports)
+            slot_container.plan = _mount_through_symlink(plan_with_ports, settings, slot_container.plan.directory)
             slot_container.stopped_id = ""
         else:
             reused = None
-            slot_container = _StartedContainer(
-                _mount_through_symlink(plan, plan.directory.parent.with_name(LINKS_NAME) / plan.task.id), settings
-            )
+            link = links_directory(plan) / plan.task.id
+            slot_container = _StartedContainer(_mount_through_symlink(plan, settings, link), settings)
         self._containers_by_task[plan.task.id] = slot_container
         return slot_container.plan, reused
+
+    def _is_left_by_earlier_run(self, container: Json) -> bool:
+        """One that was only created does not count, because its `pre_start` steps may not have run."""
+        labels = container["Labels"]
+        is_own = labels.get(NODE) == self._env.node.id and SETTINGS in labels and container["State"] != "created"
+        return is_own and labels.get(RUN) != self._run and container["Id"] not in self._recovered_ids
+
+    def _recover(self, container: Json, plan: ContainerPlan) -> None:
+        """Keep a container of an earlier process as if this one had stopped it. `plan` is for the slot's next task."""
+        labels = container["Labels"]
+        link = Path(labels[LINK])
+        earlier_plan = attrs.evolve(plan, directory=link, ports=labelled_ports(labels))
+        last_task_id = next((task_id for task_id, other in self._earlier_links.items() if other == link), link.name)
+        self._earlier_links.pop(last_task_id, None)
+        self._containers_by_task[last_task_id] = _StartedContainer(earlier_plan, labels[SETTINGS], container["Id"])
+        self._recovered_ids.add(container["Id"])
 
     def _is_still_kept(self, container: _StartedContainer) -> bool:
         """Whether no other task has taken or discarded the container while the engine was being asked about it."""
@@ -121,24 +146,42 @@ class StoppedContainers:
     async def discard(self, engine: Engine, task_id: str) -> None:
         """Remove a kept container and its link once its last task is deleted. If the engine is away, `down` will."""
         started = self._containers_by_task.pop(task_id, None)
-        if started and started not in self._containers_by_task.values():
-            with contextlib.suppress(EngineAway, EngineRefused, OSError):
-                shutil.rmtree(started.emptied_secrets, ignore_errors=True)
-                started.plan.directory.unlink(missing_ok=True)
+        earlier_link = self._earlier_links.pop(task_id, None)
+        with contextlib.suppress(EngineAway, EngineRefused, OSError):
+            if started and started not in self._containers_by_task.values():
+                _remove_link(started.plan.directory)
                 if started.stopped_id:
                     await engine.remove(started.stopped_id)
+            elif earlier_link is not None:
+                for container_id in await engine.containers({CLUSTER: self._env.manifest.id, LINK: str(earlier_link)}):
+                    if container_id in self._recovered_ids:  # A new task has taken it meanwhile.
+                        return
+                    await engine.remove(container_id)
+                _remove_link(earlier_link)
 
     async def _list_slot_containers(self, engine: Engine, task: Task) -> list[Json]:
         """List the slot's containers on all nodes, newest first."""
         return await engine.list_containers({CLUSTER: self._env.manifest.id, SLOT: slot_key(task)})
 
-    def _reuse_settings(self, plan: ContainerPlan) -> object:
-        """Return the settings that must be unchanged for a container to be reused."""
-        task = plan.task
-        templated = [plan.config.get(key) for key in ("Env", "Entrypoint", "Cmd", "WorkingDir")]
-        token = container_token(self._env.state_directory, task)
-        container = without_values(task.spec.container_spec)
-        return (container, task.spec.resources, task.ports, plan.image_id, templated, token)
+
+def _read_links(env: TaskEnvironment) -> dict[str, Path]:
+    """Return the node's links, by the ID of the task to whose directory each one points."""
+    links = {}
+    for node_directory in (env.directory, NodeLayout(env.directory).private):
+        for link in node_directory.glob(f"{LINKS_NAME}/*"):
+            with contextlib.suppress(OSError):  # It is a directory of emptied secrets.
+                links[link.readlink().name] = link
+    return links
+
+
+def _emptied_secrets(link: Path) -> Path:
+    """Return the directory that holds a container's emptied secret files between two tasks."""
+    return link.with_suffix(".emptied")
+
+
+def _remove_link(link: Path) -> None:
+    shutil.rmtree(_emptied_secrets(link), ignore_errors=True)
+    link.unlink(missing_ok=True)
 
 
 async def _inspect_for_reuse(engine: Engine, stopped_container: _StartedContainer) -> ReusedContainer | None:
@@ -188,9 +231,9 @@ async def _is_superseded(engine: Engine, container: str) -> bool:
     return bool(running) and running[0]["Id"] != inspected["Id"]
 
 
-def _mount_through_symlink(plan: ContainerPlan, link: Path) -> ContainerPlan:
+def _mount_through_symlink(plan: ContainerPlan, settings: str, link: Path) -> ContainerPlan:
     """Point `link` at the task's directory, and return a plan that mounts that directory's files through the link."""
-    link.parent.mkdir(exist_ok=True)
+    link.parent.mkdir(parents=True, exist_ok=True)
     link.unlink(missing_ok=True)
     link.symlink_to(plan.directory)
     mounts = []
@@ -200,6 +243,6 @@ def _mount_through_symlink(plan: ContainerPlan, link: Path) -> ContainerPlan:
             mounts.append({**mount, "Source": str(link / source.relative_to(plan.directory))})
         else:
             mounts.append(mount)
-    labels = {**plan.config["Labels"], SLOT: slot_key(plan.task)}
+    labels = {**plan.config["Labels"], **reuse_labels(plan, settings, link)}
     config = {**plan.config, "Labels": labels, "HostConfig": {**plan.config["HostConfig"], "Mounts": mounts}}
     return attrs.evolve(plan, directory=link, config=config)

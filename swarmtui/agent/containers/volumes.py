@@ -2,7 +2,7 @@
 
 An anonymous volume (`- /cache`, or VOLUME in the image) belongs to a slot. Its name is derived from the service ID, the
 slot and the path, so the slot's next container finds it on any node, even after a crash. `up -V` adds a token to the
-name. Only `down --volumes` deletes such a volume.
+name, and so may a new image (`markers.filled_volumes`). Only `down --volumes` deletes such a volume.
 """
 
 from __future__ import annotations
@@ -24,6 +24,8 @@ from swarmtui.agent.task.executor import TaskRejected
 from swarmtui.agent.task.stored_paths import resolve_path
 from swarmtui.agent.task.volume_claims import WritableVolume, has_path_per_slot, read_claims
 from swarmtui.datadir.markers.adopted_volumes import claim_volume
+from swarmtui.datadir.markers.filled_volumes import FilledVolume, filled_volume, next_volume
+from swarmtui.datadir.markers.kept_containers import current_period
 from swarmtui.datadir.markers.kept_volumes import keep_volume
 from swarmtui.datadir.markers.recreate import volumes_token
 from swarmtui.datadir.markers.shared_volumes import read_shared_volumes
@@ -44,8 +46,9 @@ from swarmtui.engine.named_volumes import NamedVolume, find_volume, is_named_vol
 from swarmtui.engine.one_writer import refusal_text
 from swarmtui.engine.responses import Json
 from swarmtui.engine.virtual_machine import local_path
-from swarmtui.objects.compose_containers import is_compose_container
+from swarmtui.objects.compose_containers import is_compose_container, volumes_inside_binds
 from swarmtui.objects.engine_options import VOLUMES_FROM, parse_volumes_from, with_options
+from swarmtui.objects.identifiers import new_id
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.project_paths import rewrite_mount, volume_bind_source
 from swarmtui.objects.records import Task
@@ -113,7 +116,7 @@ def _make_directory(path: str) -> None:
             raise TaskRejected(f"cannot create mount source {path}: {error.strerror or error}") from None
 
 
-def add_slot_volumes(config: Json, task: Task, env: TaskEnvironment, image: Mapping[str, Any]) -> None:
+def add_slot_volumes(config: Json, task: Task, env: TaskEnvironment, image: Mapping[str, Any], image_id: str) -> None:
     """Replace the container's anonymous volumes with the slot's volumes. Raises TaskRejected."""
     mounts = config["HostConfig"]["Mounts"]
     used_targets = {normalize_target(target) for target in config["HostConfig"]["Tmpfs"]}
@@ -121,16 +124,29 @@ def add_slot_volumes(config: Json, task: Task, env: TaskEnvironment, image: Mapp
     image_targets = {normalize_target(target) for target in (image.get("Config") or {}).get("Volumes") or ()}
     mounts += [{"Type": "volume", "Source": "", "Target": target} for target in sorted(image_targets - used_targets)]
     anonymous = [mount for mount in mounts if not mount["Source"]]
-    token = volumes_token(env.state_directory, task)
+    requested_token = volumes_token(env.state_directory, task)
+    nested_paths = volumes_inside_binds(task.spec)
     for mount in anonymous:
         key = slot_volume_key(slot_name(task), normalize_target(mount["Target"]))
-        name = slot_volume_name(key, task.service_id, token, env.manifest)
         try:
-            # A token means that `up -V` has asked for new volumes, so an adopted one must not be used.
+            token = requested_token
+            if normalize_target(mount["Target"]) in nested_paths:
+                token = _token_for_image(task, env, key, requested_token, image_id)
+            name = slot_volume_name(key, task.service_id, token, env.manifest)
+            # A token asks for a new volume, so an adopted one must not be used.
             adopted = "" if token else claim_volume(env.state_directory, key, name)
         except OSError as error:
             raise TaskRejected(f"cannot look up its volume at {mount['Target']}: {error}") from None
         mount.update({"Source": adopted} if adopted else _cluster_volume_fields(name, env))
+
+
+def _token_for_image(task: Task, env: TaskEnvironment, key: str, requested_token: str, image_id: str) -> str:
+    """Raises OSError."""
+    marker = filled_volume(env.state_directory, task.service_name, key)
+    wanted = FilledVolume(requested_token, requested_token, image_id, current_period(env.state_directory))
+    volume = next_volume(marker.read(), wanted, new_id())
+    marker.write_with_parent(volume)
+    return volume.token
 
 
 def writable_volumes(spec: ContainerSpec, config: Mapping[str, Any]) -> tuple[WritableVolume, ...]:
@@ -159,7 +175,7 @@ def writable_volumes(spec: ContainerSpec, config: Mapping[str, Any]) -> tuple[Wr
 async def kill_abandoned_writers(engine: Engine, task: Task, config: Mapping[str, Any], env: TaskEnvironment) -> None:
     """Kill any container that a dead node left writing to this task's private volumes.
 
-    A dead node's launcher may not have removed them yet, or may have died too. Call this after `ensure_volumes`. Raises
+    A dead node's launcher may not have ended them yet, or may have died too. Call this after `ensure_volumes`. Raises
     EngineRefused, EngineAway and OSError.
     """
     spec = task.spec.container_spec

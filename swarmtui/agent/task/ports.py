@@ -7,7 +7,7 @@ search starts at a hash of the task ID, which makes collisions unlikely.
 from __future__ import annotations
 
 import zlib
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 
 from swarmtui.agent.task.executor import TaskRejected
 from swarmtui.objects.addresses import LOOPBACK
@@ -23,6 +23,11 @@ class Ports:
         self._first = first
         self._last = last
         self._taken: set[int] = set()
+        self._avoided: set[int] = set()
+
+    def avoid(self, ports: Iterable[int]) -> None:
+        """Allocate these ports only as a hint, or if no other is left."""
+        self._avoided.update(ports)
 
     def allocate(self, task_id: str, hint: int) -> int:
         """Allocate a free port, preferring `hint`. Raises TaskRejected if none is found."""
@@ -44,7 +49,8 @@ class Ports:
         in_range = [self._first + (start + step) % count for step in range(min(count, ATTEMPTS_MAX))]
         # Another program's connections in TIME_WAIT would fail a server that binds without SO_REUSEADDR, for a minute.
         # A port that is allocated is not probed, because the probe could fail the bind of its task.
-        yield from (port for port in in_range if port not in self._taken and is_unclaimed(LOOPBACK, port))
+        unused = (port for port in in_range if port not in self._taken and port not in self._avoided)
+        yield from (port for port in unused if is_unclaimed(LOOPBACK, port))
         yield from in_range
 
 

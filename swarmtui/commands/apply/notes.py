@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from pathlib import Path
 
 from swarmtui.commands.apply.file_specs import find_orphans
 from swarmtui.commands.apply.inputs import ApplyFacts, ApplyRequest
@@ -17,7 +18,7 @@ from swarmtui.objects.run_state import RunState
 from swarmtui.objects.specs import ReplicatedMode, replicas_of
 
 
-def describe_write(decision: ServiceDecision) -> Iterator[Item]:
+def describe_write(decision: ServiceDecision, directory: Path) -> Iterator[Item]:
     """Yield the lines that report a service that was just written."""
     action = decision.action
     if decision.stored is not None and decision.stored.schedule and action is not Action.UPDATE:
@@ -32,11 +33,11 @@ def describe_write(decision: ServiceDecision) -> Iterator[Item]:
         yield Line(f"{action.value} {decision.name}")
     if decision.overridden:
         yield Note(f"{decision.name}: the file overrides manual changes to: {', '.join(decision.overridden)}")
-    if kept_volumes := _describe_volumes_after_build(decision):
+    if kept_volumes := _describe_volumes_after_build(decision, directory):
         yield Note(kept_volumes)
 
 
-def _describe_volumes_after_build(decision: ServiceDecision) -> str:
+def _describe_volumes_after_build(decision: ServiceDecision, directory: Path) -> str:
     """Name the anonymous volumes that a service keeps although it gets a newly built image, or return ""."""
     stored = decision.stored
     image = built_image(decision.spec)
@@ -45,7 +46,7 @@ def _describe_volumes_after_build(decision: ServiceDecision) -> str:
     renewal = decision.run_again.renewal
     if renewal.with_volumes and decision.name in renewal.names:
         return ""
-    return describe_kept_volumes(stored.spec, decision.spec)
+    return describe_kept_volumes(stored.spec, decision.spec, directory)
 
 
 def _describe_idle_service(decision: ServiceDecision) -> str:

@@ -23,6 +23,7 @@ from swarmtui.commands.selection.scopes import Scope
 from swarmtui.datadir.cluster_records import describe_cluster, remember_cluster
 from swarmtui.datadir.markers.exited import clear_exited_marker
 from swarmtui.datadir.markers.home import exists_elsewhere
+from swarmtui.datadir.markers.kept_containers import release_containers
 from swarmtui.datadir.markers.moved_ports import has_port_table
 from swarmtui.datadir.volume_lock import try_lock
 from swarmtui.util.exception_groups import open_unwrapping_nursery
@@ -113,6 +114,7 @@ async def _carry_out(
 
 async def _stop(context: Context, directory: Path, name: str, timeout_s: float | None) -> None:
     machine = context.machine
+    release_containers(directory)
     if await machine.wake_host(directory):
         async with open_unwrapping_nursery() as nursery:
             if timeout_s is not None:

@@ -203,6 +203,7 @@ async def _remove_from_stopped(context: Context, subject: DownSubject, facts: Do
         run.remove_tasks({service.id for service in services if service.name in options.services})
     else:
         await context.machine.kill_leftovers(subject.directory)  # tasks can outlive a host that crashed
+        await remove_stopped_containers(subject.directory, subject.record.manifest.id, options.services)
     if options.volumes:
         await delete_volumes(context, subject.directory, subject.record, facts.rules)
 

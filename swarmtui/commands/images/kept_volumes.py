@@ -2,17 +2,24 @@
 
 from __future__ import annotations
 
+from pathlib import Path
+
+from swarmtui.datadir.markers.filled_volumes import is_unused_since_down
 from swarmtui.engine.labels import normalize_target
+from swarmtui.objects.compose_containers import volumes_inside_binds
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.states import MountType
 
 
-def describe_kept_volumes(before: ServiceSpec, after: ServiceSpec) -> str:
+def describe_kept_volumes(before: ServiceSpec, after: ServiceSpec, directory: Path) -> str:
     """Return the note for a service that gets a newly built image, or "" if it keeps no anonymous volume.
 
     A `VOLUME` that only the image declares is left out, because it usually holds a database.
     """
-    paths = sorted(_anonymous_paths(before) & _anonymous_paths(after))
+    kept_paths = _anonymous_paths(before) & _anonymous_paths(after)
+    if is_unused_since_down(directory, after.name):
+        kept_paths -= volumes_inside_binds(after.task_template)
+    paths = sorted(kept_paths)
     if not paths:
         return ""
     name = after.name

@@ -23,9 +23,11 @@ from swarmtui.commands.resources.secrets import withhold_secret_variables
 from swarmtui.commands.up.plan import DirectoryState, Prepare
 from swarmtui.datadir.cluster_records import prune_records, remember_cluster
 from swarmtui.datadir.markers.for_run import update_run_marker
+from swarmtui.datadir.markers.kept_containers import keep_containers
 from swarmtui.datadir.markers.left_out import record_left_out, set_holds_pending
 from swarmtui.datadir.markers.no_deps import record_start
 from swarmtui.engine.address import NoEngine, find_engine
+from swarmtui.objects.compose_containers import is_compose_container
 from swarmtui.objects.manifest import Manifest
 
 
@@ -94,6 +96,10 @@ def _record_project(context: Context, options: UpOptions, project: LoadedProject
             withhold_secret_variables(directory, project.file.sources, project.first_path)
     if is_running and not options.for_run:
         replace_saved_shell(context, project)
+    has_compose_containers = any(is_compose_container(spec.task_template) for spec in project.services.values())
+    if has_compose_containers and project.selection is not None:  # a temporary cluster has no selection
+        with suppress(OSError):  # the user has been told that the directory is not writable
+            keep_containers(directory)
     engines = []
     if project.has_containers:
         with suppress(NoEngine):

@@ -220,7 +220,7 @@ async def _rebuild_and_restart(
             outcome = f"restarted {name}"
             reports.follow(service, old_ids)
         context.out.show(Line(f"{outcome}: {_describe_files(files, base)} changed"))
-        if image_id and (kept_volumes := describe_kept_volumes(service.spec, service.spec)):
+        if image_id and (kept_volumes := describe_kept_volumes(service.spec, service.spec, context.cluster.directory)):
             context.out.show(Note(kept_volumes))
     return is_restarted
 

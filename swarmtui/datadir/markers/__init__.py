@@ -14,6 +14,8 @@ left_out         left-out, in-project  up                     the starting host,
                  hold-services         up                     the host, agents        once services are held
 for_run          for-run               run                    run                     at the next up
 exited           exited                a foreground up        host, agents, ps, logs  at down, or the next start
+kept_containers  keep-containers       up, run                host, agents            at down
+filled_volumes   filled-volumes/KEY    agents                 agents, up              at its next container
 saved_shell      shell-directory.json  up                     agents, status --wait   at the next up
 shell_variables  withheld/NAME         up, stack deploy       agents, run, up         once no file has the secret
 moved_ports      moved-ports.json      up, run                host, agents, commands  never

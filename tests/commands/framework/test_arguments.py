@@ -21,8 +21,7 @@ NOT_FOLLOWED = {
 }
 NOT_PARAMETERS = {
     "for_run",
-    "run_words",
-    "words_before_run",
+    "typed",
     "takes_new_name",
     "with_manual_jobs",
 }  # commands set these fields of `UpOptions`

@@ -8,7 +8,7 @@ from swarmtui.interpreter.grammar import parse
 
 
 def test_every_parameter_has_a_field():
-    set_by_commands = {"for_run", "run_words", "takes_new_name", "with_manual_jobs", "words_before_run"}
+    set_by_commands = {"for_run", "takes_new_name", "typed", "with_manual_jobs"}
     assert {one.name for one in REGISTRY["up",].parameters} == attrs.fields_dict(UpOptions).keys() - set_by_commands
 
 

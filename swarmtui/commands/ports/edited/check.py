@@ -10,7 +10,6 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 
 import attrs
 
-from swarmtui.commands.apply.file_specs import merge_with_file
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.loading.cluster_files import read_unselected_services
@@ -60,9 +59,10 @@ async def check_edited_ports(
 
 def _stays_replaced(stored: Service, wanted: ServiceSpec, options: UpOptions) -> bool:
     """Whether the user has asked for another server in its place, and this command does not start it."""
-    if wanted.name in options.reset or wanted.name in dict(options.scale):
+    is_count_edited = stored.file_spec is not None and stored.file_spec.mode != wanted.mode
+    if is_count_edited or wanted.name in options.reset or wanted.name in dict(options.scale):
         return replicas_of(wanted.mode) == 0
-    return replicas_of(merge_with_file(stored, wanted)[0].mode) == 0
+    return replicas_of(stored.mode) == 0
 
 
 def _edited_ports(stored: Service, wanted: ServiceSpec, project: LoadedProject, tables: TableSnapshot) -> Iterator[int]:

@@ -1,0 +1,38 @@
+"""Ends a node's containers. The launcher runs this as a program when its node dies:
+
+python -m swarmtui.engine.node_cleanup ENGINE NODE_DIRECTORY CLUSTER_ID NODE_ID RUN
+"""
+
+from __future__ import annotations
+
+import sys
+from functools import partial
+from pathlib import Path
+
+import trio
+
+from swarmtui.datadir.files import read_text_or_empty
+from swarmtui.datadir.markers.kept_containers import keeps_containers
+from swarmtui.engine.api import EngineAway, EngineRefused
+from swarmtui.engine.labels import CLUSTER, NODE
+from swarmtui.engine.leftovers import RUN_NAME
+from swarmtui.engine.removal import remove_containers
+
+
+def main() -> int:
+    address, node_path, cluster_id, node_id, run = sys.argv[1:]
+    directory = Path(node_path)
+    if read_text_or_empty(directory / RUN_NAME) not in ("", run):
+        return 0  # The node has started again. It has cleaned up, and may have reused the containers.
+    labels = {CLUSTER: cluster_id, NODE: node_id}
+    is_kept = keeps_containers(directory.parents[1])  # `directory` is .swarmtui/nodes/NAME
+    try:
+        trio.run(partial(remove_containers, address, labels, keep_reusable=is_kept, only_run=run))
+    except (EngineAway, EngineRefused) as error:
+        print(f"containers were left at {address}: {error}", file=sys.stderr)
+        return 1
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
