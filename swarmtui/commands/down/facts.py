@@ -148,9 +148,11 @@ async def read_down_facts(context: Context, subject: DownSubject, options: DownO
     facts = _with_removed_namesakes(context, subject, facts)
     selection = subject.selection or select_files_of(context, subject.directory)
     if subject.target is DownTarget.CLUSTER and not (context.place.selector or context.place.project.name):
-        from swarmtui.commands.loading.file_choice import refuse_unless_default_files
+        from swarmtui.commands.loading.file_choice import describe_other_default_files
 
-        refuse_unless_default_files(context, files_in_compose(context, selection, manifest), options.typed)
+        as_in_compose = files_in_compose(context, selection, manifest)
+        if problem := describe_other_default_files(context, as_in_compose, options.typed):
+            return attrs.evolve(facts, other_files_problem=problem)
     rules, problem = read_rules(context, selection, manifest)
     if facts.keeps_cluster:
         rules = await _only_of_second_file(context, subject, selection, rules)

@@ -138,6 +138,7 @@ class DownFacts:
     rules: Rules = Rules()
     volumes: tuple[Volume, ...] = ()
     file_problem: str = ""  # why the Compose files are invalid, unless -p or --cluster was given
+    other_files_problem: str = ""  # set if the command names no files, and the cluster's are not the default ones
     names_services: bool = False  # as in `down web`
     # If -p has selected the cluster from outside its project: that project, and the removed ones of the same name whose
     # clusters were created later.
@@ -192,6 +193,8 @@ def down_refusal(facts: DownFacts, options: DownOptions) -> CommandRefusal | Non
         return None
     if facts.named_project is not None and facts.removed_namesakes and not options.yes:
         return _namesake_refusal(facts.name, facts.named_project, facts.removed_namesakes)
+    if facts.other_files_problem:
+        return CommandRefusal(RefusalReason.AMBIGUOUS_NAME, facts.other_files_problem)
     if facts.origin_problem:
         return CommandRefusal(RefusalReason.MAYBE_A_COPY, facts.origin_problem)
     if facts.is_busy:

@@ -25,7 +25,7 @@ from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.selection.files import PIPED_NAME
 from swarmtui.commands.selection.identity import defaults_are_another_project, stated_name
 from swarmtui.commands.selection.project import Selection, explicit_selector
-from swarmtui.commands.selection.surroundings import outer_dot_envs
+from swarmtui.commands.selection.surroundings import Surroundings, outer_dot_envs
 from swarmtui.datadir.layout import CLUSTER_FILE_NAME
 from swarmtui.datadir.markers.for_run import run_marker
 from swarmtui.datadir.markers.kept_files import KeptFiles, read_kept_files, write_kept_files
@@ -70,20 +70,22 @@ def refuse_other_files_for_run(context: Context, project: LoadedProject, options
             f"to use the others: {options.typed.with_options(own_words)}",
         ]
         if "-f" in last_words:
-            lines += _compose_file_line(_paths(last.names, project.base), project.base)
+            lines += _compose_file_line(context, _paths(last.names, project.base), project.base)
         raise CommandFailed("\n".join(lines))
 
 
 def _refuse_other_kept_files(context: Context, project: LoadedProject, typed: TypedCommand) -> None:
     names_other_project = project.identity is not None and project.identity.other_name is not None
-    if project.selection is not None and not names_other_project and not explicit_selector(context):
-        refuse_unless_default_files(context, project.selection, typed)
-
-
-def refuse_unless_default_files(context: Context, selection: Selection, typed: TypedCommand) -> None:
-    """Raise CommandFailed if the selection has a cluster's own files, and the directory has other default files."""
-    if selection.is_named or not selection.files or not selection.has_other_defaults:
+    if project.selection is None or names_other_project or explicit_selector(context):
         return
+    if problem := describe_other_default_files(context, project.selection, typed):
+        raise CommandFailed(problem)
+
+
+def describe_other_default_files(context: Context, selection: Selection, typed: TypedCommand) -> str:
+    """Return the refusal if the selection has a cluster's own files and the default files are others, or else ""."""
+    if selection.is_named or not selection.files or not selection.has_other_defaults:
+        return ""
     start = context.place.working_directory
     own_words = _option_words("-f", selection.files, start)
     if selection.piped:  # only the cluster has their text
@@ -103,15 +105,18 @@ def refuse_unless_default_files(context: Context, selection: Selection, typed: T
         use_default,
     ]
     if not selection.piped and selection.defaults[0].name != CLUSTER_FILE_NAME:
-        lines += _compose_file_line(selection.files, selection.base)
-    raise CommandFailed("\n".join(lines))
+        lines += _compose_file_line(context, selection.files, selection.base)
+    return "\n".join(lines)
 
 
-def _compose_file_line(paths: Sequence[Path], base: Path) -> list[str]:
+def _compose_file_line(context: Context, paths: Sequence[Path], base: Path) -> list[str]:
     if not all(is_yaml(path.name) for path in paths):
         return []
-    names = os.pathsep.join(os.path.relpath(path, base) for path in paths)
-    return [f"to make those the default, put this into .env: COMPOSE_FILE={shlex.quote(names)}"]
+    listed = Surroundings(context, ()).listed_files(base)
+    directory = listed.listed_in if listed is not None and listed.listed_in else base
+    names = os.pathsep.join(os.path.relpath(path, directory) for path in paths)
+    env_file = short_path(directory / ".env", context.place.working_directory)
+    return [f"to make the cluster's the default, put this into {env_file}: COMPOSE_FILE={shlex.quote(names)}"]
 
 
 def _option_words(flag: str, paths: Sequence[Path], start: Path) -> list[str]:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import itertools
 import random
 
 import attrs
@@ -19,7 +18,6 @@ from swarmtui.objects.run_state import RunState
 from swarmtui.objects.specs import (
     Dependency,
     EndpointSpec,
-    JobMode,
     PortConfig,
     ReplicatedMode,
     ServiceSpec,
@@ -27,7 +25,6 @@ from swarmtui.objects.specs import (
 )
 from swarmtui.objects.states import TaskState
 from swarmtui.project.cluster_file import parse_cluster_file
-from swarmtui.project.jobs import Job
 from tests.commands.apply.planning import decide, plan
 
 BOTH = (False, True)
@@ -90,33 +87,13 @@ def test_an_ended_service_runs_again_unless_a_backup_has_it_as_completed(state, 
     assert operation_for(decision).record.spec.task_template.force_update == (0 if stays else 1)
 
 
-@pytest.mark.slow
-def test_up_starts_a_stopped_service_only_if_it_is_named_or_compose_stopped_them_all() -> None:
-    files = [web(), attrs.evolve(web(), name="db")]
-    for verb, is_named, is_compose, was_running, other in itertools.product(Verb, BOTH, BOTH, BOTH, RunState):
-        stored = [applied(files[0], run_state=RunState.STOPPED), applied(files[1], run_state=other)]
-        made = plan(files, stored, verb=verb, names_services=is_named, is_compose=is_compose, was_running=was_running)
-        are_all_stopped = stored[1].stopped if was_running else other is RunState.STOPPED
-        starts = verb is Verb.UP and (is_named or (is_compose and are_all_stopped))
-        assert (made.decisions[0].action is Action.RUN_AGAIN) == (LeaveOut(stored[0]) in made.preparation) == starts
-
-
-@pytest.mark.parametrize("was_running", BOTH)
-def test_a_scheduled_job_does_not_decide_whether_all_services_are_stopped(was_running) -> None:
-    files = [web(), ServiceSpec("nightly", mode=JobMode(schedule="0 3 * * *"))]
-    options = {"is_compose": True, "was_running": was_running, "jobs": {"nightly": Job(cron="0 3 * * *")}}
-    only_web = [applied(files[0], run_state=RunState.STOPPED), applied(files[1])]
-    assert plan(files, only_web, **options).decisions[0].action is Action.RUN_AGAIN
-    only_the_job = [applied(files[0]), applied(files[1], run_state=RunState.STOPPED)]
-    assert LeaveOut(only_the_job[1]) not in plan(files, only_the_job, **options).preparation
-    assert LeaveOut(only_the_job[1]) in plan(files[1:], only_the_job[1:], **options).preparation
-
-
-@pytest.mark.parametrize("was_running", BOTH)
-def test_up_leaves_a_stopped_service_alone_beside_a_service_with_a_schedule(was_running) -> None:
-    files = [web(), ServiceSpec("backup", mode=JobMode(schedule="0 3 * * *"))]
-    stored = [applied(files[0], run_state=RunState.STOPPED), applied(files[1])]
-    assert plan(files, stored, is_compose=True, was_running=was_running).decisions[0].action is Action.LEAVE
+@pytest.mark.parametrize("verb", Verb)
+@pytest.mark.parametrize("is_restore", BOTH)
+def test_a_stopped_service_starts_unless_the_command_deploys_or_restores(verb, is_restore) -> None:
+    stored = applied(web(), run_state=RunState.STOPPED)
+    made = plan([web()], [stored], verb=verb, is_restore=is_restore)
+    starts = verb is not Verb.DEPLOY and not is_restore
+    assert (made.decisions[0].action is Action.RUN_AGAIN) == (LeaveOut(stored) in made.preparation) == starts
 
 
 def test_only_services_that_have_left_the_file_are_removed() -> None:

@@ -83,13 +83,10 @@ async def test_a_volume_stays_while_its_task_may_run_on_a_paused_node(world):
 
 
 @simulated
-async def test_without_a_cluster_down_succeeds_and_says_that_the_images_stay(world):
+async def test_without_a_cluster_down_succeeds(world):
     world.write("compose.yaml", PROJECT)
-    for line in ("down --rmi all", "down db --rmi local -v"):
-        result = await world.run(line)
-        assert result.code == 0
-        assert "the images stay" in result.error
-    assert "images" not in (await world.run("down")).error
+    for line in ("down", "down --rmi all", "down db --rmi local -v"):
+        await world.must(line)
 
 
 @pytest.mark.parametrize(

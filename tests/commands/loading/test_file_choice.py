@@ -9,7 +9,7 @@ import pytest
 
 from swarmtui.commands.framework.command import Context, Place
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.framework.output import CollectedOutput, Document, Line, Note
+from swarmtui.commands.framework.output import CollectedOutput, Document, Line
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.up.bring_up import bring_up
 
@@ -26,72 +26,81 @@ def files(machine, tmp_path, autojump_clock):
 
 @pytest.fixture
 def up_again(run_command):
-    """Run `down` and `up`, and return the line that names the files and the warnings about them."""
+    """Run `down` and `up`, and return the line that names the files."""
 
-    async def run(options: str = "", **changes) -> tuple[str, list[str]]:
+    async def run(options: str = "") -> str:
         await run_command("down")
-        items = (await run_command(f"up -d {options}", **changes)).items
-        notes = [item.text for item in items if isinstance(item, Note) and "earlier up" in item.text]
-        return next(item.text for item in items if isinstance(item, Line)), notes
+        items = (await run_command(f"up -d {options}", confirm=pytest.fail)).items
+        return next(item.text for item in items if isinstance(item, Line))
 
     return run
 
 
-async def test_a_plain_up_warns_and_its_suggested_command_restores_the_defaults(run_command, up_again):
-    await run_command("up -d -f compose.yaml -f prod.yaml")
-    while_running = [
-        item.text for item in (await run_command("up -d", confirm=pytest.fail)).items if isinstance(item, Note)
-    ]
-    assert await up_again("-f compose.yaml -f prod.yaml") == (PRODUCTION, [])
-    used, (warning,) = await up_again()
-    assert used == PRODUCTION
-    assert while_running == [warning]
-    assert "instead of the default, compose.yaml with compose.override.yaml" in warning
-    await run_command(warning.rpartition(": swarmtui ")[2])
-    assert await up_again() == (DEFAULT, [])
+async def refusal_of(run_command, line: str) -> list[str]:
+    with pytest.raises(CommandFailed) as raised:
+        await run_command(line, confirm=pytest.fail)
+    return str(raised.value).splitlines()
 
 
-async def test_a_plain_up_asks_on_a_terminal(run_command, up_again):
+def command_in(line: str) -> str:
+    return line.rpartition(": swarmtui ")[2]
+
+
+@pytest.mark.parametrize("line", ["up -d", "run web true", "down -v"])
+async def test_a_plain_command_is_refused_with_a_command_for_each_choice(run_command, line):
     await run_command("up -d -f compose.yaml -f prod.yaml")
-    questions = []
-    assert await up_again(confirm=questions.append) == (PRODUCTION, [])
-    assert "compose.override.yaml" in questions.pop()
-    assert await up_again(confirm=lambda question: True) == (DEFAULT, [])
-    assert await up_again(confirm=questions.append) == (DEFAULT, [])
-    assert not questions
+    _, own, default, variable = await refusal_of(run_command, line)
+    assert command_in(own) == f"-f compose.yaml -f prod.yaml {line}"
+    assert command_in(default) == f"-f compose.yaml -f compose.override.yaml {line}"
+    assert variable.endswith("into .env: COMPOSE_FILE=compose.yaml:prod.yaml")
+
+
+async def test_each_way_out_of_the_refusal_works(run_command, up_again, tmp_path):
+    await run_command("up -d -f compose.yaml -f prod.yaml")
+    _, own, default, variable = await refusal_of(run_command, "up -d")
+    await run_command(command_in(own))
+    (tmp_path / ".env").write_text(variable.rpartition(" ")[2])
+    assert await up_again() == PRODUCTION
+    (tmp_path / ".env").unlink()
+    await run_command(command_in(default))
+    assert await up_again() == DEFAULT
+
+
+async def test_without_default_files_the_clusters_own_apply(run_command, up_again, tmp_path):
+    await run_command("up -d -f prod.yaml")
+    for name in ("compose.yaml", "compose.override.yaml"):
+        (tmp_path / name).unlink()
+    assert await up_again() == "using prod.yaml"
 
 
 async def test_files_named_with_f_apply_only_to_that_up(run_command, up_again):
     await run_command("up -d")
-    assert await up_again("-f compose.yaml -f prod.yaml") == (PRODUCTION, [])
-    assert await up_again() == (DEFAULT, [])
+    assert await up_again("-f compose.yaml -f prod.yaml") == PRODUCTION
+    assert await up_again() == DEFAULT
 
 
 async def test_compose_file_in_the_shell_applies_once(run_command, up_again):
     await run_command("up -d")
     run_command.environment["COMPOSE_FILE"] = "compose.yaml:prod.yaml"
-    assert await up_again() == (PRODUCTION, [])
+    assert await up_again() == PRODUCTION
     del run_command.environment["COMPOSE_FILE"]
-    assert await up_again() == (DEFAULT, [])
+    assert await up_again() == DEFAULT
 
 
 async def test_compose_file_in_dot_env_counts_as_the_default(run_command, up_again, tmp_path):
     await run_command("up -d")
     (tmp_path / ".env").write_text("COMPOSE_FILE=compose.yaml:prod.yaml")
-    with pytest.raises(CommandFailed, match=r"COMPOSE_FILE in \.env .* up -f compose.yaml -f prod.yaml$"):
-        await run_command("run web true")
-    used, (warning,) = await up_again()
-    assert used == DEFAULT
-    assert warning.endswith("swarmtui up -f compose.yaml -f prod.yaml")
+    _, _, default, _ = await refusal_of(run_command, "up -d")
+    await run_command(command_in(default))
+    assert await up_again() == PRODUCTION
 
 
 async def test_defaults_with_another_project_name_are_not_offered(run_command, up_again, machine, tmp_path):
     await run_command("up -d -f prod.yaml")
     machine.cluster.manifest = attrs.evolve(machine.cluster.manifest, compose_project="prod")
     (tmp_path / "compose.yaml").write_text("name: shop")
-    used, (warning,) = await up_again(confirm=lambda question: True)
-    assert used == "using prod.yaml"
-    assert re.search(r"swarmtui -p \S+ down --volumes$", warning)
+    _, _, default, _ = await refusal_of(run_command, "up -d")
+    assert re.search(r"swarmtui -p \S+ down --volumes$", default)
 
 
 @pytest.mark.parametrize(("options", "kept"), [("", DEFAULT), ("-f compose.yaml -f prod.yaml", PRODUCTION)])
@@ -99,8 +108,8 @@ async def test_the_first_up_replaces_the_files_of_a_run(machine, up_again, tmp_p
     (tmp_path / "test.yaml").write_text("services: {mock: {command: mock}}")
     context = Context(out=CollectedOutput(), place=Place(None, tmp_path, {}), machine=machine)
     await bring_up(context, UpOptions(file=("test.yaml",), names=("mock",), detach=True, for_run=True))
-    assert await up_again(options) == (kept, [])
-    assert (await up_again())[0] == kept
+    assert await up_again(options) == kept
+    assert "test.yaml" not in (tmp_path / ".swarmtui/project-files.json").read_text()
 
 
 async def test_a_cluster_keeps_the_latest_file_from_standard_input(run_command, up_again):
@@ -108,9 +117,9 @@ async def test_a_cluster_keeps_the_latest_file_from_standard_input(run_command, 
         await run_command("up -d -f -", read_input=f"services: {{web: {{command: {command}}}}}".encode())
         (shown,) = [item for item in (await run_command("config")).items if isinstance(item, Document)]
         assert command in shown.text
-    used, (warning,) = await up_again()
-    assert used == "using the file from standard input"
-    assert warning.endswith("swarmtui up -f compose.yaml -f compose.override.yaml")
+    _, own, default = await refusal_of(run_command, "up -d")
+    assert command_in(own) == "--cluster . up -d"
+    assert command_in(default) == "-f compose.yaml -f compose.override.yaml up -d"
 
 
 @pytest.mark.parametrize("line", ["up -d", "run web true", "down -v"])

@@ -180,12 +180,12 @@ def test_a_task_reaches_its_keys_from_anywhere_and_cannot_delete_its_cluster(sel
     assert selected(nested, **task) == selected(shop, "-f e2e/compose.yaml", **task) == (["mock"], nested)
 
 
-@pytest.mark.parametrize(("name", "code"), [("compose.yaml", 0), ("Procfile", 4), ("cluster.toml", 4)])
-def test_down_in_a_project_without_a_cluster_leaves_the_default_cluster_alone(shell, tmp_path, name, code):
+@pytest.mark.parametrize("name", ["compose.yaml", "Procfile", "cluster.toml"])
+def test_down_in_a_project_without_a_cluster_leaves_the_default_cluster_alone(shell, tmp_path, name):
     make_cluster(default_cluster_parent())
     assert shell(tmp_path, "down -v").used == default_cluster_parent()
     outcome = shell(project(tmp_path / "blog", "web", name), "down -v")
-    assert (outcome.code, outcome.used) == (code, None)
+    assert (outcome.code, outcome.used) == (0, None)
 
 
 def test_down_in_a_nested_project_leaves_a_copied_parent_alone(shell, shop, tmp_path):
@@ -340,8 +340,8 @@ def test_the_dot_env_that_names_the_files_sets_the_defaults_of_their_cluster(she
     make_cluster(blog / "docker", "compose.yaml")
     write(blog / ".env", "COMPOSE_FILE=docker/compose.yaml:docker/dev.yaml")
     error = shell(blog, "run web").error
-    assert "COMPOSE_FILE in .env names" in error
-    assert error.endswith(f"dev.yaml --env-file {blog}/docker/.env --env-file .env\n")
+    assert f"dev.yaml --env-file {blog}/docker/.env --env-file .env run web\n" in error
+    assert error.endswith("into .env: COMPOSE_FILE=docker/compose.yaml\n")
     assert shell(blog, "-f docker/compose.yaml run web").used == blog / "docker"
 
 

@@ -61,16 +61,15 @@ async def test_up_creates_applies_waits_and_returns(run_command, empty, tmp_path
     assert [item for item in out.items if isinstance(item, ProjectProgress)][-1].done
 
 
-async def test_up_starts_a_stopped_service_only_if_it_is_named(run_command, empty, tmp_path, autojump_clock):
+async def test_up_starts_a_stopped_service(run_command, empty, tmp_path, autojump_clock):
     write(tmp_path)
     await run_command("up -d")
     await run_command("stop web")
-    again = await run_command("up -d")
-    assert texts(again)[0] == "web is stopped; start it with: swarmtui start web"
-    assert "0 tasks running" in texts(again)[-1]
     assert "web is stopped; start it with: swarmtui start web" in texts(await run_command("ps"))
-    named = await run_command("up -d web")
-    assert texts(named) == ["started web", "dev is up: leader n1, 4 of 4 nodes ready, 2 tasks running"]
+    assert texts(await run_command("up -d")) == [
+        "started web",
+        "dev is up: leader n1, 4 of 4 nodes ready, 2 tasks running",
+    ]
 
 
 async def test_up_again_changes_nothing(run_command, empty, tmp_path, autojump_clock):

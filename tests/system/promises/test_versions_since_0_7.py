@@ -54,7 +54,7 @@ RELEASES = {
     "0.16.0": Release(VERSION_0_16, db_starts=3, mail_runs=2, election="n2 leader of term 4", killed="n1"),
     "0.17.0": Release(VERSION_0_17, db_starts=3, mail_runs=2, election="n2 leader of term 4", killed="n1"),
     "0.18.0": Release(VERSION_0_18, db_starts=3, mail_runs=2, election="n3 leader of term 4"),
-    "0.19.0": Release(VERSION_0_19, db_starts=2, mail_runs=2, election="n3 leader of term 4", killed="n1"),
+    "0.19.0": Release(VERSION_0_19, db_starts=3, mail_runs=2, election="n3 leader of term 4"),
 }
 
 

@@ -1,0 +1,155 @@
+"""A plain command starts what it needs, and does not exit with 0 for what it has not done."""
+
+from __future__ import annotations
+
+import pytest
+import trio
+
+from tests.system.virtual.projects import compose, running
+from tests.system.virtual.world import World, simulated
+
+pytestmark = pytest.mark.slow
+
+AFTER_MIGRATION = {"migrate": {"condition": "service_completed_successfully"}}
+
+
+@pytest.mark.parametrize(("line", "starts"), [("up -d", True), ("run web true", True), ("restart web", False)])
+@simulated
+async def test_up_and_run_start_a_stopped_dependency(world: World, line: str, starts: bool) -> None:
+    compose(world, db={}, web={"depends_on": ["db"]})
+    await world.must("up -d")
+    await world.must("stop db")
+    await world.must(line)
+    assert ("db" in running(world)) == starts
+
+
+@pytest.mark.parametrize("is_new", [True, False])
+@simulated
+async def test_a_scale_to_zero_lasts_until_reset_and_another_count_does_not(world: World, is_new: bool) -> None:
+    compose(world, db={}, web={"depends_on": ["db"]})
+    if not is_new:
+        await world.must("up -d")
+    await world.must("up -d --scale db=0 --scale web=2")
+    for line in ("run web true", "down", "up -d"):
+        await world.must(line)
+    await trio.sleep(1)
+    assert running(world) == ["web"]
+    await world.must("up -d --reset db")
+    assert running(world) == ["db", "web"]
+
+
+@pytest.mark.parametrize("options", ["-f compose.yaml -f dev.yaml", "--env-file dev.env"])
+@simulated
+async def test_run_does_not_undo_the_files_of_the_latest_up(world: World, options: str) -> None:
+    compose(world, db={}, web={"depends_on": ["db"]})
+    compose(world, "dev.yaml", db={"environment": ["MODE=dev"]})
+    world.write("dev.env", "MODE=dev")
+    await world.must("up -d")
+    await world.must(f"{options} up -d")
+    _, same, other, *_ = (await world.must_fail("run web true")).splitlines()
+    await world.must(same.rpartition(": swarmtui ")[2])
+    assert world.running("db")[0].environment["MODE"] == "dev"
+    await world.must(other.rpartition(": swarmtui ")[2])
+    assert "MODE" not in world.running("db")[0].environment
+    await world.must("down")
+    await world.must("run web true")
+
+
+@pytest.mark.parametrize("verb", ["start", "restart"])
+@simulated
+async def test_a_migration_that_is_started_again_is_awaited(world: World, verb: str) -> None:
+    codes = [0, 1, 1, 0]
+
+    async def migrate(task) -> int:
+        await trio.sleep(6)
+        return codes.pop(0)
+
+    world.programs["migrate.sh"] = migrate
+    compose(world, migrate={"command": "sh migrate.sh"}, web={"depends_on": AFTER_MIGRATION})
+    await world.must("up -d")
+    for _ in range(2):
+        assert "non-zero exit (1)" in await world.must_fail(f"{verb} migrate")
+    await world.must(f"{verb} migrate")
+    assert not codes
+
+
+@simulated
+async def test_up_refuses_only_a_selected_service_whose_steps_cannot_run(world: World) -> None:
+    compose(world, web={"pre_start": [{"command": "true"}]}, db={"pre_start": []})
+    assert "cannot run the pre_start steps of web" in await world.must_fail("up -d")
+    assert not world.cluster_directory.exists()
+    await world.must("up -d db")
+
+
+@simulated
+async def test_a_second_down_with_volumes_succeeds_beside_a_procfile(world: World) -> None:
+    world.write("Procfile", "worker: sleep infinity")
+    for line in ("down -v", "up -d", "down -v", "down -v"):
+        await world.must(line)
+
+
+def write_version(world: World, version: str, replicas: int = 3) -> None:
+    async def serve(task) -> int:
+        if task.environment["V"] != "bad":
+            await trio.sleep_forever()
+        return 1
+
+    world.programs["serve.sh"] = serve
+    compose(
+        world, web={"command": "sh serve.sh", "environment": {"V": version}, "deploy": {"replicas": replicas}}, db={}
+    )
+
+
+async def versions(world: World) -> list[str]:
+    await trio.sleep(30)
+    return [task.environment["V"] for task in world.running("web")]
+
+
+@pytest.mark.parametrize("stop", [["down"], ["down --timeout 0"], ["down", "up -d db"]])
+@simulated
+async def test_a_restart_rolls_back_an_update_that_has_failed_halfway(world: World, stop: list[str]) -> None:
+    write_version(world, "good")
+    await world.must("up -d")
+    await world.must_fail("service update --env-add V=bad web")
+    for line in stop:
+        await world.must(line)
+    started_count = len(world.tasks)
+    await world.must("up -d")
+    assert await versions(world) == ["good"] * 3
+    assert all(task.environment.get("V") != "bad" for task in world.tasks[started_count:])
+
+
+@simulated
+async def test_up_fails_if_it_rolls_back_the_version_in_the_file(world: World) -> None:
+    write_version(world, "good")
+    await world.must("up -d")
+    write_version(world, "bad")
+    await world.must_fail("up -d")
+    await world.must("down")
+    assert "rolled back" in await world.must_fail("up -d")
+    assert await versions(world) == ["good"] * 3
+    await world.must_fail("up -d")
+    assert await versions(world) == ["good"] * 2
+
+
+@simulated
+async def test_after_an_edit_only_the_version_in_the_file_starts(world: World) -> None:
+    write_version(world, "good")
+    await world.must("up -d")
+    write_version(world, "bad")
+    await world.must_fail("up -d")
+    await world.must("down")
+    write_version(world, "fixed")
+    started_count = len(world.tasks)
+    await world.must("up -d")
+    assert {task.environment["V"] for task in world.tasks[started_count:] if task.service == "web"} == {"fixed"}
+
+
+@simulated
+async def test_without_a_replica_of_the_old_version_nothing_is_rolled_back(world: World) -> None:
+    write_version(world, "good", replicas=1)
+    await world.must("up -d")
+    await world.must_fail("service update --env-add V=bad web")
+    await world.must("down")
+    await world.must_fail("up -d")
+    assert await versions(world) == []
