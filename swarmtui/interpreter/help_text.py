@@ -101,7 +101,7 @@ def group_help(prefix: tuple[str, ...] = ()) -> str:
         formatter.write_text(
             "Run a swarm on this machine, with Raft, self-healing services and a live console. Start a cluster "
             "with 'swarmtui up'. Without a command, swarmtui opens the console. After an edit, the exit code of "
-            "'swarmtui status --wait' says whether the services work."
+            "'swarmtui up --wait', which applies it, says whether the services work."
         )
         column = max(len(name[0]) for name in INDEX)
         for title, words in SECTIONS.items():

@@ -5,10 +5,11 @@ from __future__ import annotations
 from msgspec.structs import replace
 
 from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.output import Line
 from swarmtui.commands.waiting.cluster import HealthOutcome
 from swarmtui.commands.waiting.cluster_poll import poll_cluster
 from swarmtui.commands.waiting.working import WorkingRequest, wait_until_working
-from swarmtui.commands.waiting.working_result import show_output_of_findings
+from swarmtui.commands.waiting.working_result import describe_unseen, show_output_of_findings
 from swarmtui.health.notes import find_notes
 
 
@@ -17,6 +18,8 @@ async def with_verdict(context: Context, outcome: HealthOutcome, request: Workin
     if not request.names:
         return outcome
     verdict = await wait_until_working(context, request)
+    if not verdict.failure and (unseen := describe_unseen(verdict.findings)):
+        context.out.show(Line(unseen))
     if not verdict.failure and not verdict.has_waited:
         return outcome
     await show_output_of_findings(context, verdict.failed)

@@ -49,10 +49,16 @@ def _describe_success(findings: Sequence[Finding]) -> str:
     lines = []
     if seen := [finding.service.name for finding in findings if finding.evidence not in _UNSEEN]:
         lines.append(f"working: {', '.join(seen)}")
-    unseen = (finding for finding in findings if finding.evidence in _UNSEEN)
-    if words := [f"{finding.service.name} ({_UNSEEN[finding.evidence]})" for finding in unseen]:
-        lines.append(f"running, but no answer was seen: {', '.join(words)}")
+    if unseen := describe_unseen(findings):
+        lines.append(unseen)
     return "\n".join(lines)
+
+
+def describe_unseen(findings: Sequence[Finding]) -> str:
+    """Name the services of which a success says only that they run, or return ""."""
+    unseen = (finding for finding in findings if finding.evidence in _UNSEEN)
+    words = [f"{finding.service.name} ({_UNSEEN[finding.evidence]})" for finding in unseen]
+    return f"running, but no answer was seen: {', '.join(words)}" if words else ""
 
 
 def _verdict_json(outcome: WorkingOutcome) -> dict[str, Any]:
