@@ -34,6 +34,7 @@ from swarmtui.datadir.markers.home import COPIED_NAME, MOVED_NAME
 from swarmtui.datadir.user_state import CLUSTERS_MAX, registered_directory, registry_directory, state_directory
 from swarmtui.objects.manifest import Manifest
 from swarmtui.storage.files import replace_file
+from swarmtui.util.git import linked_worktree_around
 
 CLUSTER_VARIABLE = "SWARMTUI_CLUSTER"
 DEFAULT_NAME = "demo"
@@ -213,6 +214,8 @@ def _find_selected(selection: str, start: Path) -> Path:
 def nearest_cluster(start: Path) -> Path | None:
     """Return the nearest `.swarmtui/` at or above `start`, or None. Raises UntrustedCluster.
 
+    The search stops at the root of a linked Git worktree, because a cluster above that is another checkout's.
+
     Another user could plant a `.swarmtui/` in a shared directory, so the search skips one that is not trusted and
     continues upward. The error is raised only if that directory is registered, which means that this user started its
     cluster, or if there is no trusted cluster further up.
@@ -229,6 +232,8 @@ def nearest_cluster(start: Path) -> Path | None:
         else:
             if holds_cluster(directory):
                 return directory
+        if os.path.isfile(base / ".git") and linked_worktree_around(base):
+            break
     if untrusted is not None:
         raise untrusted
     return None

@@ -111,17 +111,23 @@ class Tasks:
             await wait_until_ended(self._state, tasks, with_grace=action == "stop")
 
     def output(
-        self, task: str, *, follow: bool = False, tail: int = OUTPUT_TAIL_MAX, since: float = 0.0
+        self,
+        task: str,
+        *,
+        follow: bool = False,
+        tail: int = OUTPUT_TAIL_MAX,
+        since: float = 0.0,
+        hide_credentials: bool = False,
     ) -> AsyncGenerator[TaskLine]:
-        """Yield a task's output; with `follow`, continue until it exits. `since` is a Unix timestamp. Raises Refused or
-        NotReached."""
-        return Stream(self._state.connections, self._output_batches(task, follow, tail, since))
+        """Yield a task's output; with `follow`, continue until it exits. `since` is a Unix timestamp. With
+        `hide_credentials`, its secrets and passwords become `***`. Raises Refused or NotReached."""
+        return Stream(self._state.connections, self._output_batches(task, follow, tail, since, hide_credentials))
 
     async def _output_batches(
-        self, task: str, follow: bool, tail: int, since: float
+        self, task: str, follow: bool, tail: int, since: float, hide_credentials: bool
     ) -> AsyncGenerator[Sequence[TaskLine]]:
         record = await self.inspect(task)
-        call = TaskOutput(record.id, follow, tail, since)
+        call = TaskOutput(record.id, follow, tail, since, hides_credentials=hide_credentials)
         missed = False
         async with aclosing(self._state.connections.stream(_assigned_node(record), call)) as answers:
             async for answer in answers:

@@ -10,33 +10,29 @@ What is hidden in a task template depends on that template alone, so equal templ
 from __future__ import annotations
 
 import hmac
-import json
 import re
 import secrets
 from collections.abc import Collection, Iterator
 from difflib import SequenceMatcher
 from functools import lru_cache
 from typing import Any
-from urllib.parse import quote
 
 import msgspec
 
-from swarmtui.docker_swarm import credentials
+from swarmtui.objects.credentials import finding
+from swarmtui.objects.credentials.hiding import escaped_and_raw_forms, hide_in_command, hide_in_output, hide_in_text
 from swarmtui.objects.versions import HIDDEN_VALUE
 
 TAG_DIGITS = 8
-SEARCHED_LENGTH_MIN = 6  # a shorter credential could be part of any word, so texts are not searched for it
 TEMPLATES_CACHED_MAX = 2048
 # The names of the Engine API's fields that hold commands, driver options and messages.
 COMMANDS = ("Command", "Args", "Test")
 OPTIONS = ("Options", "DriverOpts")
 MESSAGES = ("Err", "Message")
-OWN_LABELS = ("com.docker.", "swarmtui.")  # labels with these prefixes are not searched for credentials
 
 _KEY = secrets.token_bytes(32)
 _TOKEN = re.compile(r"SWM(?:TKN|KEY)-\d-[A-Za-z0-9+/-]+")
 _WORD = re.compile(rf"(?:{HIDDEN_VALUE}|\S)+")
-_BEFORE_VALUE = re.compile(r"|-p|.*[=: ]", re.DOTALL)  # what may precede a credential within one argument
 _QUOTED = re.compile(r'"((?:[^"\\]|\\.)+)"|<([^<>]+)>|(?<=field )(\w+)')
 
 
@@ -71,15 +67,9 @@ def redacted_output(line: str, specs: Any, also_hide: Collection[str]) -> str:
     """Hide the variables and credentials of `specs`, and those in `also_hide`, in a line that a program printed."""
     known_credentials = {*credentials_in(specs), *also_hide}
     for value in also_hide:  # a secret may be a file of settings, of which the program prints one
-        known_credentials.update(credentials.find_values(value))
-    values = known_credentials | {entry.partition("=")[2] for entry in _variables_in(specs)}
-    values |= {part.strip() for value in values for part in value.splitlines()}
-    values |= {quote(value, safe="", errors="replace") for value in values}  # as in a URL
-    line = _hide_credentials(line, values, is_error=True)
-    for value in {value.strip() for value in known_credentials}:
-        if 0 < len(value) < SEARCHED_LENGTH_MIN:
-            line = re.sub(rf"(?<!\w){re.escape(value)}(?!\w)", _placeholder(value), line)
-    return line
+        known_credentials.update(finding.find_values(value))
+    other_values = {entry.partition("=")[2] for entry in _variables_in(specs)}
+    return without_tokens(hide_in_output(line, known_credentials, _placeholder, other_values))
 
 
 def _variables_in(specs: Any) -> set[str]:
@@ -95,13 +85,13 @@ def credentials_in(value: Any) -> set[str]:
     values: set[str] = set()
     for name, item in _sensitive_fields(value):
         if name == "Env":
-            values.update(credentials.find_in_pairs(dict(str(entry).partition("=")[::2] for entry in item)))
+            values.update(finding.find_in_pairs(dict(str(entry).partition("=")[::2] for entry in item)))
         elif name in COMMANDS:
-            values.update(credentials.find_in_command(list(map(str, item))))
+            values.update(finding.find_in_command(list(map(str, item))))
         elif name == "Source":
-            values.update(credentials.find_in_pairs({name: item}))
+            values.update(finding.find_in_pairs({name: item}))
         elif isinstance(item, dict):
-            values.update(credentials.find_in_options(item) if name in OPTIONS else credentials.find_in_pairs(item))
+            values.update(finding.find_in_options(item) if name in OPTIONS else finding.find_in_pairs(item))
     return values
 
 
@@ -179,58 +169,23 @@ def _redact_field(name: str, value: Any, owner: dict[str, Any], also_hide: Colle
 
 
 def _redact_command(words: list[str], also_hide: Collection[str]) -> list[str]:
-    command_credentials = set(credentials.find_in_command(words))
-    return [
-        _hide_credentials(_hide_trailing_credential(word, command_credentials), {*also_hide, *command_credentials})
-        for word in words
-    ]
-
-
-def _hide_trailing_credential(word: str, values: Collection[str]) -> str:
-    """Hide a credential, however short, if `word` has the form `VALUE`, `-pVALUE` or `user:VALUE`."""
-    for value in sorted(values, key=len, reverse=True):
-        if word.endswith(value):
-            prefix = word.removesuffix(value)
-            if _BEFORE_VALUE.fullmatch(prefix):
-                return prefix + _placeholder(value)
-    return word
+    return list(map(without_tokens, hide_in_command(words, also_hide, _placeholder)))
 
 
 def _redact_option(key: str, value: Any, also_hide: Collection[str]) -> Any:
-    if credentials.is_credential_option(key, value):
+    if finding.is_credential_option(key, value):
         return _placeholder(f"{key}={value}")
     return _hide_credentials(value, also_hide) if isinstance(value, str) else redacted(value, also_hide)
 
 
 def _redact_label(key: str, value: Any, also_hide: Collection[str]) -> Any:
-    if key.startswith(OWN_LABELS) or not isinstance(value, str):
+    if key.startswith(finding.OWN_LABELS) or not isinstance(value, str):
         return redacted(value)
-    return _placeholder(value) if credentials.is_credential_pair(key, value) else _hide_credentials(value, also_hide)
+    return _placeholder(value) if finding.is_credential_pair(key, value) else _hide_credentials(value, also_hide)
 
 
 def _hide_credentials(text: str, also_hide: Collection[str], *, is_error: bool = False) -> str:
-    """Hide the credentials that match a known pattern, and any value in `also_hide` long enough to search for.
-
-    `is_error` says that the text is an error message, for which `credentials.find_in_error` has stricter rules.
-    """
-    values = [value for value in also_hide if len(value) >= SEARCHED_LENGTH_MIN]
-    spellings = {}
-    for value in values:
-        for spelling in _escaped_and_raw_forms(value):
-            if spelling in text:
-                spellings[spelling] = value
-    if spellings:
-        # Also match the existing placeholders, so that nothing inside one is replaced.
-        pattern = "|".join([HIDDEN_VALUE, *map(re.escape, sorted(spellings, key=len, reverse=True))])
-        text = re.sub(
-            pattern, lambda match: _placeholder(spellings[match[0]]) if match[0] in spellings else match[0], text
-        )
-    matches = credentials.find_in_error(text, also_hide) if is_error else credentials.find_in_text(text)
-    for match in sorted(matches, key=lambda match: match.start("value"), reverse=True):
-        start, end = match.span("value")
-        if text[start:end] == match["value"]:  # otherwise another pattern has already hidden it
-            text = text[:start] + _placeholder(match["value"]) + text[end:]
-    return without_tokens(text)
+    return without_tokens(hide_in_text(text, also_hide, _placeholder, is_error=is_error))
 
 
 def _hide_variable(error: str, entry: str) -> str:
@@ -245,13 +200,9 @@ def _hide_variable(error: str, entry: str) -> str:
             return f'"{_redact_variable(entry)}"'  # Go escapes some characters differently from JSON
         return match[0].replace(quoted, _placeholder(quoted)) if "{{" in value and quoted in value else match[0]
 
-    for spelling in _escaped_and_raw_forms(entry):
+    for spelling in escaped_and_raw_forms(entry):
         error = re.sub(rf"(?<!\w){re.escape(spelling)}", lambda _: _redact_variable(entry), error)
     return _QUOTED.sub(redact_match, error)
-
-
-def _escaped_and_raw_forms(text: str) -> tuple[str, str]:
-    return json.dumps(text, ensure_ascii=False)[1:-1], text
 
 
 def _redact_variable(entry: str) -> str:

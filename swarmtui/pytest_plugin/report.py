@@ -81,7 +81,10 @@ def _output_lines(cluster: BlockingCluster, began: float, is_over: bool) -> Iter
             continue
         try:
             output = [
-                task_line.line for task_line in cluster.tasks.output(task.id, tail=OUTPUT_LINES_MAX + 1, since=began)
+                task_line.line
+                for task_line in cluster.tasks.output(
+                    task.id, tail=OUTPUT_LINES_MAX + 1, since=began, hide_credentials=True
+                )
             ]
         except ClientError as error:
             lines.append((began, task.name, f"(its output cannot be read: {error.problem})"))

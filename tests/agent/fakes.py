@@ -44,6 +44,7 @@ class EventLog:
 
 class FakeWorkload:
     def __init__(self, executor: FakeExecutor, task: Task) -> None:
+        self.variables: dict[str, str] = {}
         self.task, self.port, self.notes = task, 20_000, executor.notes
         self.ports: tuple[PortConfig, ...] = ()
         self.check = enabled_health_check(task.spec.container_spec)

@@ -8,6 +8,7 @@ from __future__ import annotations
 import gc
 import sys
 from pathlib import Path
+from types import MappingProxyType
 
 import trio
 
@@ -35,6 +36,7 @@ class LightWorkload(Workload):
 
     port, ports, check, notes, volumes, image_id = 0, (), None, (), (), ""
     engine_and_container_id = ("", "")
+    variables = MappingProxyType({})
 
     def __init__(self) -> None:
         self._stopped = trio.Event()

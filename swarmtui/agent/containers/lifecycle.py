@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import contextlib
 import signal as signals
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 
 import attrs
 import trio
@@ -125,6 +125,10 @@ class ContainerWorkload:
     @property
     def image_id(self) -> str:
         return self._plan.image_id
+
+    @property
+    def variables(self) -> Mapping[str, str]:
+        return {}
 
     @property
     def notes(self) -> tuple[str, ...]:

@@ -178,6 +178,10 @@ class ProcessWorkload:
         return ""
 
     @property
+    def variables(self) -> Mapping[str, str]:
+        return self._program.env
+
+    @property
     def notes(self) -> tuple[str, ...]:
         return self._program.notes
 

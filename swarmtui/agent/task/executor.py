@@ -152,6 +152,11 @@ class Workload(Protocol):
     def check(self) -> HealthConfig | None: ...
 
     @property
+    def variables(self) -> Mapping[str, str]:
+        """The variables that it gets from outside its spec."""
+        ...
+
+    @property
     def notes(self) -> tuple[str, ...]: ...
 
     @property

@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import inspect
 import threading
-import warnings
 from collections.abc import Awaitable, Callable, Coroutine
 from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from functools import wraps
@@ -102,8 +101,8 @@ class BlockingLock:
 
     def __call__(self, function: Callable[P, T]) -> Callable[P, T]:
         if kind := _kind_with_later_body(function):
-            problem = f"the lock is released before the body of this {kind} runs"
-            warnings.warn(f"{problem}; take the lock in the body instead", RuntimeWarning, stacklevel=2)
+            problem = f"the lock would be released before the body of this {kind} runs"
+            raise TypeError(f"{problem}; take the lock in the body instead")
 
         @wraps(function)
         def with_lock(*args: P.args, **kwargs: P.kwargs) -> T:

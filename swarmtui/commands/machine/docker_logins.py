@@ -1,13 +1,16 @@
 """Gives the logins in DOCKER_AUTH_CONFIG to the docker command, which reads that variable only since version 28.3.
 
 The command gets a private, temporary copy of its settings that names a credential helper for each of those registries.
-The helper prints a variable, so these logins are written to no file.
+The helper prints a variable, so these logins are written to no file. The copy has those of `docker login`, so a
+process of its own deletes it if a signal ends this one.
 """
 
 from __future__ import annotations
 
 import json
 import os
+import shutil
+import subprocess
 import tempfile
 from collections.abc import Iterator, Mapping
 from contextlib import ExitStack, contextmanager
@@ -29,11 +32,30 @@ def with_variable_logins(shell: Mapping[str, str]) -> Iterator[Mapping[str, str]
         return
     with ExitStack() as stack:
         try:
-            directory = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="swarmtui-docker-")))
+            directory = Path(tempfile.mkdtemp(prefix="swarmtui-docker-"))
+            stack.enter_context(_deleting(directory))
             environment = _write_settings(directory, shell)
         except OSError as error:
             raise CommandFailed(f"cannot pass {AUTH_VARIABLE} to docker: {error.strerror or error}") from None
         yield environment
+
+
+@contextmanager
+def _deleting(directory: Path) -> Iterator[None]:
+    """Delete the directory after the block. If this process dies first, a shell does so at the end of its input."""
+    with subprocess.Popen(
+        ["/bin/sh", "-c", 'trap "" HUP INT TERM; read -r _; rm -rf "$1"', "sh", directory],
+        stdin=subprocess.PIPE,
+        stdout=subprocess.DEVNULL,
+        stderr=subprocess.DEVNULL,
+        cwd="/",
+        start_new_session=True,
+    ) as guard:
+        try:
+            yield
+        finally:
+            shutil.rmtree(directory, ignore_errors=True)
+            guard.kill()
 
 
 def _write_settings(directory: Path, shell: Mapping[str, str]) -> dict[str, str]:
@@ -51,6 +73,8 @@ def _write_settings(directory: Path, shell: Mapping[str, str]) -> dict[str, str]
         script = directory / f"docker-credential-{helpers[server]}"
         script.write_text(_HELPER_SCRIPT.format(variable=variable))
         script.chmod(0o700)
+        if not os.access(script, os.X_OK):  # docker would silently use the other logins
+            raise OSError(f"no program can run from {directory.parent}; set TMPDIR to another directory")
     settings.mkdir()
     (settings / _CONFIG_NAME).write_text(json.dumps({**config, "credHelpers": helpers}))
     for path in config_directory(shell).absolute().glob("*"):  # such as contexts, plugins and builders

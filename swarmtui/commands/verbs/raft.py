@@ -2,20 +2,22 @@
 
 from __future__ import annotations
 
+import shlex
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
 import trio
 
 from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, Risk, flag, option, positional
-from swarmtui.commands.framework.errors import CommandFailed, TryLater
+from swarmtui.commands.framework.errors import CommandFailed, TryLater, WrongUsage
 from swarmtui.commands.framework.output import Column, Document, Line, Listing, Note, Row
 from swarmtui.commands.query.targets import resolve_node
-from swarmtui.commands.query.views import fetch, fetch_view
+from swarmtui.commands.query.views import TableSnapshot, fetch, fetch_view
 from swarmtui.commands.waiting.transfer import wait_for_transfer
 from swarmtui.health.managers.quorum import PRE_VOTE
 from swarmtui.objects.states import MountType
 from swarmtui.objects.templates import VOLUMES_DIRECTORY
+from swarmtui.parsing.tables import join_names
 from swarmtui.util.errors import ExpectedError
 from swarmtui.util.natural_order import natural_sort_key
 from swarmtui.wire.node_calls import (
@@ -201,6 +203,9 @@ async def run_snapshot_save(context: Context, arguments: Arguments) -> None:
     path = (context.place.working_directory / arguments.get_text("file")).expanduser()
     stale = arguments.get_flag("stale")
     with_secrets = arguments.get_flag("with_secrets")
+    without_secrets = arguments.get_flag("without_secrets")
+    if with_secrets and without_secrets:
+        raise WrongUsage("--with-secrets cannot be used with --without-secrets")
     saved = await context.cluster.save_backup(
         path, node=node, replace=arguments.get_flag("force"), stale=stale, with_secrets=with_secrets
     )
@@ -215,8 +220,6 @@ async def run_snapshot_save(context: Context, arguments: Arguments) -> None:
     text = f"saved {context.cluster.manifest.name} at index {saved.head.index} to {path}, {saved.size_bytes} bytes"
     context.out.show(Document(value, text))
     tables = await fetch(context, "secret", "service")
-    if not with_secrets and tables.values:
-        context.out.show(Note("secret values cannot be restored from this file; to include them, add --with-secrets"))
     volumes = context.cluster.directory / VOLUMES_DIRECTORY
     if any(volumes.glob("*")):
         context.out.show(Note(f"volumes are not included; copy {volumes} while their services are stopped"))
@@ -227,6 +230,21 @@ async def run_snapshot_save(context: Context, arguments: Arguments) -> None:
         report = await context.cluster.report(saved.head.saved_by, REPORT_TIMEOUT_S)
         last = report.last if report is not None else 0
         context.out.show(Note(_stale_backup_warning(saved.head.saved_by, saved.head.index, last)))
+    if tables.values and not (with_secrets or without_secrets):
+        _fail_for_handmade_secrets(context, arguments, tables)
+
+
+def _fail_for_handmade_secrets(context: Context, arguments: Arguments, tables: TableSnapshot) -> None:
+    """Raise CommandFailed if a secret would be lost in a restore, because no file supplies it again."""
+    from swarmtui.commands.resources.supplied_values import find_supplied_values  # slow to import
+
+    supplied = find_supplied_values(context, tables.services)
+    if names := sorted({value.name for value in tables.values if (value.TABLE, value.name.lower()) not in supplied}):
+        words = ["--stale"] if arguments.get_flag("stale") else []
+        words += ["--force", "--with-secrets", arguments.get_text("file")]
+        problem = f"the backup cannot restore the value of {join_names(names)}, which no file supplies"
+        advice = f"accept that with --without-secrets, or run: swarmtui raft snapshot save {shlex.join(words)}"
+        raise CommandFailed(f"{problem}; {advice}")
 
 
 def _stale_backup_warning(manager: str, applied_index: int, last_index: int) -> str:
@@ -286,6 +304,7 @@ COMMANDS: tuple[Command, ...] = (
                 "be missing",
             ),
             flag("--with-secrets", "Include the encryption key; anyone with FILE can then read the secrets"),
+            flag("--without-secrets", "Succeed although the secrets that were made by hand cannot be restored"),
             flag("-f --force", "Replace FILE if it exists"),
             positional("file", completes=Completes.FILE),
         ),

@@ -75,7 +75,13 @@ async def run_create(kind: str, context: Context, arguments: Arguments) -> None:
 
 
 async def run_update(kind: str, context: Context, arguments: Arguments) -> None:
+    from swarmtui.commands.resources.supplied_values import find_supplied_values, refuse_other_value  # slow to import
+
     with _read_value(kind, context, arguments) as value:
+        stored = await value_store(context, kind).inspect(arguments.get_text("name"))
+        supplied = find_supplied_values(context, await context.cluster.services.list())
+        if source := supplied.get((kind, stored.name.lower())):
+            refuse_other_value(context, source, value)
         services = await value_store(context, kind).update(arguments.get_text("name"), value)
     context.out.show(Line(arguments.get_text("name")))
     if services and not arguments.get(DETACH):

@@ -5,6 +5,7 @@ from __future__ import annotations
 import base64
 import json
 import subprocess
+import sys
 from pathlib import Path
 
 import pytest
@@ -13,6 +14,7 @@ from swarmtui.commands.images.early_pulls import images_to_pull_early
 from swarmtui.commands.machine.docker_logins import with_variable_logins
 from swarmtui.engine.registry_login import DOCKER_HUB, read_registry_login
 from tests.objects.project_files import project
+from tests.support.waiting import wait_for
 
 
 def auths(logins: dict[str, str]) -> str:
@@ -81,3 +83,19 @@ def test_up_pulls_itself_if_the_nodes_have_another_login(
     """)
     shells = ({"DOCKER_AUTH_CONFIG": auths(logins)} for logins in (own, of_nodes))
     assert images_to_pull_early(file, *shells) == expected
+
+
+@pytest.mark.slow
+def test_a_killed_command_leaves_no_copy_of_the_settings(tmp_path: Path) -> None:
+    (tmp_path / "config.json").write_text(auths({"a.io": "file:x"}))
+    shell = {"DOCKER_CONFIG": str(tmp_path), "DOCKER_AUTH_CONFIG": auths({"b.io": "variable:x"})}
+    program = (
+        "import os; from swarmtui.commands.machine.docker_logins import with_variable_logins\n"
+        f"with with_variable_logins({shell!r}) as environment:\n"
+        "    print(environment['DOCKER_CONFIG'], flush=True); os.kill(os.getpid(), 9)"
+    )
+    copy = Path(
+        subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=False).stdout.strip()
+    )
+    assert copy.name == "config"
+    wait_for(lambda: not copy.parent.exists(), "the deletion")

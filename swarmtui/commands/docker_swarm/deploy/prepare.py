@@ -66,12 +66,12 @@ from swarmtui.commands.options.risk import ACCEPT_RISK
 from swarmtui.commands.selection.files import PIPED_NAME
 from swarmtui.commands.stack.export import restriction_hazards
 from swarmtui.commands.stack.translation import Translated
-from swarmtui.docker_swarm import credentials
 from swarmtui.docker_swarm.client import DockerSwarm
 from swarmtui.docker_swarm.engine import version_numbers
 from swarmtui.docker_swarm.redaction import redacted
 from swarmtui.docker_swarm.specs import read_service_spec
 from swarmtui.health.stalled_update import repeated_deploy_warning
+from swarmtui.objects.credentials.finding import find_in_pairs
 from swarmtui.objects.stacks import check_stack_name
 from swarmtui.objects.states import FailureAction
 from swarmtui.project.export.cluster_toml import unescape_dollars
@@ -86,7 +86,7 @@ async def prepare_deploy(
     service_list = await swarm.get_unredacted("/services")
     services = {service["Spec"]["Name"]: service for service in service_list}
     plan, values = await _make_plan(context, arguments, project, reader, services, registries)
-    known_credentials = set(credentials.find_in_pairs(project.variables))  # hidden even within a command line
+    known_credentials = set(find_in_pairs(project.variables))  # hidden even within a command line
 
     async def compare() -> tuple[Preview, Deployed, list[ServiceDiff]]:
         """Find out what docker would post for the plan as it is now, and compare that with the deployed services."""

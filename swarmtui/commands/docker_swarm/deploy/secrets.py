@@ -24,8 +24,8 @@ from swarmtui.commands.docker_swarm.deploy.plan import DeployPlan, external_name
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.resources.secrets import collect_rejection, read_value
 from swarmtui.docker_swarm.client import DockerSwarm
-from swarmtui.docker_swarm.credentials import find_values
 from swarmtui.docker_swarm.errors import SwarmRefused
+from swarmtui.objects.credentials.finding import find_values
 from swarmtui.objects.secret_references import BYTES_MAX, CONFIG, KINDS
 from swarmtui.objects.stacks import STACK_LABEL, stack_of
 from swarmtui.parsing.tables import as_pairs

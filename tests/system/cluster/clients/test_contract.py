@@ -619,7 +619,7 @@ async def test_leaving_a_lock_does_not_disturb_the_wait_for_it(style, kv, other)
 
 
 @pytest.mark.any_user
-def test_a_plain_lock_warns_if_it_decorates_a_function_whose_body_runs_later(other):
+def test_a_plain_lock_refuses_to_decorate_a_function_whose_body_runs_later(other):
     async def route():
         pass
 
@@ -630,9 +630,8 @@ def test_a_plain_lock_warns_if_it_decorates_a_function_whose_body_runs_later(oth
         yield
 
     for function in (route, rows, later_rows):
-        with pytest.warns(RuntimeWarning, match="take the lock in the body") as warned:
+        with pytest.raises(TypeError, match="take the lock in the body"):
             other.kv.lock("job")(function)
-        assert warned[0].filename == __file__
 
     @functools.wraps(route)
     def run_to_its_end():

@@ -157,7 +157,7 @@ def test_without_the_flag_the_other_checkout_is_named_and_not_migrated(checkout:
     nested = checkout("shop/trees/task")
     main.run("up", "-d")
     wait_for(lambda: rows(main), "the first migration")
-    assert f"so the one in {main.directory} answers" in nested.run("port", "db", str(port)).stderr
+    assert "no cluster here" in nested.run("port", "db", str(port), expect=4).stderr
     (main.directory / "e2e").mkdir()
     assert not RealCluster(main.directory / "e2e").run("port", "db", str(port)).stderr
 

@@ -191,7 +191,7 @@ def test_a_copy_keeps_secret_values_and_a_backup_only_with_its_key(cluster: Real
     create_api(cluster)
     whole, bare = cluster.directory / "whole", cluster.directory / "bare"
     cluster.run("raft", "snapshot", "save", "--with-secrets", str(whole))
-    assert "--with-secrets" in cluster.run("raft", "snapshot", "save", str(bare)).stderr
+    assert "--with-secrets" in cluster.run("raft", "snapshot", "save", str(bare), expect=1).stderr
     assert FIRST.encode() not in whole.read_bytes() + bare.read_bytes()
     assert (cluster.private / "ca" / "secrets.key").read_bytes()[:32] not in bare.read_bytes()
     cluster.run("down")

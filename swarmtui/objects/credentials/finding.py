@@ -4,8 +4,11 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection, Iterator, Mapping, Sequence
+from functools import cache
 from itertools import pairwise
 from typing import Any
+
+OWN_LABELS = ("com.docker.", "swarmtui.")  # labels with these prefixes are not searched for credentials
 
 # The end of a name that suggests a credential, as in `DB_PASSWORD` or `--api-key`.
 _NAME = (
@@ -32,36 +35,37 @@ _IS_NAME = re.compile(rf"{_NAME}$", re.IGNORECASE)
 _IS_OPTION = re.compile(r"pass(?:w|=)|token|secret|key|credential|://[^/]*@", re.IGNORECASE)
 # The ways in which commands, URLs and headers carry a credential. In each pattern, the group `value` is the credential.
 _NOTATIONS = (
-    re.compile(r"//[^\s/:@]*:(?P<value>[^\s/]+|(?!\d+/)[^\s@]+)@"),  # the password of a URL
-    re.compile(r"https?://(?P<value>[^\s/:@]+)@"),  # a token in place of the user
-    re.compile(r"(?<![\w.-])[\w.-]+:(?P<value>\S{1,256})@(?:tcp[46]?|unix)\("),  # an address of Go's MySQL driver
-    re.compile(rf"{_NAME}=(?:{_CONTINUATION}[ \t]*)?{_VALUE}", re.IGNORECASE),
-    re.compile(rf"(?<![\w-])-[\w.-]*{_NAME}{_GAP}(?!-){_VALUE}", re.IGNORECASE),
-    re.compile(rf"""{_NAME}\\?["']\s*:\s*(?P<value>{_QUOTED}|\d+)""", re.IGNORECASE),
-    re.compile(
-        rf"(?:authorization|\bx-[\w-]*{_NAME}):(?:{_GAP})?(?:(?:basic|bearer|token){_GAP})?{_VALUE}", re.IGNORECASE
-    ),
-    re.compile(rf"\b(?:mysql|mariadb){_ARGUMENTS}-p{_VALUE}"),
-    re.compile(rf"\b(?:redis|valkey)-cli\b{_ARGUMENTS}-a{_GAP}{_VALUE}"),
-    *(re.compile(rf"""{option}(\\?["'])[^\s:"']*:(?P<value>(?:(?!\1).)+)\1""") for option in _CURL_OPTIONS),
-    *(re.compile(rf"{option}[^\s:]*:{_VALUE}") for option in _CURL_OPTIONS),
+    r"//[^\s/:@]*:(?P<value>[^\s/]+|(?!\d+/)[^\s@]+)@",  # the password of a URL
+    r"https?://(?P<value>[^\s/:@]+)@",  # a token in place of the user
+    r"(?<![\w.-])[\w.-]+:(?P<value>\S{1,256})@(?:tcp[46]?|unix)\(",  # an address of Go's MySQL driver
+    rf"(?i){_NAME}=(?:{_CONTINUATION}[ \t]*)?{_VALUE}",
+    rf"(?i)(?<![\w-])-[\w.-]*{_NAME}{_GAP}(?!-){_VALUE}",
+    rf"""(?i){_NAME}\\?["']\s*:\s*(?P<value>{_QUOTED}|\d+)""",
+    rf"(?i)(?:authorization|\bx-[\w-]*{_NAME}):(?:{_GAP})?(?:(?:basic|bearer|token){_GAP})?{_VALUE}",
+    rf"\b(?:mysql|mariadb){_ARGUMENTS}-p{_VALUE}",
+    rf"\b(?:redis|valkey)-cli\b{_ARGUMENTS}-a{_GAP}{_VALUE}",
+    *(rf"""{option}(\\?["'])[^\s:"']*:(?P<value>(?:(?!\1).)+)\1""" for option in _CURL_OPTIONS),
+    *(rf"{option}[^\s:]*:{_VALUE}" for option in _CURL_OPTIONS),
 )
 # Lines of a configuration file. They also match sentences, such as `failed to fetch token: timeout`.
 _SETTINGS = (
-    re.compile(
-        rf"""{_NAME}(?:[ \t]*:{_GAP}|:(?=\\?["']\w)|\\?["']?[ \t]+=>?(?:{_GAP})?)"""
-        rf"(?!(?:basic|bearer|token) |{_BLOCK_HEADER}){_WORDS}",
-        re.IGNORECASE,
-    ),
-    re.compile(rf"{_NAME}: +{_BLOCK_HEADER}\n*([ \t]+)(?P<value>\S.*(?:\n+\1.*)*)", re.IGNORECASE),
-    re.compile(rf"{_NAME}: *\r?\n[ \t]+(?!- |\S+:(?!\S)){_WORDS}", re.IGNORECASE),  # unless a list or mapping follows
-    re.compile(rf"(?<![\w-])(?:requirepass|masterauth){_GAP}{_VALUE}"),
-    re.compile(rf"\b(?:password|identified by)(?:\s|{_CONTINUATION})+(?P<value>'[^']+')", re.IGNORECASE),
+    rf"""(?i){_NAME}(?:[ \t]*:{_GAP}|:(?=\\?["']\w)|\\?["']?[ \t]+=>?(?:{_GAP})?)"""
+    rf"(?!(?:basic|bearer|token) |{_BLOCK_HEADER}){_WORDS}",
+    rf"(?i){_NAME}: +{_BLOCK_HEADER}\n*([ \t]+)(?P<value>\S.*(?:\n+\1.*)*)",
+    rf"(?i){_NAME}: *\r?\n[ \t]+(?!- |\S+:(?!\S)){_WORDS}",  # unless a list or mapping follows
+    rf"(?<![\w-])(?:requirepass|masterauth){_GAP}{_VALUE}",
+    rf"(?i)\b(?:password|identified by)(?:\s|{_CONTINUATION})+(?P<value>'[^']+')",
 )
 # These values are not credentials: paths, shell variables and booleans.
 _REFERENCE = re.compile(r"/[a-z0-9_./-]*|\$\(.*|\$\{?[A-Z_][A-Z0-9_]*\}?|(?i:true|false|yes|no)|<hidden.*")
 _SEPARATOR = re.compile(r"[=:@\s]|^-")  # a quick first test: every pattern needs one of these
 _NEXT_OPTION = re.compile(r",(?=[\w.-]+=)")
+
+
+@cache
+def _compile(patterns: tuple[str, ...]) -> tuple[re.Pattern[str], ...]:
+    """These take long to compile, and most processes that import this module never need them."""
+    return tuple(map(re.compile, patterns))
 
 
 def is_credential_option(key: str, value: Any) -> bool:
@@ -73,7 +77,7 @@ def find_in_text(text: str) -> Iterator[re.Match[str]]:
     """Yield a match for each credential in the text. The group `value` is the credential, possibly in quotes."""
     if not _SEPARATOR.search(text):
         return
-    for notation in (*_NOTATIONS, *_SETTINGS):
+    for notation in _compile(_NOTATIONS + _SETTINGS):
         for match in notation.finditer(text):
             if not _REFERENCE.fullmatch(_shortest_value(match)):
                 yield match
@@ -86,7 +90,9 @@ def find_in_error(text: str, known_credentials: Collection[str]) -> Iterator[re.
     `known_credentials`.
     """
     return (
-        match for match in find_in_text(text) if match.re in _NOTATIONS or _shortest_value(match) in known_credentials
+        match
+        for match in find_in_text(text)
+        if match.re in _compile(_NOTATIONS) or _shortest_value(match) in known_credentials
     )
 
 
