@@ -77,8 +77,8 @@ def test_the_runbook_restores_a_backup_on_another_node(operator):
             script = script.replace(name, replacement)
         operator.paste(f"set -e; exec </dev/null\n{script}")
 
-    deploy(operator, constraints=["node.hostname == n3"], stack="shop")
-    operator.type(f"--write exec shop_db sh -c 'echo order-1 > {ROWS}'")
+    writes_as_it_stops = f"trap 'sleep 3; echo order-1 > {ROWS}; exit' TERM; sleep 1000 & wait"
+    deploy(operator, ["node.hostname == n3"], stack="shop", command=writes_as_it_stops, stop_grace_period="30s")
     run(backup)
     run(restore)
     deploy(operator, constraints=["node.hostname == n2"], stack="shop")

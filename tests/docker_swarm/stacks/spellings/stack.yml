@@ -22,7 +22,7 @@ services:
       FROM_SHELL:
       EMPTY: ""
       ALSO_FROM_SHELL: ""
-      FILLED: ${FROM_SHELL}-${UNSET:-default}-${UNSET-other}-$$HOME-$UNSET
+      FILLED: ${FROM_SHELL}-${UNSET:-default}-${UNSET-other}-$$HOME-$FROM_SHELL${UNSET:-}
   listed: {<<: *idle, environment: [UNSET, FROM_SHELL, EMPTY=, A=1, A=2], labels: [bare]}
   templates:
     image: box:1
