@@ -21,7 +21,7 @@ services:
       UNSET:
       FROM_SHELL:
       EMPTY: ""
-      ALSO_FROM_SHELL: ""
+      LEFT_EMPTY: ""
       FILLED: ${FROM_SHELL}-${UNSET:-default}-${UNSET-other}-$$HOME-$FROM_SHELL${UNSET:-}
   listed: {<<: *idle, environment: [UNSET, FROM_SHELL, EMPTY=, A=1, A=2], labels: [bare]}
   templates:
