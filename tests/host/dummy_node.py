@@ -18,6 +18,7 @@ from pathlib import Path
 import attrs
 import trio
 
+from swarmtui.datadir.layout import NodeLayout
 from swarmtui.objects.encoding.codec import decode_json
 from swarmtui.objects.manifest import NodeBirth
 from swarmtui.wire.calls import Answer, Call
@@ -79,7 +80,8 @@ class DummyNode:
         beside.replace(self.directory / name)
 
     async def run(self) -> None:
-        credentials = load_credentials(self.directory / "node.pem", self.directory / "ca.pem")
+        layout = NodeLayout(self.directory)
+        credentials = load_credentials(layout.certificate, layout.authority_certificate)
         async with trio.open_nursery() as nursery:
             await nursery.start(serve_forever, self.own.address, credentials, self.converse)
             self.write("ready.json", os.getpid())

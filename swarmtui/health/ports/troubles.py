@@ -26,7 +26,8 @@ def port_trouble_text(port: PublishedPort) -> str:
 
 def unbound_port_troubles(report: HostReport, services: Iterable[Service]) -> list[Trouble]:
     """Return a trouble for each published TCP port on which the host cannot listen."""
-    published = ((service, port) for service in services for port in service.spec.endpoint_spec.ports)
+    wanted = (service for service in services if not service.wants_none)  # the host may not have seen that yet
+    published = ((service, port) for service in wanted for port in service.spec.endpoint_spec.ports)
     owners = {(service.name, port.published_port): service for service, port in published if port.protocol == "tcp"}
     troubles = []
     for port in report.published:

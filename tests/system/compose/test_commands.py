@@ -79,9 +79,9 @@ def test_the_logs_of_dependencies_remain_after_run(run: Run) -> None:
 
 
 @pytest.mark.parametrize("run", ["swarmtui"], indirect=True)
-def test_a_run_that_stops_its_cluster_leaves_no_container(run: Run, engine: OwnEngine) -> None:
+def test_a_run_that_stops_its_cluster_keeps_only_its_stopped_dependencies(run: Run, engine: OwnEngine) -> None:
     run("run --rm tests")
-    assert containers(engine, "--all") == set()
+    assert (containers(engine), containers(engine, "--all")) == (set(), {"db"})
 
 
 def volumes(engine: OwnEngine) -> set[str]:

@@ -55,7 +55,7 @@ class Chooser:
         return move(
             User.up,
             *names,
-            production=project.files.has_overrides and self._chance(0.25 if project.exists else 0.6),
+            production=self._production(0.25 if project.exists else 0.6, is_required=bool(project.production)),
             profile=self._profile(),
             build=project.files.services["web"].built and self._chance(0.7),
             force_recreate=self._chance(0.12),
@@ -107,7 +107,7 @@ class Chooser:
         return move(User.rollback)
 
     def run(self) -> Move:
-        production = self.project.files.has_overrides and self._chance(0.3)
+        production = self._production(0.3, is_required=self.project.refuses_plain_run())
         return move(User.run, self._server(), self.random.choice((0, 0, 3)), production=production)
 
     def interrupted_run(self) -> Move:
@@ -145,6 +145,12 @@ class Chooser:
 
     def _node(self) -> str:
         return f"n{self.random.randint(1, self.project.files.managers)}"
+
+    def _production(self, share: float, *, is_required: bool) -> bool:
+        """Whether to name the production file. Where it is required, Compose would read other files without it."""
+        if is_required:
+            return not self._unless_compared(0.2)
+        return self.project.files.has_overrides and self._chance(share)
 
     def _profile(self) -> bool:
         return any(service.in_profile for service in self.project.files.services.values()) and self._chance(0.35)

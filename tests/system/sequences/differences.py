@@ -11,8 +11,6 @@ from dataclasses import dataclass, field
 from pathlib import PurePath
 
 from tests.system.sequences.model import Project
-from tests.system.sequences.state import Power
-from tests.system.sequences.steps import WITH_PRODUCTION
 
 COMMANDS = "docs/reference/compose.md"
 
@@ -48,12 +46,6 @@ def _wait_for_health(call: Call) -> None:
         call.options.append("--wait")
 
 
-def _leave_stopped(call: Call) -> None:
-    stopped = {name for name, service in call.after.services.items() if service.power is Power.STOPPED}
-    if call.verb == "up" and stopped and not call.arguments:
-        call.arguments = [name for name in call.after.files.services if name not in stopped]
-
-
 def _keep_scale(call: Call) -> None:
     web = call.after.services.get("web")
     if call.verb == "up" and web and web.replicas != web.definition.replicas and call.arguments in ([], ["web"]):
@@ -70,11 +62,6 @@ def _scale_waits(call: Call) -> None:
     """Compose's `scale` has no --wait, and succeeds with a version that crashes."""
     if call.verb == "scale" and call.after.wanted("web") and call.after.services["web"].broken:
         call.same_code = False
-
-
-def _keep_files(call: Call) -> None:
-    if call.verb == "up" and call.after.production:
-        call.files = list(WITH_PRODUCTION)
 
 
 def _whole_cluster(call: Call) -> None:
@@ -104,12 +91,10 @@ def _nothing(call: Call) -> None:
 
 DIFFERENCES = (
     Difference(COMMANDS, "returns once the tasks are ready", _wait_for_health),
-    Difference(COMMANDS, "A service that you stopped stays stopped", _leave_stopped),
     Difference(COMMANDS, "can leave old replicas running", _nothing),
     Difference(COMMANDS, "The next `up` keeps this number", _keep_scale),
     Difference(COMMANDS, "Does not apply changes to the file", _scale_only),
     Difference(COMMANDS, "exits with 1 if they fail", _scale_waits),
-    Difference(COMMANDS, "keeps the files of its first `up`", _keep_files),
     Difference(COMMANDS, "apply to the whole cluster", _whole_cluster),
     Difference(COMMANDS, "exit with code 4", _need_cluster),
     Difference(COMMANDS, "`kill` simulates a crash, so the restart policy applies", _restart_after_kill),

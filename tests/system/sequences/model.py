@@ -33,6 +33,7 @@ class Project:
     exists: bool = False
     lost_power: bool = False  # the cluster last ended without `down`
     production: bool | None = None  # whether the first `up` named the production file
+    latest_production: bool = False  # whether the latest `up` did
     image: str = ""  # the version in the image that was built last
     key: str | None = None  # the value of one key in the cluster's store
     volumes: set[str] = field(default_factory=set)  # those that a service was given and `down -v` has not deleted
@@ -74,6 +75,8 @@ class Project:
         default_files: bool = False,
     ) -> Codes:
         require(self.files.services.keys() >= set(names))
+        if self.production and not (production or default_files):
+            return FAILED
         if self.production is None:
             self.production = production
         chosen = self.files.select(names, profile=profile, no_deps=no_deps)
@@ -86,9 +89,9 @@ class Project:
             return FAILED
         if default_files:  # Naming exactly these makes the cluster keep them.
             self.production = False
-        if names or self._are_all_stopped(chosen):
-            self._resume(name for name in chosen if name in self.services)
-        mode = "prod" if production or self.production else "dev"
+        self.latest_production = production
+        self._resume(name for name in chosen if name in self.services)
+        mode = "prod" if production else "dev"
         skipped = frozenset(self.files.services.keys() - chosen if no_deps else ())
         failed = []
         for name in chosen:
@@ -107,6 +110,7 @@ class Project:
         self.running = False
         if volumes:
             self.services, self.exists, self.production, self.key = {}, False, None, None
+            self.latest_production = False
             self.promise.deleted_volumes = set(self.volumes)
             if self.files.compose:  # The volumes of dropped services are kept.
                 self.promise.deleted_volumes &= self.files.volumes_of(self.files.select())
@@ -199,13 +203,16 @@ class Project:
             self.promise.awaited.discard(name)
         return OK
 
+    def refuses_plain_run(self) -> bool:
+        return bool(self.production) or (self.running and self.latest_production)
+
     def run(self, name: str, *, production: bool) -> None:
         """Start or update the dependencies. A cluster that was started for them stops again."""
         require(name in self.files.services)
         definition, was_running = self.files.services[name], self.running
         if definition.built:
             self.image = self.image or self.files.source
-        mode = "prod" if production or self.production else "dev"
+        mode = "prod" if production else "dev"
         self.promise.one_off = self._one_off_versions(name, mode)
         self.volumes |= self.files.volumes_of([name])
         needed = [other for other in self.files.select((name,)) if other != name]
@@ -214,6 +221,7 @@ class Project:
         if not self.running:
             self._boot(needed)
         require(self._take_volumes(needed))
+        self._resume(other for other in needed if other in self.services)
         for other in needed:
             known = self.services.get(other)
             require(not known or not known.skipped)
@@ -245,7 +253,7 @@ class Project:
         """Whether the cluster runs what the default files say, apart from manual changes."""
         return (
             self.running
-            and not self.production
+            and not (self.production or self.latest_production)
             and self.services.keys() == set(self.files.select())
             and all(
                 not (service.broken or service.stopped or service.fallback or service.skipped)
@@ -269,18 +277,12 @@ class Project:
         active = self.files.select(profile=profile)
         return [name for name in self._all_in_order() if name in active or not self.services[name].finished]
 
-    def _are_all_stopped(self, chosen: list[str]) -> bool:
-        """Whether all services of a Compose file are stopped, so that `up` starts them."""
-        known = [self.services[name] for name in chosen if name in self.services]
-        if not self.files.compose or not any(service.power is Power.STOPPED for service in known):
-            return False
-        if any(service.is_server and not service.stopped for service in known):
-            return False
-        # The manual does not say whether finished services count, or those outside the command's files and profiles.
-        require(all(service.stopped for service in self.services.values()))
-        return True
-
     def _boot(self, chosen: list[str]) -> None:
+        # A paused update is rolled back if an old replica still ran, which the model does not follow.
+        may_keep_old = (
+            other for other in self.services.values() if other.replicas > 1 or other.definition.starts_first
+        )
+        require(not any(other.spec.bad for other in may_keep_old))
         self.running = self.exists = True
         for name, service in self.services.items():
             if not (self.lost_power and service.power is Power.STOPPED):  # Only `down` ends a user's stop.
@@ -371,13 +373,8 @@ class Project:
         """Do to one service what `up` does, and return whether it comes up."""
         service = self._merge_file(name, mode, build=build)
         service.skipped = skipped
-        if service.power is Power.LEFT_OUT:
-            self._resume([name])
         if service.is_server:
             return self._bring_up_server(name, recreate=recreate)
-        if service.stopped:
-            require(service.finished and not recreate)
-            return True
         self._require_needs(name)
         self.promise.runs[name] = range(1, 2)
         service.finished = not service.spec.bad

@@ -58,7 +58,7 @@ class User:
     def up(self, *names: str, production: bool = False, profile: bool = False, **flags: bool) -> list[Action]:
         """`flags` are named after those of the command, such as `no_deps`."""
         project = self.project
-        expected_output = OVERRIDE_FILE if project.production and not production and not project.running else ""
+        expected_output = OVERRIDE_FILE if project.production and not production else ""
         codes = project.up(names, production=production, profile=profile, **flags)
         options = ["--" + flag.replace("_", "-") for flag, is_set in flags.items() if is_set]
         words = (*_selection(production=production, profile=profile), "up", "-d", *options, *names)
@@ -86,7 +86,7 @@ class User:
         return [self._command(OK, "build")]
 
     def down(self, volumes: bool = False) -> list[Action]:
-        words = ("down", "-v") if volumes else ("down",)
+        words = (*_selection(production=bool(self.project.production)), "down", "-v") if volumes else ("down",)
         return [self._command(self.project.down(volumes=volumes), *words)]
 
     def stop(self, *names: str) -> list[Action]:
@@ -136,6 +136,9 @@ class User:
         return [self._command(self.project.rollback("web"), "service", "rollback", "web")]
 
     def run(self, name: str, code: int = 0, production: bool = False) -> list[Action]:
+        if self.project.refuses_plain_run() and not production:
+            require(name in self.project.files.services)
+            return [replace(self._command(FAILED, "run", name, "true"), expected_output=PRODUCTION_FILE)]
         return [self._run(frozenset({code}), name, "once", str(code), production=production)]
 
     def interrupted_run(self, name: str, signal: Signals) -> list[Action]:
@@ -199,7 +202,7 @@ class User:
         require(project.saved)
         assert project.saved
         saved = deepcopy(project.saved)
-        actions: list[Action] = [self._command(project.down(volumes=True), "down", "-v")]
+        actions: list[Action] = self.down(volumes=True)
         if saved.files != project.files:
             project.files = saved.files
             actions += [write(self._path(name), text) for name, text in saved.files.texts().items()]
@@ -216,6 +219,7 @@ class User:
         return [replace(self._command(OK if key else FAILED, "kv", "get", "key"), expected_output=key or "")]
 
     def _run(self, codes: Codes, name: str, *arguments: str, production: bool = False) -> Command:
+        require(production or not self.project.refuses_plain_run())
         files = _selection(production=production)
         self.project.run(name, production=production)
         return self._command(codes, *files, "run", "--rm", "-T", name, *self.project.files.program, *arguments)

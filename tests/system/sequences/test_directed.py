@@ -100,7 +100,7 @@ def test_up_starts_a_stopped_service_that_was_changed_just_before_down() -> None
     check(UP, move(User.stop, "web"), move(User.update, "v1"), move(User.update, "v2"), DOWN, UP)
 
 
-def test_a_stopped_dependency_stays_stopped() -> None:
+def test_a_stopped_dependency_stays_stopped_until_up_selects_it() -> None:
     check(UP, move(User.stop, "db"), *EDITS, move(User.up, "web", no_deps=True), UP)
 
 

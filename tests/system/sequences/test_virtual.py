@@ -45,15 +45,16 @@ def test_a_project_follows_the_manual_with_a_new_seed(attempt: int) -> None:
 
 def test_shrinking_keeps_only_what_the_failure_needs() -> None:
     def web_is_stopped(steps: list[Step]) -> bool:
-        return steps[-1].projects[MAIN].services["web"].stopped
+        web = steps[-1].projects[MAIN].services.get("web")
+        return web is not None and web.stopped
 
     services = {"db": Definition("db0"), "web": Definition("web0")}
     files = Files(MAIN, containers=False, compose=False, services=services)
     first_up = move(User.up, force_recreate=True)
-    moves = [first_up, move(User.scale, 2), move(User.stop, "web"), move(User.restart, "db"), move(User.up)]
+    moves = [first_up, move(User.scale, 2), move(User.stop, "web"), move(User.restart, "db"), move(User.stop, "web")]
     first, *others = shrink(steps_of([files], moves), web_is_stopped)
     assert list(first.projects[MAIN].files.services) == ["web"]
-    assert [step.move for step in others] == [move(User.up), move(User.stop, "web"), move(User.up)]
+    assert [step.move for step in others] == [move(User.up), move(User.stop, "web")]
 
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])

@@ -77,7 +77,7 @@ async def test_a_refusal_for_the_files_or_options_changes_nothing(world: World) 
     write_project(world, 2)
     world.write("other.yaml", "services: {}")
     world.write(".env", "COMPOSE_FILE=compose.yaml:other.yaml")
-    await assert_refused(world, ["run web true"], "COMPOSE_FILE in .env")
+    await assert_refused(world, ["run web true"], "the default is compose.yaml with other.yaml")
 
 
 @simulated

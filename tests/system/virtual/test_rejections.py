@@ -88,19 +88,19 @@ async def test_a_dependent_of_a_rejected_service_can_still_be_scaled_and_recreat
 
 
 @pytest.mark.parametrize(
-    ("keys", "before", "said"),
+    ("keys", "before", "said", "started"),
     [
-        ({}, "stop web", "web stays stopped, and gets new tasks when it starts"),
-        ({"command": "true"}, "stop web", "web stays stopped, and gets new tasks when it starts"),
-        ({}, "scale web=0", "web has no replicas to replace"),
+        ({}, "stop web", "started web", ["db", "web"]),
+        ({"command": "true"}, "stop web", "started web", ["db", "web"]),
+        ({}, "scale web=0", "web has no replicas to replace", ["db"]),
     ],
 )
 @simulated
-async def test_force_recreate_does_not_claim_to_have_replaced_tasks_that_do_not_run(world, keys, before, said):
+async def test_force_recreate_says_whether_a_service_without_tasks_got_new_ones(world, keys, before, said, started):
     compose(world, web=keys, db={})
     await world.must("up -d --managers 1")
     await world.must(before)
     lines = (await world.must("up -d --force-recreate")).splitlines()
-    assert [task.service for task in world.tasks[2:]] == ["db"]
+    assert sorted(task.service for task in world.tasks[2:]) == started
     assert "recreated db" in lines
     assert [line for line in lines if "web" in line and not line.startswith("web:")] == [said]

@@ -82,7 +82,7 @@ def write_web(world, start_s, habit="retries"):
 @simulated
 async def test_an_explicit_wait_and_a_restart_end_when_web_listens(world, habit, port):
     write_web(world, 6, habit)
-    for line in ("up --wait --wait-timeout 3", "restart web"):
+    for line in ("up --wait", "restart web"):
         with trio.fail_after(9):
             await world.must(line)
         assert not Observer(world, port).failing()
@@ -95,13 +95,13 @@ async def test_only_an_explicit_wait_is_delayed_by_a_web_that_has_never_listened
         await world.must("up -d")
         await world.must("restart web")
     with trio.fail_after(11):
-        assert "not healthy (web NOT ANSWERING)" in await world.must("up --wait --wait-timeout 3")
+        assert "web does not answer on its port" in await world.must_fail("up --wait --wait-timeout 3")
 
 
 @simulated
-async def test_a_web_that_ends_during_the_wait_is_named_but_fails_nothing(world):
+async def test_a_web_that_ends_during_the_wait_fails_it(world):
     write_web(world, 5).quits_at_start = True
-    assert "not healthy (web EXITED)" in await world.must("up --wait")
+    assert "web exited with code 0" in await world.must_fail("up --wait")
 
 
 @simulated

@@ -146,13 +146,17 @@ async def test_it_waits_for_a_migration_and_ends_when_that_fails(world):
         await trio.sleep(10)
         return exit_codes.pop(0)
 
+    async def interrupt_start():
+        with trio.move_on_after(1):
+            await world.must("start migrate")
+
     world.programs["migrate.sh"] = migrate
     await Edits(world).start(migrate="command: sh migrate.sh", web=AFTER_MIGRATION)
-    await world.must("start migrate")
+    await interrupt_start()
     assert "migrate has not completed yet" in (await ask(world, "--wait-timeout 1s")).error
     assert (await ask(world)).code == 0
     assert not world.running("migrate")
-    await world.must("start migrate")
+    await interrupt_start()
     failed = await ask(world)
     assert (failed.code, failed.works, failed.took_s < 11) == (1, {"migrate": False, "web": True}, True)
 

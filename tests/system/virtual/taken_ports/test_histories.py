@@ -117,7 +117,7 @@ class History:
         """Ask for the other server, and take that back. The protection must then hold again."""
         if self.address_port != self.port:  # the address would stay on that server, as the user has asked
             return
-        for line in ("stop db", "up -d", "start db"):
+        for line in ("up -d --scale db=0", "scale db=1"):
             await self.world.run(line)
         self.checked_count = len(self.world.tasks)
 

@@ -128,9 +128,8 @@ async def test_the_refusal_says_how_to_use_the_other_server(world: World, is_dow
     if is_down:
         await world.must("down")
     write_project(world, NEW_PORT, "file", address_port=PORT)
-    assert "swarmtui stop db && swarmtui up" in await world.must_fail("up -d")
-    await world.must("stop db")
-    await world.must("up -d")
+    assert "swarmtui up --scale db=0" in await world.must_fail("up -d")
+    await world.must("up -d --scale db=0")
     assert used_ports(world) == {PORT}
 
 
@@ -140,4 +139,4 @@ async def test_run_gives_no_advice_that_needs_the_cluster_which_it_then_stops(wo
     world.network.foreign_servers[PORT] = "postgres"
     error = await world.must_fail("run web")
     assert "migrate waits for db" in error
-    assert "swarmtui stop db" not in error
+    assert "--scale db=0" not in error

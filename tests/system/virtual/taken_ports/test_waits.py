@@ -49,7 +49,7 @@ async def must_fail_promptly(world: World, line: str, limit_s: float = PROMPT_S)
 async def test_up_starts_the_rest_and_every_listing_says_what_waits(world: World):
     error = await up_beside_foreign_server(world)
     assert running(world) == ["db", "docs"]
-    assert "swarmtui up --no-deps migrate web worker, or: swarmtui stop db && swarmtui up" in error
+    assert "swarmtui up --no-deps migrate web worker, or: swarmtui up --scale db=0" in error
     assert "may have used" not in error
     [status] = await world.rows("status")
     assert not status["healthy"]
@@ -169,7 +169,7 @@ async def test_giving_up_the_dependency_starts_nothing_by_itself(world: World, l
 @pytest.mark.parametrize(
     ("lines", "expected"),
     [
-        (["stop db", "up -d"], "migrate web worker"),
+        (["up -d --scale db=0"], "migrate web worker"),
         (["scale db=0", "start worker"], "worker"),
         (["up -d --no-deps migrate web worker"], "migrate web worker"),
         (["up -d --no-deps migrate"], "migrate"),
@@ -177,7 +177,7 @@ async def test_giving_up_the_dependency_starts_nothing_by_itself(world: World, l
         (["stop db", "start worker"], "worker"),
         (["stop db", "stop worker", "start worker"], "worker"),
         (["stop", "stop db", "start worker"], "worker"),
-        (["down", "up -d db", "stop db", "up -d"], "migrate web worker"),
+        (["down", "up -d --scale db=0 db", "up -d"], "migrate web worker"),
     ],
     ids=lambda value: ", ".join(value) if isinstance(value, list) else "",
 )
@@ -206,9 +206,8 @@ async def test_a_running_process_is_not_stopped_for_a_task_that_would_wait(world
     compose(world, db=DB, worker=WORKER | {"environment": {"V": "2"}})
     assert "worker: not applied, so that its tasks keep running" in await must_fail_promptly(world, "up -d")
 
-    await world.must("stop db")
-    await world.must("up -d")
-    await world.must("start db")
+    await world.must("up -d --scale db=0")
+    await world.run("scale db=1")
     for line in ("restart worker", "restart worker.1"):
         assert "it would stay down, because port 5432 of db is taken" in await must_fail_promptly(world, line)
     assert [task.environment.get("V") for task in world.running("worker")] == ["2"]
@@ -264,7 +263,7 @@ async def test_after_a_stop_of_the_whole_project_a_new_process_needs_a_free_port
     compose(world, db=DB, docs={}, worker=WORKER)
     result = await world.run("up -d")
     assert (result.code, WAITS in result.error) == (is_taken, is_taken)
-    assert running(world) == (["docs"] if is_taken else ["docs", "worker"])
+    assert running(world) == (["db", "docs"] if is_taken else ["db", "docs", "worker"])
 
 
 @pytest.mark.parametrize("line", ["up -d", "start worker", "restart worker"])
