@@ -104,7 +104,7 @@ def test_values_are_hidden_in_output(line, shown):
 
 
 @pytest.mark.slow
-def test_a_real_crash_and_a_rollback_are_explained_and_a_retry_is_warned_of(one_node_swarm, tmp_path):
+def test_a_real_crash_and_a_rollback_are_explained_and_a_retry_fails(one_node_swarm, tmp_path):
     project = Project(tmp_path, one_node_swarm)
     project.environment["MOTTO"] = "swordfish"
     rolls_back = {"update_config": {"monitor": "1s", "failure_action": "rollback"}}
@@ -127,5 +127,6 @@ def test_a_real_crash_and_a_rollback_are_explained_and_a_retry_is_warned_of(one_
     assert not re.search("hunter|swordfish", done.stdout + done.stderr)
     assert "resumes" not in done.stderr
 
-    retried = project.deploy("--resolve-image=never", "--detach")
-    assert re.findall(r"resumes the paused update of (\w+)", retried) == ["app_web"]
+    retried = project.deploy("--resolve-image=never", "--detach", expect=1)
+    assert re.findall(r"resume with: .* service update (\w+)", retried) == ["app_web"]
+    assert "Updating service app_web" not in retried

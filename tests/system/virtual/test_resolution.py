@@ -69,7 +69,8 @@ async def test_every_command_reads_the_same_project(
 
     for path in world.project.glob("*.yaml"):  # Docker needs images
         path.write_text(path.read_text().replace('"command"', '"image": "box", "command"'))
-    exported = await world.must(f"{options} stack config", environment=shell)
+    files = "-c compose.yaml -c compose.override.yaml" if "extra" in services else ""  # an override must be named
+    exported = await world.must(f"{options} stack config {files}", environment=shell)
     assert (sorted(re.findall(r"(?m)^  (\w+):$", exported)), value in exported) == (services.split(), True)
     if not options:
         place = Place(None, world.project, world.environment | shell)
