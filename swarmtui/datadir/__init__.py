@@ -14,7 +14,7 @@ private_files                the directory outside the project that holds certif
 members                      whether a manager was removed from the cluster
 temporary_clusters           the clusters that `swarmtui.start` runs for a project
 old_port_uses                the connections to the development cluster that came from such a cluster, or may have
-port_watchers                the connections to a cluster that came from another checkout
+port_watchers                the ports at which a cluster refuses another checkout's tasks
 markers/                     decisions that pass between commands, the host and agents outside Raft
 output_link                  finds a cluster's output directory
 output_directory, scratch    where task output and temporary files go; user_state is the per-user directory

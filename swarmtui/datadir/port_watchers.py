@@ -1,12 +1,13 @@
-"""Lets a cluster that forwards a port tell of its callers to those who started them. Linux only.
+"""Lets a cluster that forwards a port learn whose callers to refuse there, and tell them of it. Linux only.
 
-A *watcher* is another cluster's host or a `run` command, whose programs should not use that port. It reads a named
-pipe, which has a link for each port:
+A *watcher* is another cluster's host or a `run` command, whose project gives that port to a service of its own. It
+reads a named pipe, which has a link for each port:
 
-    STATE/port-watchers/PORT/NAME     NAME is the cluster's ID, or `run-PID`
+    STATE/port-owners/PORT/NAME        NAME is the cluster's ID, or `run-PID`
+    STATE/port-owners/NAME.directory   the path of the watcher's `.swarmtui/`, which need not exist
 
-The forwarding host writes a line before it forwards the connection, so a program that has got an answer is already
-known. It never waits for a watcher. A pipe without a reader is what a killed watcher has left, and is deleted.
+The forwarding host writes a line before it closes the connection, so a program that has failed is already known. It
+never waits for a watcher. A pipe without a reader is what a killed watcher has left, and is deleted.
 """
 
 from __future__ import annotations
@@ -25,11 +26,12 @@ from swarmtui.datadir.user_state import state_directory
 from swarmtui.platforms import IS_LINUX
 
 RUN_PREFIX = "run-"
+DIRECTORY_SUFFIX = ".directory"
 PIPE_BYTES = 64 * 1024  # all that a pipe holds, so one read ends with a whole line
 
 
 class ToldCaller(Struct, frozen=True):
-    """A process that has connected to `port`. `label` is that of its task (`platforms.task_labels`), or 0."""
+    """A process that was refused at `port`. `label` is that of its task (`platforms.task_labels`), or 0."""
 
     port: int
     label: int = 0
@@ -37,7 +39,7 @@ class ToldCaller(Struct, frozen=True):
 
 
 def watchers_root() -> Path:
-    return state_directory() / "port-watchers"
+    return state_directory() / "port-owners"
 
 
 def run_watcher_name(pid: int) -> str:
@@ -49,17 +51,21 @@ def is_run_watcher(name: str) -> bool:
     return name.startswith(RUN_PREFIX)
 
 
-def is_watching(name: str, port: int) -> bool:
-    return os.path.lexists(watchers_root() / str(port) / name)
-
-
-def find_watchers(root: Path, port: int) -> list[str]:
-    """Return the names of those who watch the port. This takes one system call if nobody ever has."""
+def find_watchers(root: Path, port: int, own_name: str = "") -> list[str]:
+    """Return the names of the others who watch the port. This takes one system call if there are none."""
     try:
         names = os.listdir(f"{root}/{port}") if IS_LINUX else []
     except OSError:
         return []
-    return [name for name in names if _write(root, port, name, b"")]
+    return [name for name in names if name != own_name and _write(root, port, name, b"")]
+
+
+def watcher_directory(root: Path, name: str) -> Path | None:
+    """Return the `.swarmtui/` of the watcher's project, or None if the watcher has just ended."""
+    try:
+        return Path(os.fsdecode((root / f"{name}{DIRECTORY_SUFFIX}").read_bytes()))
+    except OSError:
+        return None
 
 
 def tell_watcher(root: Path, name: str, caller: ToldCaller) -> None:
@@ -86,6 +92,7 @@ def _delete_dead_pipe(link: str, path: Path) -> None:
     with suppress(OSError):
         if os.path.samefile(link, path):
             os.unlink(path)
+            os.unlink(f"{path}{DIRECTORY_SUFFIX}")
     _delete(link)
 
 
@@ -97,8 +104,9 @@ def _delete(path: str | Path) -> None:
 class PortWatcher:
     """The reading end. If the pipe cannot be created, it is told nothing."""
 
-    def __init__(self, name: str) -> None:
+    def __init__(self, name: str, directory: Path) -> None:
         self._name = name
+        self._directory = directory
         self._pipe: int | None = None
         self._opened = trio.Event()
         self._ports: set[int] = set()
@@ -124,6 +132,7 @@ class PortWatcher:
             directory.mkdir(mode=PRIVATE_DIRECTORY, parents=True, exist_ok=True)
         if self._pipe is None:
             _delete(path)
+            Path(f"{path}{DIRECTORY_SUFFIX}").write_bytes(os.fsencode(self._directory.absolute()))
             os.mkfifo(path, 0o600)
             # As one of the writers, we never see an end-of-file.
             self._pipe = os.open(path, os.O_RDWR | os.O_NONBLOCK)
@@ -157,6 +166,7 @@ class PortWatcher:
         self.watch(())
         if self._pipe is not None:
             _delete(watchers_root() / self._name)
+            _delete(watchers_root() / f"{self._name}{DIRECTORY_SUFFIX}")
             os.close(self._pipe)
             self._pipe = None
             self._opened = trio.Event()

@@ -34,10 +34,20 @@ def variable_step(service: str, port: int, callers: Sequence[str]) -> str:
     """Say what must precede a move of the port, given its `callers_without_address`. Return "" if there are none."""
     if not callers:
         return ""
-    example = "PGPORT" if port == POSTGRES_PORT else f"{as_variable_name(service)}_PORT"
+    example = _port_variable(service, port)
     verb = "shows" if len(callers) == 1 else "show"
     reason = f"{join_names(callers)} {verb} no address that would follow it"
     return f"put the port of {service} into a variable first, such as {example}, because {reason}"
+
+
+def add_variable_advice(service: str, port: int, callers: Sequence[str]) -> str:
+    """Give the line of `.env` with which the callers follow a move of the service's port."""
+    variable = _port_variable(service, port)
+    return f"have {join_names(callers)} take the port from ${variable}, and add to .env: {variable}={port}"
+
+
+def _port_variable(service: str, port: int) -> str:
+    return "PGPORT" if port == POSTGRES_PORT else f"{as_variable_name(service)}_PORT"
 
 
 def find_waiting_task(slots: Iterable[SlotAccount]) -> Task | None:

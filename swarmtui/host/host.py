@@ -126,7 +126,9 @@ class Host:
         )
         self.node_registry.set_dependencies(self.power, self._feed, self._node_client, self._start_supervisor)
         self.task_timers = TaskTimers(lambda: self._feed.newest_view, lambda: self.manifest, self._node_client, events)
-        guard = PortGuard(manifest.id, project_directory(directory, manifest), events)
+        guard = PortGuard(
+            manifest.id, project_directory(directory, manifest), events, None if manifest.is_temporary else directory
+        )
         self._listeners = ListenerWatch(
             directory, lambda: self._feed.newest_view, self.power.power_state, self.power.started_at
         )

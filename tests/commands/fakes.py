@@ -97,7 +97,7 @@ class FakeTasks:
     async def list(self) -> Sequence[Task]:
         return tuple(self._cluster.store.all(Task))
 
-    async def output(self, task_id: str, *, tail: int) -> AsyncIterator[TaskLine]:
+    async def output(self, task_id: str, *, tail: int, hide_credentials: bool = False) -> AsyncIterator[TaskLine]:
         for line in self._cluster.outputs.get(task_id, ())[-tail:]:
             yield TaskLine(self._cluster.store.get(Task, task_id), line)
 

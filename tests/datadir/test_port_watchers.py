@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 from contextlib import closing
+from pathlib import Path
 
 import pytest
 
@@ -24,7 +25,7 @@ def files() -> list[str]:
 
 async def test_a_watcher_is_told_only_while_it_watches_the_port():
     root = watchers_root()
-    with closing(PortWatcher("second")) as watcher:
+    with closing(PortWatcher("second", Path("/shop/.swarmtui"))) as watcher:
         watcher.watch([5432, 6379])
         watcher.watch([5432])
         assert (find_watchers(root, 5432), find_watchers(root, 6379)) == (["second"], [])
@@ -37,7 +38,7 @@ async def test_a_watcher_is_told_only_while_it_watches_the_port():
 
 
 def test_a_watcher_that_does_not_read_delays_nobody():
-    with closing(PortWatcher("suspended")) as watcher:
+    with closing(PortWatcher("suspended", Path("/shop/.swarmtui"))) as watcher:
         watcher.watch([5432])
         caller = ToldCaller(5432, container_id="a" * 64)
         for _ in range(2000):
@@ -46,7 +47,7 @@ def test_a_watcher_that_does_not_read_delays_nobody():
 
 
 def test_the_pipe_of_a_killed_watcher_is_deleted():
-    watcher = PortWatcher("killed")
+    watcher = PortWatcher("killed", Path("/shop/.swarmtui"))
     watcher.watch([5432])
     os.close(watcher._pipe)
     assert find_watchers(watchers_root(), 5432) == []
@@ -54,10 +55,10 @@ def test_the_pipe_of_a_killed_watcher_is_deleted():
 
 
 def test_the_link_of_a_killed_watcher_is_deleted_without_its_successors_pipe():
-    killed = PortWatcher("shop")
+    killed = PortWatcher("shop", Path("/shop/.swarmtui"))
     killed.watch([5432])
     os.close(killed._pipe)
-    with closing(PortWatcher("shop")) as watcher:
+    with closing(PortWatcher("shop", Path("/shop/.swarmtui"))) as watcher:
         watcher.watch([8000])
         assert find_watchers(watchers_root(), 5432) == []
         watcher.watch([8000, 5432])
@@ -67,6 +68,6 @@ def test_the_link_of_a_killed_watcher_is_deleted_without_its_successors_pipe():
 
 def test_a_watcher_without_a_state_directory_is_told_nothing(monkeypatch):
     monkeypatch.setenv("XDG_STATE_HOME", os.devnull)
-    with closing(PortWatcher("homeless")) as watcher:
+    with closing(PortWatcher("homeless", Path("/shop/.swarmtui"))) as watcher:
         watcher.watch([5432])
         assert watcher.take() == set()

@@ -50,7 +50,7 @@ class PublishedService:
     def __attrs_post_init__(self) -> None:
         self.events = EventRing(on_event=lambda event: self.event_texts.append(event.text))
         self.network = TaskNetwork(self.directory, CLUSTER_ID, lambda: self.view, set, self.events)
-        guard = PortGuard(CLUSTER_ID, self.directory, self.events)
+        guard = PortGuard(CLUSTER_ID, self.directory, self.events, self.directory)
         self.listeners = ListenerWatch(self.directory, lambda: self.view, self.power)
         self.ports = PublishedPorts(
             lambda: self.view, self.power, self.events, self.network.proxy, guard, self.listeners

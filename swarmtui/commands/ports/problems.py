@@ -1,79 +1,42 @@
-"""The reasons for which `up` refuses to start, because a service would reach another server instead of its own."""
+"""The reasons for which `up` and `run` refuse to start, because a service would reach another server than its own.
+
+Each is one cause and one remedy, which ends with a command or a line to paste.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable
+import os
+import shlex
+from collections.abc import Iterable
 
 from msgspec import Struct
 
-from swarmtui.commands.ports.taken.other_checkouts import SharedPort
-from swarmtui.commands.ports.taken.port import TakenPort, dependents_of
-from swarmtui.inspection.port_holder import PortHolder
-from swarmtui.objects.fixed_ports import auto_port_hint
+from swarmtui.commands.framework.command import Context
+from swarmtui.commands.loading.loaded_project import LoadedProject
+from swarmtui.commands.ports.taken.port import dependents_of
 from swarmtui.objects.moved_ports.table import settings_with_local_ports, uses_host_network
-from swarmtui.objects.specs import PortConfig, ServiceSpec
+from swarmtui.objects.specs import ServiceSpec
+from swarmtui.util.git import in_main_worktree
 
 
-class TakenDependency(Struct, frozen=True):
-    """Another cluster holds the published port of a service on which others depend."""
-
-    taken: TakenPort
-    services: Collection[ServiceSpec]
-    advice: str
+class PortProblem(Struct, frozen=True):
+    cause: str
+    remedy: str
 
     def __str__(self) -> str:
-        effect = describe_dependents(self.taken.service, self.taken.port, self.services)
-        return f"{self.taken}, and {effect}; {self.advice}"
+        return f"{self.cause}; {self.remedy}"
 
 
-class FixedPort(Struct, frozen=True):
-    """A port that a program binds itself, which --free-ports cannot move. `published` is its number in the file."""
-
-    service: str
-    port: int
-    published: int
-
-    @property
-    def fact(self) -> str:
-        return f"port {self.port} of {self.service} cannot move, because the program listens on it itself"
-
-    @property
-    def advice(self) -> str:
-        return auto_port_hint(PortConfig(self.published))
-
-
-class TakenFixedPort(Struct, frozen=True):
-    """With --free-ports, a fixed port is taken, so its callers would reach the holder."""
-
-    fixed: FixedPort
-    holder: PortHolder
-
-    def __str__(self) -> str:
-        return f"{self.fixed.fact}, and it is taken by {self.holder}; {self.fixed.advice}"
-
-
-class UndeclaredPort(Struct, frozen=True):
-    """With --free-ports, a service of two checkouts binds a port that no file declares.
-
-    The second then fails, and its callers reach the first. `declared` is the port that the file does give it, or 0.
-    """
-
-    shared: SharedPort
-    declared: int
-
-    def __str__(self) -> str:
-        shared = self.shared
-        name = shared.holder.bound_by
-        problem = (
-            f"{shared.setting} has the port on which {name} of the other checkout in {shared.holder.checkout} "
-            "listens, and a port that a program chooses itself cannot move"
-        )
-        if self.declared:
-            return f"{problem}; have {name} listen on $PORT, and put its port {self.declared} in {shared.setting}"
-        return f"{problem}; in the ports of {name}, {auto_port_hint(PortConfig(shared.port))}"
-
-
-PortProblem = TakenDependency | TakenFixedPort | UndeclaredPort
+def missing_env_file(context: Context, project: LoadedProject) -> PortProblem | None:
+    """Git copies no ignored file into a worktree, and without `.env` its programs fall back on their default ports."""
+    env_file = project.env_file
+    main_worktree = None if os.path.lexists(env_file) else in_main_worktree(env_file.parent)
+    if main_worktree is None or not (main_worktree / env_file.name).is_file():
+        return None
+    paths = (main_worktree / env_file.name, env_file)
+    words = (shlex.quote(os.path.relpath(path, context.place.working_directory)) for path in paths)
+    cause = f"this worktree lacks the {env_file.name} of the main checkout, so its programs may use that one's servers"
+    return PortProblem(cause, f"copy it with: cp {' '.join(words)}")
 
 
 def describe_dependents(name: str, port: int, services: Iterable[ServiceSpec]) -> str:

@@ -12,7 +12,7 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.loading.loaded_project import LoadedProject
 from swarmtui.datadir.host_info import is_same_directory
-from swarmtui.datadir.port_watchers import PortWatcher, run_watcher_name
+from swarmtui.datadir.port_watchers import PortWatcher
 from swarmtui.health.ports.watched import WatchedPort
 from swarmtui.health.ports.wrong_server import describe_wrong_connection
 from swarmtui.inspection.connection_scan import ConnectionScan
@@ -34,7 +34,12 @@ class ConnectionWatch:
     """Warns once of each of the `watched_ports` to which the program connects. `service` is the one that it runs as."""
 
     def __init__(
-        self, context: Context, project: LoadedProject, service: str, watched_ports: Mapping[int, WatchedPort]
+        self,
+        context: Context,
+        project: LoadedProject,
+        service: str,
+        watched_ports: Mapping[int, WatchedPort],
+        watcher: PortWatcher,
     ) -> None:
         self._context = context
         self._directory = project.directory
@@ -42,31 +47,32 @@ class ConnectionWatch:
         self._unreported = dict(watched_ports)
         self._scan = ConnectionScan()
         self._holders = HolderCache()
-        self._watcher = PortWatcher(run_watcher_name(os.getpid()))
-        self._watcher.watch(watched_ports)
-
-    def close(self) -> None:
-        self._watcher.close()
+        self._watcher = watcher
 
     async def run(self) -> None:
-        while self._unreported:
+        while self._ports_to_scan():
             await trio.sleep(SCAN_INTERVAL_S if sock_diag.is_available() else PORTABLE_SCAN_INTERVAL_S)
-            self.warn_of_told_callers()
+            callers: set[tuple[str, Address]] = set()
             with suppress(OSError):  # out of descriptors
-                for _, address in await run_in_thread(self._scan.find_callers, set(self._unreported), _identify):
-                    self._warn(address)
+                callers = await run_in_thread(self._scan.find_callers, self._ports_to_scan(), _identify)
+            self.warn_of_told_callers()  # first, because the scan may have seen a connection just before its refusal
+            for _, address in callers:
+                self._warn(address)
+
+    def _ports_to_scan(self) -> set[int]:
+        """Without `sock_diag` a scan is slow, so it is made only for ports that have moved."""
+        return {port for port, watched in self._unreported.items() if watched.new_port or sock_diag.is_available()}
 
     def warn_of_told_callers(self) -> None:
         for port in sorted(caller.port for caller in self._watcher.take()):
-            self._warn((LOOPBACK, port))
+            self._warn((LOOPBACK, port), is_refused=True)
 
-    def _warn(self, address: Address) -> None:
+    def _warn(self, address: Address, *, is_refused: bool = False) -> None:
         port = address[1]
         holder = self._holders.find(address, self._is_own_listener) if port in self._unreported else None
         if holder is None:
             return
         watched = self._unreported.pop(port)
-        self._watcher.watch(self._unreported)
         connection = WrongConnection(
             service=self._service,
             task=CALLER,
@@ -76,6 +82,7 @@ class ConnectionWatch:
             since=self._context.wall(),
             new_port=watched.new_port,
             can_move=watched.can_move,
+            is_refused=is_refused,
         )
         self._context.out.show(Note(describe_wrong_connection(connection)))
 

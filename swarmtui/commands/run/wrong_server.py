@@ -1,40 +1,41 @@
 """Warns if the program of `run` connects to a port of one of the project's services, and reaches another server.
 
 That program is no task, and its cluster may not be running. So the command itself does what `host.ports.wrong_server`
-does for tasks.
+does for tasks. Another cluster that forwards such a port refuses the program.
 """
 
 from __future__ import annotations
 
+import os
 from collections.abc import AsyncIterator, Mapping
 from contextlib import asynccontextmanager, closing
 
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.loading.loaded_project import LoadedProject
 from swarmtui.commands.ports.moved.choose import declared_ports, fixed_ports
-from swarmtui.datadir.port_watchers import is_watching
+from swarmtui.commands.run.connection_watch import ConnectionWatch
+from swarmtui.datadir.markers.own_ports import read_own_ports
+from swarmtui.datadir.port_watchers import PortWatcher, run_watcher_name
 from swarmtui.health.ports.watched import WatchedPort, is_given_up
 from swarmtui.objects.records import Service
-from swarmtui.platforms.listeners import linux_listeners
+from swarmtui.objects.specs import replicas_of
 from swarmtui.util.exception_groups import open_unwrapping_nursery
 
 
-def ports_to_watch(context: Context, project: LoadedProject, deployed: Mapping[str, Service]) -> dict[int, WatchedPort]:
+def ports_to_watch(project: LoadedProject, deployed: Mapping[str, Service]) -> dict[int, WatchedPort]:
     """Return the ports at which the program may reach the wrong server. `deployed` are a running cluster's services."""
     services = project.services.values()
     unmovable = fixed_ports(services)
     declared = {**declared_ports(services), **unmovable}
-    if deployed:  # the host watches the ports that are taken
-        cluster_id = context.machine.manifest(project.directory).id
-        taken_ports = {port for port in declared if is_watching(cluster_id, port)}
-    else:
-        taken_ports = declared.keys() & {listener.port for listener in linux_listeners()} if declared else set()
-    watched_ports = {port: WatchedPort(declared[port], can_move=port not in unmovable) for port in taken_ports}
+    watched_ports = {port: WatchedPort(name, can_move=port not in unmovable) for port, name in declared.items()}
     if project.ports is not None:
         watched_ports |= {
             change.old: WatchedPort(change.service, change.new) for change in project.ports.table.tcp_changes
         }
     given_up = {name for name, service in deployed.items() if is_given_up(service)}
+    if not deployed:
+        given_up = set(read_own_ports(project.directory).scaled_to_zero)
+    given_up |= {spec.name for spec in services if spec.name not in deployed and replicas_of(spec.mode) == 0}
     return {port: watched for port, watched in watched_ports.items() if watched.service not in given_up}
 
 
@@ -42,13 +43,13 @@ def ports_to_watch(context: Context, project: LoadedProject, deployed: Mapping[s
 async def warning_of_wrong_servers(
     context: Context, project: LoadedProject, service: str, watched_ports: Mapping[int, WatchedPort]
 ) -> AsyncIterator[None]:
-    """Warn once of each of these ports to which a program connects that the block runs."""
+    """Have other clusters refuse the programs of the block at these ports, and warn once of each that they call."""
     if not watched_ports:
         yield
         return
-    from swarmtui.commands.run.connection_watch import ConnectionWatch  # slow to import
-
-    with closing(ConnectionWatch(context, project, service, watched_ports)) as watch:
+    with closing(PortWatcher(run_watcher_name(os.getpid()), project.directory)) as watcher:
+        watcher.watch(watched_ports)
+        watch = ConnectionWatch(context, project, service, watched_ports, watcher)
         async with open_unwrapping_nursery() as nursery:
             nursery.start_soon(watch.run)
             yield

@@ -24,6 +24,7 @@ from swarmtui.commands.loading.loaded_project import LoadedProject
 from swarmtui.commands.loading.shell import note_overridden_variables, save_first_shell
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.ports.moved.option import choosing_ports
+from swarmtui.commands.resources.files_in_project import describe_files_in_project
 from swarmtui.commands.up.create import Deployment, prepare_cluster, provide_project_images
 from swarmtui.commands.up.facts import DataSurvey, read_up_facts
 from swarmtui.commands.up.file_options import with_up_options
@@ -85,7 +86,7 @@ async def _pull_before_nodes(context: Context, options: UpOptions, project: Load
 
 
 async def _decide(context: Context, options: UpOptions, project: LoadedProject) -> tuple[DataSurvey, UpPlan]:
-    facts, survey = await read_up_facts(context, project)
+    facts, survey = await read_up_facts(context, options, project)
     plan = plan_up(facts, options)
     if isinstance(plan, CommandRefusal):
         raise plan.error
@@ -148,6 +149,8 @@ async def _apply_project(context: Context, deployment: Deployment, plan: UpPlan,
     from swarmtui.commands.up.apply import apply_and_wait  # slow to import, so it is preloaded during startup
 
     failures = await apply_and_wait(context, deployment, plan, on_applied=on_applied)
+    for warning in describe_files_in_project(deployment.project.directory):
+        context.out.show(Note(warning))
     if not failures and deployment.project.ports is None:  # otherwise the addresses have been shown
         await show_assigned_ports(context)
     return failures

@@ -6,7 +6,6 @@ overrides them, and the program can use the cluster's keys and locks. What happe
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
 from contextlib import AsyncExitStack
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -40,7 +39,6 @@ from swarmtui.commands.resources.secrets import read_task_files
 from swarmtui.objects.addresses import published_addresses
 from swarmtui.objects.image_label import with_container
 from swarmtui.objects.image_pins import built_image
-from swarmtui.objects.programs import with_only_main_program
 from swarmtui.objects.quantities import SECOND_NS
 from swarmtui.parsing.tables import typo_hint
 from swarmtui.project.compose.secrets import secret_variables
@@ -59,6 +57,7 @@ VARIABLES = option(
 
 async def run_run(context: Context, arguments: Arguments) -> None:
     from swarmtui.commands.run.earlier_jobs import keeping_input_and_output, run_earlier_jobs  # slow to import
+    from swarmtui.commands.run.refusals import as_one_off, check_before_dependencies
 
     name = arguments.get_text("service")
     refuse_variable_as_name(name)
@@ -68,20 +67,24 @@ async def run_run(context: Context, arguments: Arguments) -> None:
         typed=TypedCommand("run", arguments.words, arguments.global_words),
     )
     project = _load_with_service(context, options, name)
+    is_temporary = project.existing_cluster is not None and project.existing_cluster.is_temporary
+    if name in project.services and not is_temporary:
+        one_off = as_one_off(project.services[name], arguments.get_texts("command"), env_overrides(arguments, context))
+        await check_before_dependencies(context, options, project, one_off)
 
     async def run_earlier_job(job: str) -> int:
         prepared = await _prepare(context, options, job, _load_with_service(context, options, job), dependencies)
         with keeping_input_and_output():
             # A job may handle Ctrl-C and exit with 0, although its work is not done.
             return await _run_one_off(
-                context, _arguments_of_earlier_job(arguments, job), prepared, fails_on_signal=True
+                context, _arguments_of_earlier_job(arguments, job), options, prepared, fails_on_signal=True
             )
 
     async with AsyncExitStack() as dependencies:  # they keep running until the last job has ended
         if await run_earlier_jobs(project.file, name, run_earlier_job, context.out, no_deps=options.no_deps):
             project = _load_with_service(context, options, name)  # the jobs may have created the cluster
         prepared = await _prepare(context, options, name, project, dependencies)
-        if code := await _run_one_off(context, arguments, prepared):
+        if code := await _run_one_off(context, arguments, options, prepared):
             raise FailedWith("", code)
 
 
@@ -130,10 +133,11 @@ async def _without_file_services(context: Context, project: LoadedProject, name:
 
 
 async def _run_one_off(
-    context: Context, arguments: Arguments, project: LoadedProject, *, fails_on_signal: bool = False
+    context: Context, arguments: Arguments, options: UpOptions, project: LoadedProject, *, fails_on_signal: bool = False
 ) -> int:
     """Run the command, and return its exit code. With `fails_on_signal`, that is not 0 if it was interrupted."""
     from swarmtui.commands.interactive.one_off import Project
+    from swarmtui.commands.run.refusals import as_one_off, check_settings
 
     name = arguments.get_text("service")
     command = arguments.get_texts("command")
@@ -144,7 +148,6 @@ async def _run_one_off(
         # `run` runs no steps, so it needs none of their images.
         container = attrs.evolve(file_specs[name].task_template.container_spec, pre_start=())
         single_service_file = attrs.evolve(project.file, services={name: with_container(file_specs[name], container)})
-        options = UpOptions.from_arguments(arguments)
         file_with_images = await provide_images(context, single_service_file, project.env_file.parent, options, Note)
         file_specs |= file_with_images.services
     deployed: dict[str, Service] = {}
@@ -170,7 +173,7 @@ async def _run_one_off(
         overrides = project.ports.table.with_new_variables(service.task_template, overrides)
         for text in await describe_old_ports_of_run(context, project, service, command, overrides):
             context.out.show(Note(text))
-    await _warn_of_other_checkouts(context, project, service, command, overrides)
+    await check_settings(context, options, project, as_one_off(service, command, overrides))
     if service.task_template.is_container:
         from swarmtui.commands.interactive.one_off_container import RunOverrides
         from swarmtui.commands.machine.container_commands import run_container
@@ -182,7 +185,7 @@ async def _run_one_off(
     from swarmtui.commands.loading.shell import note_overridden_variables
     from swarmtui.commands.run.wrong_server import ports_to_watch, warning_of_wrong_servers
 
-    watched_ports = {} if arguments.get_flag("no_deps") else ports_to_watch(context, project, deployed)
+    watched_ports = {} if arguments.get_flag("no_deps") else ports_to_watch(project, deployed)
     refresh_piped_env(project.directory, service)
     entrypoint_override = arguments.get(ENTRYPOINT)
     entrypoint = _entrypoint_of_process(service, project) if entrypoint_override is None else ()
@@ -201,19 +204,6 @@ async def _run_one_off(
                 program.argv, environment, grace_s, directory=directory, fails_on_signal=fails_on_signal
             )
     return code
-
-
-async def _warn_of_other_checkouts(
-    context: Context, project: LoadedProject, service: ServiceSpec, command: Sequence[str], overrides: Mapping[str, str]
-) -> None:
-    from swarmtui.commands.ports.taken.other_checkouts import describe_shared_ports, find_shared_ports  # slow to import
-
-    container = with_only_main_program(service.task_template.container_spec)
-    variables = (*container.env, *(f"{name}={value}" for name, value in overrides.items()))
-    as_run = with_container(service, attrs.evolve(container, args=tuple(command) or container.args, env=variables))
-    shared_ports = await find_shared_ports(context, project, [as_run])
-    for text in describe_shared_ports(shared_ports, project, is_running=context.machine.is_running(project.directory)):
-        context.out.show(Note(text))
 
 
 def _entrypoint_of_process(service: ServiceSpec, project: LoadedProject) -> tuple[str, ...]:

@@ -19,7 +19,8 @@ filled_volumes   filled-volumes/KEY    agents                 agents, up        
 saved_shell      shell-directory.json  up                     agents, status --wait   at the next up
 shell_variables  withheld/NAME         up, stack deploy       agents, run, up         once no file has the secret
 moved_ports      moved-ports.json      up, run                host, agents, commands  never
-no_deps          no-deps               up --no-deps           the host                at an up without that flag
+no_deps          no-deps               up --no-deps           every cluster's host    at an up without that flag
+own_ports        own-ports.json        up, run                every cluster's host    at the next up
 piped_env        piped-env.json        up, run, a restart     agents, run             when the cluster stops
 value_files      value-files/SERVICE   up, deploy, a restart  a restart, deploy       never
 synced_files     synced/SERVICE.json   watch                  agents, watch           when the cluster stops

@@ -2,20 +2,27 @@
 
 from __future__ import annotations
 
+from swarmtui.health.port_advice import add_variable_advice
 from swarmtui.wire.host_calls import WrongConnection
 
 
 def describe_wrong_connection(connection: WrongConnection, other_tasks: int = 0) -> str:
     """Say what has happened and what to change. `other_tasks` counts the replicas that have done the same."""
-    callers = f"{connection.task} and {other_tasks} more have" if other_tasks else f"{connection.task} has"
-    return (
-        f"wrong server on port {connection.port}: {callers} connected to {connection.holder}, "
-        f"and not to this project's {connection.meant_service}; {_advice(connection)}"
-    )
+    callers = f"{connection.task} and {other_tasks} more" if other_tasks else connection.task
+    if connection.is_refused:
+        fact = f"{connection.holder} has refused {callers}, which must use"
+    else:
+        fact = f"{callers} {'have' if other_tasks else 'has'} connected to {connection.holder}, and not to"
+    problem = f"wrong server on port {connection.port}: {fact} this project's {connection.meant_service}"
+    return f"{problem}; {_advice(connection)}"
 
 
 def _advice(connection: WrongConnection) -> str:
     name = connection.meant_service
+    if connection.is_refused and connection.new_port:
+        return add_variable_advice(name, connection.port, [connection.service])
+    if connection.is_refused:
+        return "give this project its own ports with: swarmtui down && swarmtui up --free-ports"
     if connection.new_port:
         return (
             f"{name} has moved to port {connection.new_port}, so have the program read localhost:{connection.port} "

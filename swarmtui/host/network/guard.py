@@ -1,11 +1,11 @@
-"""Keeps the tasks of the project's temporary clusters (`swarmtui.start`) away from this cluster's forwarded ports.
+"""Keeps the tasks of tests (`swarmtui.start`) and of other checkouts away from this cluster's forwarded ports.
 
 A temporary cluster gets ports of its own, but a port in source code or a library's default still leads here, where a
 test would change the development data. Callers are looked up only while such a cluster runs. Only a caller that is
 identified as one of its tasks is refused. If that cannot be told, the caller is served and the test is warned.
 
-The same mistake in another checkout of the project is not refused, because it may be meant. While that checkout watches
-a port (`datadir.port_watchers`), it is told of those callers that it has started.
+Another checkout can make the same mistake. Its tasks and its `run` are refused at the ports that its file gives to its
+own services (`datadir.port_watchers`), unless it has asked for another server (`markers.own_ports`, `markers.no_deps`).
 """
 
 from __future__ import annotations
@@ -22,7 +22,9 @@ import attrs
 import trio
 from msgspec import Struct
 
-from swarmtui.datadir.host_info import running_host
+from swarmtui.datadir.host_info import is_same_directory, running_host
+from swarmtui.datadir.markers.no_deps import started_without_dependencies
+from swarmtui.datadir.markers.own_ports import OwnPort, read_own_ports
 from swarmtui.datadir.old_port_uses import record_use
 from swarmtui.datadir.port_watchers import (
     ToldCaller,
@@ -30,11 +32,12 @@ from swarmtui.datadir.port_watchers import (
     is_run_watcher,
     run_watcher_name,
     tell_watcher,
+    watcher_directory,
     watchers_root,
 )
 from swarmtui.datadir.temporary_clusters import TemporaryCluster, running_temporary_clusters, temporary_root
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused
-from swarmtui.engine.labels import CLUSTER
+from swarmtui.engine.labels import CLUSTER, SERVICE
 from swarmtui.engine.leftovers import node_engines
 from swarmtui.engine.responses import Json
 from swarmtui.host.events import EventRing
@@ -44,12 +47,13 @@ from swarmtui.objects.events import EventKind
 from swarmtui.objects.events.data import PortNotice
 from swarmtui.platforms.connections import HIDDEN, Ends, find_socket_owners
 from swarmtui.platforms.containers import container_of_process
-from swarmtui.platforms.processes import pid_and_ancestors, read_process
+from swarmtui.platforms.processes import pid_and_ancestors, read_process, read_variable
 from swarmtui.platforms.task_labels import label_belongs_to, label_for, read_label, read_mark
 from swarmtui.util.threads import run_in_thread
 
 REPORT_INTERVAL_S = 60.0  # between events about the same port and cluster, because a refused client keeps retrying
 PEEK_TIMEOUT_S = 0.1
+SERVICE_VARIABLE = "SWARMTUI_SERVICE"
 
 
 class Match(enum.Enum):
@@ -68,6 +72,7 @@ class CallerProcess:
     labels: Collection[int] = ()  # the same as numbers, in case that variable is lost (`platforms.task_labels`)
     container_id: str = ""  # "" if it runs in no container
     pids: Collection[int] = ()
+    service: str = ""  # the nearest value of SWARMTUI_SERVICE, if any
 
 
 class BridgePeer(Struct, frozen=True):
@@ -97,15 +102,18 @@ def match_caller(origin: Origin, cluster_id: str, containers: Sequence[Json] | N
     if origin is Unseen.GONE or (containers is None and may_be_container(origin)):
         return Match.PERHAPS
     for container in containers or ():
-        networks = (container.get("NetworkSettings") or {}).get("Networks") or {}
-        if isinstance(origin, CallerProcess) and origin.container_id == container["Id"]:
-            return Match.YES
-        addresses = [network.get("IPAddress") for network in networks.values()]
-        if isinstance(origin, BridgePeer) and origin.address in addresses:
+        if _is_container(origin, container):
             return Match.YES
         if origin is Unseen.HIDDEN and (container.get("HostConfig") or {}).get("NetworkMode") == "host":
             return Match.PERHAPS  # No other container can connect from this machine's loopback address.
     return Match.NO
+
+
+def _is_container(origin: Origin, container: Json) -> bool:
+    if isinstance(origin, BridgePeer):
+        networks = (container.get("NetworkSettings") or {}).get("Networks") or {}
+        return any(network.get("IPAddress") == origin.address for network in networks.values())
+    return isinstance(origin, CallerProcess) and origin.container_id == container["Id"]
 
 
 def _is_marked(process: CallerProcess, cluster_id: str) -> bool:
@@ -115,22 +123,32 @@ def _is_marked(process: CallerProcess, cluster_id: str) -> bool:
 
 
 def caller_for_watcher(process: CallerProcess, watcher: str, port: int) -> ToldCaller | None:
-    """Return what to tell the watcher with this name, or None if the process is certainly not one of its own."""
+    """Return what to tell the watcher with this name, or None if it has not started the process."""
     if watcher in map(run_watcher_name, process.pids):
         return ToldCaller(port)
     marked = (label_for(mark.removesuffix(".health")) for mark in process.marks)
     for label in (*marked, *process.labels):
         if label_belongs_to(label, watcher):
             return ToldCaller(port, label)
-    if process.container_id and not is_run_watcher(watcher):
-        return ToldCaller(port, container_id=process.container_id)
     return None
 
 
-class PortGuard:
-    """Decides which connections the cluster with this ID accepts. It runs the project in the directory `project`."""
+def is_meant(own: OwnPort | None, service: str, without_dependencies: Collection[str]) -> bool:
+    """Whether a checkout has asked that its service reach another server at this port. `service` is "" if unknown."""
+    if own is None:
+        return True
+    is_excused = service in without_dependencies if service else bool(without_dependencies)
+    return is_excused and not own.is_served  # `up --no-deps web` is also the way to update only `web`
 
-    def __init__(self, cluster_id: str, project: Path, events: EventRing) -> None:
+
+class PortGuard:
+    """Decides which connections the cluster with this ID accepts. It runs the project in the directory `project`.
+
+    `directory` is its `.swarmtui/`, or None for a temporary cluster, which refuses no checkout.
+    """
+
+    def __init__(self, cluster_id: str, project: Path, events: EventRing, directory: Path | None = None) -> None:
+        self._directory = directory
         self._cluster_id = cluster_id
         self._project = project
         self._events = events
@@ -140,23 +158,27 @@ class PortGuard:
         self._reported_at: dict[tuple[int, str], float] = {}
 
     async def admits(self, client: trio.SocketStream, port: int, *, is_from_container: bool = False) -> bool:
-        """Whether to forward this new connection. A refusal is reported in an event, and to the test."""
+        """Whether to forward this new connection. A refusal is reported in an event, and to its caller's side."""
         clusters = running_temporary_clusters(self._root, self._project)
         # A temporary cluster refuses nobody, or tests that run in parallel would affect each other.
         if not clusters or any(cluster.id == self._cluster_id for cluster in clusters):
-            self._reported_at.clear()
             clusters = []
-        watchers = [] if is_from_container else find_watchers(self._watchers_root, port)
+        watchers = self._find_other_checkouts(port)
         if not clusters and not watchers:
             return True
         origin = await self._find_origin(client, is_from_container)
-        if isinstance(origin, CallerProcess):
-            self._tell_watchers(watchers, origin, port)
+        for watcher, directory in watchers.items():
+            if caller := await _find_unwanted_caller(origin, watcher, directory, port):
+                tell_watcher(self._watchers_root, watcher, caller)
+                who = "the command of a run" if is_run_watcher(watcher) else "a task"
+                cause = "its file gives that port to a service of its own"
+                self._report(port, watcher, f"port {port} refused {who} of the checkout in {directory.parent}; {cause}")
+                return False
         to_warn = []
         for cluster in clusters:
             containers: list[Json] | None = []
             if may_be_container(origin):
-                containers = await _list_containers(cluster)
+                containers = await _list_containers(cluster.id, cluster.directory)
             match = match_caller(origin, cluster.id, containers)
             if match is Match.YES:
                 self._report_refusal(port, cluster)
@@ -168,10 +190,16 @@ class PortGuard:
                 record_use(cluster.directory, port, is_task=False)
         return True
 
-    def _tell_watchers(self, watchers: Sequence[str], process: CallerProcess, port: int) -> None:
-        for watcher in watchers:
-            if caller := caller_for_watcher(process, watcher, port):
-                tell_watcher(self._watchers_root, watcher, caller)
+    def _find_other_checkouts(self, port: int) -> dict[str, Path]:
+        """Return the `.swarmtui/` of each other project that has this port too, by its watcher's name."""
+        if self._directory is None:
+            return {}
+        checkouts = {}
+        for watcher in find_watchers(self._watchers_root, port, self._cluster_id):
+            directory = watcher_directory(self._watchers_root, watcher)
+            if directory is not None and not is_same_directory(directory, self._directory):
+                checkouts[watcher] = directory
+        return checkouts
 
     async def _find_origin(self, client: trio.SocketStream, is_from_container: bool) -> Origin:
         with suppress(OSError):  # The connection was reset, or there are no descriptors for the search.
@@ -189,19 +217,46 @@ class PortGuard:
             return Unseen.HIDDEN
         self._recent_pids = list(dict.fromkeys([pid, *self._recent_pids]))[:RECENT_MAX]
         pids = pid_and_ancestors(pid)
-        caller = CallerProcess(set(map(read_mark, pids)), set(map(read_label, pids)), container_of_process(pid), pids)
+        service = next(filter(None, (read_variable(ancestor, SERVICE_VARIABLE) for ancestor in pids)), "")
+        caller = CallerProcess(
+            set(map(read_mark, pids)), set(map(read_label, pids)), container_of_process(pid), pids, service
+        )
         process = read_process(pid)  # after the reads above, which find nothing if the process has exited
         return Unseen.GONE if process is None or process.zombie else caller
 
     def _report_refusal(self, port: int, cluster: TemporaryCluster) -> None:
         record_use(cluster.directory, port, is_task=True)
-        key = (port, cluster.id)
+        text = f"port {port} refused a task of the temporary cluster {cluster.name}; a test must use its own port"
+        self._report(port, cluster.id, text)
+
+    def _report(self, port: int, caller: str, text: str) -> None:
+        key = (port, caller)
         now = trio.current_time()
         if now < self._reported_at.get(key, -math.inf) + REPORT_INTERVAL_S:
             return
-        self._reported_at[key] = now
-        text = f"port {port} refused a task of the temporary cluster {cluster.name}; a test must use its own port"
+        recent = {key: at for key, at in self._reported_at.items() if now < at + REPORT_INTERVAL_S}
+        self._reported_at = recent | {key: now}
         self._events.emit(EventKind.HOST, text, data=PortNotice(port=port))
+
+
+async def _find_unwanted_caller(origin: Origin, watcher: str, directory: Path, port: int) -> ToldCaller | None:
+    """Return the caller if the watcher has started it, and has not asked for this server."""
+    caller = None
+    service = ""
+    if isinstance(origin, CallerProcess):
+        caller = caller_for_watcher(origin, watcher, port)
+        service = origin.service
+    if is_run_watcher(watcher):  # it watches only the ports that it has not asked for
+        return caller
+    if caller is None and may_be_container(origin) and origin is not Unseen.HIDDEN:
+        for container in await _list_containers(watcher, directory) or ():
+            if _is_container(origin, container):
+                caller = ToldCaller(port, container_id=container["Id"])
+                service = (container.get("Labels") or {}).get(SERVICE, "")
+    if caller is None:
+        return None
+    own_ports = read_own_ports(directory)
+    return None if is_meant(own_ports.find(port), service, started_without_dependencies(directory)) else caller
 
 
 async def _has_ended_without_data(client: trio.SocketStream) -> bool:
@@ -214,14 +269,14 @@ async def _has_ended_without_data(client: trio.SocketStream) -> bool:
     return False
 
 
-async def _list_containers(cluster: TemporaryCluster) -> list[Json] | None:
+async def _list_containers(cluster_id: str, directory: Path) -> list[Json] | None:
     """Return the cluster's running containers, or None if an engine does not list them or the cluster has ended."""
     containers: list[Json] = []
     with trio.move_on_after(LIST_TIMEOUT_S), suppress(EngineAway, EngineRefused):
-        for address in node_engines(cluster.directory):
+        for address in node_engines(directory):
             async with aclosing(Engine(address)) as engine:
-                containers += await _running_containers(engine, cluster.id)
-        return containers if running_host(cluster.directory) else None
+                containers += await _running_containers(engine, cluster_id)
+        return containers if running_host(directory) else None
     return None
 
 

@@ -9,12 +9,11 @@ import attrs
 
 from swarmtui.commands.framework.refusal import CommandRefusal, RefusalReason
 from swarmtui.commands.options.up import UpOptions
-from swarmtui.commands.ports.problems import FixedPort, TakenFixedPort
+from swarmtui.commands.ports.problems import PortProblem
 from swarmtui.commands.run.plan import RunFacts, plan_run
 from swarmtui.commands.up.checkouts import Checkout, gets_compose_volumes
 from swarmtui.commands.up.plan import DataFacts, DirectoryState, Prepare, UpFacts, plan_up
 from swarmtui.engine.one_writer import DataUse, ProjectRun, Relation, Runner
-from swarmtui.inspection.port_holder import UNKNOWN_HOLDER
 from swarmtui.version import __version__
 from tests.commands.down.identities import BOTH, identities
 
@@ -44,7 +43,7 @@ def all_data_facts() -> Iterator[tuple[DataFacts, dict[RefusalReason, object]]]:
         yield DataFacts(name="shop", state=state, identity=identity, uses=uses, missing=missing), reasons
 
 
-TAKEN = TakenFixedPort(FixedPort("web", 8000, 8000), UNKNOWN_HOLDER)
+TAKEN = PortProblem("port 8000 is taken", "free it")
 
 
 def is_refused(plan: object, reasons: dict[RefusalReason, object]) -> bool:

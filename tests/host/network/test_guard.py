@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from swarmtui.datadir.markers.own_ports import OwnPort
 from swarmtui.datadir.old_port_uses import OldPortReader, OldPortUse, create_use_file
 from swarmtui.datadir.port_watchers import ToldCaller, run_watcher_name
 from swarmtui.datadir.temporary_clusters import TemporaryCluster, is_test_of
@@ -96,10 +97,26 @@ async def test_a_caller_that_is_gone_is_served_and_the_test_is_warned(monkeypatc
         (CallerProcess(["", "second/n1/t1"]), ToldCaller(80, label_for("second/n1/t1")), None),
         (CallerProcess(["second/n1/t1.health"]), ToldCaller(80, label_for("second/n1/t1")), None),
         (CallerProcess([""], [label_for("second/n1/t1")]), ToldCaller(80, label_for("second/n1/t1")), None),
-        (CallerProcess(container_id="b"), ToldCaller(80, container_id="b"), None),
+        (CallerProcess(container_id="b"), None, None),
         (CallerProcess(pids=[9, 7]), None, ToldCaller(80)),
     ],
 )
-def test_a_watcher_is_told_only_of_callers_that_may_be_its_own(process, to_cluster, to_run):
+def test_a_watcher_is_told_only_of_its_own_processes(process, to_cluster, to_run):
     assert guard.caller_for_watcher(process, "second", 80) == to_cluster
     assert guard.caller_for_watcher(process, run_watcher_name(7), 80) == to_run
+
+
+@pytest.mark.parametrize(
+    ("own", "service", "without_dependencies", "is_meant"),
+    [
+        (OwnPort(5432, "db"), "web", (), False),
+        (OwnPort(5432, "db"), "", (), False),
+        (None, "web", (), True),  # db is scaled to 0
+        (OwnPort(5432, "db"), "web", ("web",), True),
+        (OwnPort(5432, "db"), "worker", ("web",), False),
+        (OwnPort(5432, "db"), "", ("web",), True),
+        (OwnPort(5432, "db", is_served=True), "web", ("web",), False),
+    ],
+)
+def test_a_checkout_gets_through_only_if_it_has_asked_for_the_server(own, service, without_dependencies, is_meant):
+    assert guard.is_meant(own, service, without_dependencies) == is_meant

@@ -19,6 +19,14 @@ def step_before_move(
     context: Context, project: LoadedProject, name: str, port: int, callers: Iterable[ServiceSpec] | None = None
 ) -> str:
     """Return the `variable_step` for this port of the service `name`. `callers` default to the selected services."""
+    specs = project.services.values() if callers is None else callers
+    return variable_step(name, port, find_callers_without_address(context, project, name, specs))
+
+
+def find_callers_without_address(
+    context: Context, project: LoadedProject, name: str, specs: Iterable[ServiceSpec]
+) -> list[str]:
+    """Name those of the `specs` that are processes, require the service `name`, and show no address of it."""
     table = project.ports.table if project.ports is not None else NO_MOVED_PORTS
     services = project.ports.services if project.ports is not None else project.services
 
@@ -28,7 +36,4 @@ def step_before_move(
         variables = inherited_variables(file, project.env_file.parent, context.place.environment)
         return table.with_new_variables(spec.task_template, variables)
 
-    if name not in services:
-        return ""
-    specs = project.services.values() if callers is None else callers
-    return variable_step(name, port, callers_without_address(services[name], specs, inherited))
+    return callers_without_address(services[name], specs, inherited) if name in services else []

@@ -10,8 +10,11 @@ import attrs
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.loading.inherited import inherited_variables
 from swarmtui.commands.loading.loaded_project import LoadedProject
-from swarmtui.commands.ports.moved.missing_addresses import step_before_move
+from swarmtui.commands.ports.guarded import refuses_our_tasks
+from swarmtui.commands.ports.moved.missing_addresses import find_callers_without_address
 from swarmtui.commands.ports.moved.old_addresses import describe_old_addresses, describe_typed_ports, find_old_addresses
+from swarmtui.health.port_advice import add_variable_advice
+from swarmtui.inspection.port_holder import PortHolder
 from swarmtui.objects.image_label import with_container
 from swarmtui.objects.moved_ports.table import MovedPort
 from swarmtui.objects.programs import with_only_main_program
@@ -62,16 +65,22 @@ def _without_unrelated(inherited: Mapping[str, str], dot_env: Mapping[str, str])
 async def _describe_holders(context: Context, project: LoadedProject, services: Collection[ServiceSpec]) -> list[str]:
     """Return a warning for each program that holds old ports, but only from the command that chooses their numbers."""
     assert project.ports is not None
-    changes_by_holder: dict[str, list[MovedPort]] = {}
+    changes_by_holder: dict[PortHolder, list[MovedPort]] = {}
     for change in project.ports.table.tcp_changes:
         if change.new in project.ports.new_numbers and await context.machine.is_port_open(change.old):
-            holder = context.machine.find_port_holder(change.old).describe()
-            changes_by_holder.setdefault(holder, []).append(change)
+            changes_by_holder.setdefault(context.machine.find_port_holder(change.old), []).append(change)
     warnings = []
     for holder, changes in changes_by_holder.items():
         held = {change.old: f"{change.old} of {change.service}" for change in changes}
         problem = f"{holder} holds the old {'port' if len(held) == 1 else 'ports'} {join_names(list(held.values()))}"
-        risk = "a port in your code, in a configuration file or in a library's defaults still leads there"
-        steps = (step_before_move(context, project, change.service, change.old, services) for change in changes)
-        warnings.append("; ".join([problem, risk, *dict.fromkeys(filter(None, steps))]))
+        steps = [
+            add_variable_advice(change.service, change.old, callers)
+            for change in changes
+            if (callers := find_callers_without_address(context, project, change.service, services))
+        ]
+        if not refuses_our_tasks(context, holder):
+            risk = "a port in your code, in a configuration file or in a library's defaults still leads there"
+            warnings.append("; ".join([problem, risk, *steps]))
+        elif steps:
+            warnings.append("; ".join([f"{problem}, and refuses this project's tasks there", *steps]))
     return warnings

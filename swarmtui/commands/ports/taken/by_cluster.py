@@ -2,16 +2,18 @@
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Iterable
 from pathlib import Path
 
 from swarmtui.commands.framework.command import Context
+from swarmtui.commands.framework.typed_command import TypedCommand
 from swarmtui.commands.ports.taken.port import TakenPort
 from swarmtui.datadir.host_info import is_same_directory
 from swarmtui.inspection.port_holder import PortHolder
 from swarmtui.objects.fixed_ports import auto_port_hint, fixed_target_port
 from swarmtui.objects.specs import PortConfig, ServiceSpec
+
+PLAIN_UP = TypedCommand("up")
 
 
 async def find_other_cluster(context: Context, port: int, directory: Path) -> PortHolder | None:
@@ -37,20 +39,18 @@ def _single_tcp_ports(spec: ServiceSpec) -> list[PortConfig]:
     return [config for config in spec.endpoint_spec.ports if config.protocol == "tcp" and not config.published_range]
 
 
-def other_cluster_advice(taken: TakenPort, spec: ServiceSpec, *, is_running: bool, first_step: str) -> str:
-    """`spec` has the port. `first_step` is what its callers need before that port can move, or ""."""
-    assert taken.holder.cluster is not None
-    stop_other = f"stop that cluster with: swarmtui down --cluster {shlex.quote(str(taken.holder.cluster.parent))}"
-    run_both = free_ports_advice(is_running=is_running)
-    if first_step:
-        run_both = f"{first_step}, and then {run_both}"
+def other_cluster_advice(
+    taken: TakenPort, spec: ServiceSpec, *, is_running: bool, typed: TypedCommand = PLAIN_UP
+) -> str:
+    """`spec` has the port."""
     config = next(config for config in _single_tcp_ports(spec) if config.published_port == taken.port)
-    if fixed_target_port(config):
-        run_both = f"{auto_port_hint(config)}, and {run_both}"
-    return f"{run_both}; or {stop_other}"
+    run_both = free_ports_advice(is_running=is_running, typed=typed)
+    return f"{auto_port_hint(config)}, and {run_both}" if fixed_target_port(config) else run_both
 
 
-def free_ports_advice(*, is_running: bool) -> str:
+def free_ports_advice(*, is_running: bool, typed: TypedCommand = PLAIN_UP) -> str:
     """`is_running` is about the command's own cluster, whose ports can change only while it is stopped."""
-    command = "swarmtui down && swarmtui up --free-ports" if is_running else "swarmtui up --free-ports"
+    command = typed.with_options(options=["--free-ports"])
+    if is_running:
+        command = f"{TypedCommand('down', global_words=typed.global_words).with_options()} && {command}"
     return f"give this project its own ports with: {command}"

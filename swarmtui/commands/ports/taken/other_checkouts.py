@@ -12,8 +12,6 @@ from msgspec import Struct
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.loading.inherited import inherited_variables
 from swarmtui.commands.loading.loaded_project import LoadedProject
-from swarmtui.commands.ports.moved.choose import declared_ports
-from swarmtui.commands.ports.taken.by_cluster import free_ports_advice
 from swarmtui.datadir.host_info import is_same_directory
 from swarmtui.objects.moved_ports.table import NO_MOVED_PORTS, settings_with_local_ports
 from swarmtui.objects.records import Task
@@ -49,8 +47,7 @@ async def find_shared_ports(
     """Look at the settings with which these services of the project would start."""
     if project.file is None or project.selection is None:
         return []
-    running = (cluster.directory for cluster in context.machine.clusters() if cluster.running)
-    others = [directory for directory in running if not is_same_directory(directory, project.directory)]
+    others = _other_running_clusters(context, project)
     if not others:
         return []
     inherited = inherited_variables(project.file, project.env_file.parent, context.place.environment)
@@ -69,23 +66,31 @@ async def find_shared_ports(
     ]
 
 
-def describe_shared_ports(shared_ports: Sequence[SharedPort], project: LoadedProject, *, is_running: bool) -> list[str]:
-    """Return a warning for each setting and checkout. It shows nothing of the value, which may hold a password."""
+def describe_shared_ports(shared_ports: Sequence[SharedPort]) -> list[str]:
+    """Return a note for each setting that did not cause a refusal. It shows no value, which may hold a password."""
     groups: dict[tuple[str, Path], list[SharedPort]] = {}
     for shared in shared_ports:
         groups.setdefault((shared.setting, shared.holder.checkout), []).append(shared)
-    own_ports = declared_ports(project.services.values())
-    warnings = []
+    notes = []
     for (setting, checkout), group in groups.items():
         names = join_names(sorted({shared.service for shared in group}))
-        advice = "change it, unless that is what you want"
-        if project.ports is None and all(shared.port in own_ports for shared in group):
-            advice = free_ports_advice(is_running=is_running)
-        risk = "use that checkout's data"
+        effect = "use that checkout's data, as you have asked"
         if not any(shared.may_change_data for shared in group):
-            risk = "count as healthy because of that checkout's server"
-        warnings.append(f"{setting} has a port of the other checkout in {checkout}, so {names} may {risk}; {advice}")
-    return warnings
+            effect = "count as healthy because of that checkout's server; have it use $PORT"
+        notes.append(f"{setting} has a port of the other checkout in {checkout}, so {names} may {effect}")
+    return notes
+
+
+async def find_checkout_holders(
+    context: Context, project: LoadedProject, ports: Collection[int]
+) -> Mapping[int, OtherCheckout]:
+    """Return those of the ports that another checkout of the project holds."""
+    return await _find_holders(context, project.base, _other_running_clusters(context, project), ports)
+
+
+def _other_running_clusters(context: Context, project: LoadedProject) -> list[Path]:
+    running = (cluster.directory for cluster in context.machine.clusters() if cluster.running)
+    return [directory for directory in running if not is_same_directory(directory, project.directory)]
 
 
 async def _find_holders(

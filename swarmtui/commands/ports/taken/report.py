@@ -8,7 +8,6 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.loading.loaded_project import LoadedProject
 from swarmtui.commands.ports.moved.choose import declared_ports
-from swarmtui.commands.ports.moved.missing_addresses import step_before_move
 from swarmtui.commands.ports.taken.by_cluster import (
     find_other_cluster,
     find_taken_by_clusters,
@@ -63,8 +62,7 @@ async def taken_port_advice(context: Context, project: LoadedProject, services: 
     is_running = context.machine.is_running(project.directory)
     for spec in services:
         for taken in await find_taken_by_clusters(context, [spec], project.directory):
-            step = step_before_move(context, project, taken.service, taken.port)
-            advice = other_cluster_advice(taken, spec, is_running=is_running, first_step=step)
+            advice = other_cluster_advice(taken, spec, is_running=is_running)
             return f"to run beside {taken.holder}, {advice}"
     for port in declared_ports(spec for spec in services if slot_ports(spec)):
         if holder := await find_other_cluster(context, port, project.directory):

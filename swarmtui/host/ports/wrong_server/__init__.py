@@ -4,7 +4,7 @@ That can happen at a port that has moved or is taken, if only at ::1 (`health.po
 follows the open connections to those ports (`inspection.connection_scan`), for the host's report.
 
 A closed socket has no owner, so a scan misses short connections. If another cluster forwards the port, that one
-identifies each caller before it answers (`network.guard`), and tells the caller's cluster (`datadir.port_watchers`).
+identifies each caller and refuses it (`network.guard`), and tells the caller's cluster (`datadir.port_watchers`).
 
 These connections are not noticed either:
 

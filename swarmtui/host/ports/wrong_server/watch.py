@@ -15,8 +15,15 @@ from msgspec import Struct
 
 from swarmtui.datadir.markers.moved_ports import UnreadablePortTable, read_port_table
 from swarmtui.datadir.markers.no_deps import started_without_dependencies
+from swarmtui.datadir.markers.own_ports import read_own_ports
 from swarmtui.datadir.port_watchers import PortWatcher
-from swarmtui.health.ports.watched import WatchedPort, find_watched_ports, is_given_up, ports_of_failed_tasks
+from swarmtui.health.ports.watched import (
+    WatchedPort,
+    find_guarded_ports,
+    find_watched_ports,
+    is_given_up,
+    ports_of_failed_tasks,
+)
 from swarmtui.health.ports.wrong_server import describe_wrong_connection
 from swarmtui.host.events import EventRing
 from swarmtui.host.feed import ManagerView
@@ -82,8 +89,9 @@ class WrongServerWatch:
         self._scan = ConnectionScan()
         self._holders = HolderCache()
         self._scanned_at = -math.inf
-        self._watcher = PortWatcher(cluster_id)
+        self._watcher = PortWatcher(cluster_id, directory)
         self._watched_ports: dict[int, WatchedPort] = {}
+        self._guarded_ports: dict[int, WatchedPort] = {}  # at which other clusters refuse the tasks
         self._excused_services: Collection[str] = ()  # those that were started with --no-deps
         self._sightings: dict[tuple[str, int], _Sighting] = {}  # by task ID and port; kept while the task is known
         self._reported: tuple[WrongConnection, ...] = ()  # as of the last call of `on_report_changed`
@@ -112,7 +120,9 @@ class WrongServerWatch:
         had_watched_ports = bool(self._watched_ports)
         view = self._view()
         self._watched_ports = find_watched_ports(view.services.values(), view.tasks.values(), table, taken)
-        self._watcher.watch(self._watched_ports)
+        own_ports = {own.port: own.service for own in read_own_ports(self._directory).ports}
+        self._guarded_ports = find_guarded_ports(view.services.values(), own_ports, table)
+        self._watcher.watch(self._guarded_ports)
         if self._watched_ports:
             self._excused_services = started_without_dependencies(self._directory)
             if not had_watched_ports:
@@ -149,11 +159,12 @@ class WrongServerWatch:
         told = self._watcher.take()
         if self._watched_ports or told:
             index = TaskIndex(view, self._cluster_id, self._node_pids())
+            connected = await self._find_open_connections(index)
+            told |= self._watcher.take()  # the scan may have seen a connection just before its refusal
             tasks = ((index.find_labelled(caller.label, caller.container_id), caller.port) for caller in told)
-            callers = {(task.id, (LOOPBACK, port)) for task, port in tasks if task is not None}
-            callers |= await self._find_open_connections(index)
-            for task_id, address in sorted(callers):
-                await self._record(task_id, address, index)
+            refused = {(task.id, (LOOPBACK, port)) for task, port in tasks if task is not None}
+            for task_id, address in sorted(connected | refused):
+                await self._record(task_id, address, index, is_refused=(task_id, address) in refused)
         if (report := self.report()) != self._reported:
             self._reported = report
             on_report_changed()
@@ -170,13 +181,13 @@ class WrongServerWatch:
             return await run_in_thread(self._scan.find_callers, set(self._watched_ports), partial(_find_task_id, index))
         return set()
 
-    async def _record(self, task_id: str, address: Address, index: TaskIndex) -> None:
+    async def _record(self, task_id: str, address: Address, index: TaskIndex, *, is_refused: bool) -> None:
         """Record a connection, unless it is a right one. The first of a service to a port gets an event."""
         port = address[1]
         holder = await run_in_thread(self._holders.find, address, partial(_is_own_listener, index))
         task = self._view().tasks.get(task_id)
-        watched = self._watched_ports.get(port)
-        if holder is None or task is None or watched is None or self._is_intended(task, watched):
+        watched = (self._guarded_ports if is_refused else self._watched_ports).get(port)
+        if holder is None or task is None or watched is None or (not is_refused and self._is_intended(task, watched)):
             return
         earlier = self._sightings.get((task_id, port))
         is_known = earlier is not None or self._has_recent_sighting(task.service_name, port)
@@ -189,6 +200,7 @@ class WrongServerWatch:
             since=earlier.connection.since if earlier else wall_time(),
             new_port=watched.new_port,
             can_move=watched.can_move,
+            is_refused=is_refused or (earlier is not None and earlier.connection.is_refused),
         )
         self._sightings[task_id, port] = _Sighting(connection, watched, trio.current_time())
         if not is_known:

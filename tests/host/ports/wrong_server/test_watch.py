@@ -19,6 +19,7 @@ import trio.testing
 from swarmtui.agent.task.sweep import MARK, mark_for
 from swarmtui.datadir.markers.moved_ports import write_port_table
 from swarmtui.datadir.markers.no_deps import record_start
+from swarmtui.datadir.markers.own_ports import OwnPort, OwnPorts, own_ports_marker
 from swarmtui.datadir.port_watchers import find_watchers, watchers_root
 from swarmtui.host.events import EventRing
 from swarmtui.host.feed import ManagerView
@@ -201,18 +202,20 @@ async def test_no_deps_does_not_excuse_the_old_port_of_a_service_that_runs_at_it
 
 @only_linux
 @pytest.mark.parametrize("suffix", ["", ".health"])
-async def test_a_cluster_that_forwards_the_port_tells_of_a_short_connection(checkout, monkeypatch, suffix):
+async def test_a_cluster_that_forwards_the_port_tells_of_its_refusal(checkout, monkeypatch, suffix):
     monkeypatch.setattr(scan, "_all_connections", lambda ports: set())
     monkeypatch.setattr(watch, "_is_own_listener", lambda index, pid: False)  # both hosts are this process
     async with published_service() as first:
         await first.task(1, named(b"first"))
         await first.listening()
         checkout.port = first.port
+        own_ports_marker(checkout.directory).write(OwnPorts((OwnPort(first.port, "db"),)))
         await with_lost_port(checkout)
         await checkout.start(MIGRATION)
         assert await checkout.named_tasks() == []
         await checkout.start(MIGRATION, f"first{suffix}")
         assert await checkout.named_tasks() == ["web.1"]
+        assert checkout.watch.report()[0].is_refused
 
 
 async def test_a_project_without_a_lost_port_is_not_polled(checkout, monkeypatch):

@@ -53,10 +53,14 @@ def test_only_another_checkout_of_the_repository_is_named_until_the_fix_is_made(
     assert "on the network" not in unrelated.run("run", "--no-deps", "web", "true").stderr
 
     warning = f"the other checkout in {main.directory} runs db on the network {NETWORK}"
-    for words in (("run", "--no-deps", "web", "true"), ("up", "-d")):
-        said = second.run(*words).stderr
+    assert second.run("run", "--no-deps", "web", "true").stderr.count(warning) == 1
+    for words in (("run", "web", "true"), ("up", "-d"), ("up", "-d", "db")):
+        said = second.run(*words, expect=1).stderr
         assert said.count(warning) == 1
         assert "remove `name` from the network default" in said
+    main.run("up", "-d")
+    second.run("up", "-d", "--scale", "db=0")  # two `web` may share the network
+    second.run("down", "--volumes", "--yes")
 
     compose(second, SERVICES, networks={"default": {}})
     assert "on the network" not in second.run("up", "-d").stderr

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 import shutil
 import socket
 import subprocess
@@ -134,60 +135,77 @@ def test_worktrees_of_a_procfile_start_at_once_and_keep_their_own_data(checkout:
     assert [set(rows(cluster)) for cluster in (main, second, third)] == [{"shop"}, {"second"}, {"third"}]
 
 
-def test_a_process_without_an_address_is_named_until_the_port_is_in_a_variable(checkout: Worktree, port: int) -> None:
-    main = checkout("shop")
-    write_compose_file(main, f"{port}:auto")
-    second = checkout("second")
-    main.run("up", "-d", "db")
-    step = "put the port of db into a variable first, such as DB_PORT, because migrate shows no address"
-    (second.directory / ".env").write_text("DB_HOST=localhost\n")
-    assert f"migrate would connect to that cluster; {step}" in second.run("up", "-d", expect=1).stderr
-    assert step in second.run("run", "--free-ports", "--no-deps", "migrate", "true").stderr
-    second.run("down", "--volumes", "--yes")
-    (second.directory / ".env").write_text(f"DB_HOST=localhost\nDB_PORT={port}\n")
-    followed = second.run("run", "--free-ports", "--no-deps", "migrate", "printenv", "DB_PORT")
-    assert f"holds the old port {port} of db" in followed.stderr
-    assert step not in followed.stderr
-    assert int(followed.stdout) != port
+def follow(cluster: RealCluster, refusal: str) -> None:
+    """Run the command with which the refusal ends."""
+    for command in refusal.strip().rpartition(": ")[2].split(" && "):
+        program, *words = shlex.split(command)
+        if program == "swarmtui":
+            cluster.run(*words)
+        else:
+            subprocess.run([program, *words], cwd=cluster.directory, check=True)
 
 
-def test_without_the_flag_the_other_checkout_is_named_and_not_migrated(checkout: Worktree, port: int) -> None:
+def test_a_worktree_gets_its_own_database_by_following_the_refusals(checkout: Worktree, port: int) -> None:
     main = checkout("shop")
     write_compose_file(main, f"{port}:auto")
     nested = checkout("shop/trees/task")
+    (nested.directory / ".env").unlink()
     main.run("up", "-d")
     wait_for(lambda: rows(main), "the first migration")
     assert "no cluster here" in nested.run("port", "db", str(port), expect=4).stderr
     (main.directory / "e2e").mkdir()
     assert not RealCluster(main.directory / "e2e").run("port", "db", str(port)).stderr
 
-    assert "swarmtui up --free-ports" in nested.run("up", "-d", expect=1).stderr
+    assert "lacks the .env" in nested.run("up", "-d", "--free-ports", expect=1).stderr
+    follow(nested, nested.run("up", "-d", expect=1).stderr)
+    assert "--free-ports migrate" in nested.run("run", "migrate", expect=1).stderr
+    for words in (("run", "docs", "true"), ("up", "-d", "docs")):
+        refusal = nested.run(*words, expect=1).stderr
+        assert f"DATABASE_URL has a port of the other checkout in {main.directory}" in refusal
+        assert "sesame" not in refusal
     assert not nested.data.exists()
-    failed_run = nested.run("run", "migrate", expect=1).stderr
-    assert ("--free-ports" in failed_run, "--no-deps" in failed_run) == (True, False)
-    warning = f"DATABASE_URL has a port of the other checkout in {main.directory}"
-    for words in (("run", "--no-deps", "docs", "true"), ("up", "-d", "docs")):
-        result = nested.run(*words)
-        assert warning in result.stderr
-        assert "sesame" not in result.stderr
-        assert "DATABASE_URL" not in result.stdout
-    held_back = nested.run("up", "-d", "--format", "json", expect=1)
-    assert held_back.json[-1]["Healthy"] is False
-    said = held_back.stderr
-    assert "migrate: not applied, because it would connect to another cluster" in said
-    assert "swarmtui down && swarmtui up --free-ports" in said
-    assert (list(nested.running("docs")), nested.running("db")) == (["docs.1"], {})
-    assert rows(main) == ["shop"]
-
-    nested.run("up", "-d", "--no-deps", "migrate")  # the user asks for the other database
-    wait_for(lambda: rows(main) == ["shop", "task"], "the row of --no-deps")
-    nested.run("down")
-    nested.run("run", "--free-ports", "migrate")
-    assert (rows(main), rows(nested)) == (["shop", "task"], ["task"])
+    follow(nested, nested.run("up", "-d", expect=1).stderr)
+    wait_for(lambda: rows(nested), "the second migration")
+    assert (rows(main), rows(nested)) == (["shop"], ["task"])
 
     unrelated = main.directory.parent / "unrelated"
     shutil.copytree(nested.directory, unrelated, ignore=shutil.ignore_patterns(".git", ".swarmtui"))
     assert not nested.run("--project-directory", str(unrelated), "run", "--no-deps", "docs", "true").stderr
+
+
+def test_the_other_checkouts_database_can_be_asked_for(checkout: Worktree, port: int) -> None:
+    main = checkout("shop")
+    write_compose_file(main, f"{port}:auto")
+    second = checkout("second")
+    main.run("up", "-d", "db")
+    commands = [
+        ("run", "--no-deps", "migrate"),
+        ("up", "-d", "--no-deps", "migrate"),
+        ("up", "-d", "--scale", "db=0"),
+        ("run", "migrate"),
+        ("up", "-d"),
+    ]
+    for count, words in enumerate(commands, start=1):
+        second.run(*words)
+        wait_for(lambda count=count: len(rows(main)) == count, f"the row of {words}")
+        if words[0] == "up":
+            second.run("down")
+    assert "--free-ports" in second.run("up", "-d", "--reset", "db", expect=1).stderr
+
+
+def test_a_process_without_an_address_is_refused_beside_a_server_that_would_serve_it(
+    checkout: Worktree, port: int
+) -> None:
+    main = checkout("shop")
+    write_compose_file(main, f"{port}:auto")
+    (main.directory / ".env").write_text("DB_HOST=localhost\n")
+    with socket.create_server(("127.0.0.1", port)):
+        for words in (("up", "-d", "--free-ports"), ("run", "--free-ports", "migrate", "true")):
+            refusal = main.run(*words, expect=1).stderr
+            assert refusal.endswith(f"and add to .env: DB_PORT={port}\n")
+        assert not main.data.exists()
+        (main.directory / ".env").write_text(f"DB_HOST=localhost\nDB_PORT={port}\n")
+        assert int(main.run("run", "--free-ports", "migrate", "printenv", "DB_PORT").stdout) != port
 
 
 def test_the_flag_refuses_a_port_that_cannot_move_only_while_it_is_taken(checkout: Worktree, port: int) -> None:
@@ -200,8 +218,7 @@ def test_the_flag_refuses_a_port_that_cannot_move_only_while_it_is_taken(checkou
     wait_for(lambda: main.run("run", "docs", "--", *WRITE) and rows(main), "the database")
     refusal = second.run("up", "-d", "--free-ports", expect=1).stderr
     assert f"have db listen on $PORT, and put its port {port + 100} in DATABASE_URL" in refusal
-    assert "DATABASE_URL has a port" in second.run("up", "-d", "--free-ports", "docs").stderr
-    second.run("down", "--volumes")
+    assert "DATABASE_URL has a port" in second.run("up", "-d", "--free-ports", "docs", expect=1).stderr
 
     write_compose_file(second, f"{bound}:{bound}")
     refusal = second.run("up", "-d", "--free-ports", "db", expect=1).stderr

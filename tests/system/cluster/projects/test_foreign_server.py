@@ -88,22 +88,20 @@ def test_the_migration_runs_on_the_other_server_only_on_request(real: RealCluste
         assert "waits for db" in real.run("explain", "web").stdout
         assert "migrate waits for db" in real.run("start", "migrate", expect=1).stderr
 
-        real.run("stop", "db")
-        real.run("up", "-d")
+        real.run("up", "-d", "--scale", "db=0")
         assert count_callers(server) == 1
         real.wait_running("web", 1)
 
 
-def test_run_uses_the_other_server_only_after_a_stop_that_names_db(real: RealCluster, port: int) -> None:
+def test_run_uses_the_other_server_only_while_db_is_scaled_to_0(real: RealCluster, port: int) -> None:
     real.run("up", "-d", "db")
-    real.run("stop")
-    real.run("run", "migrate", "true")  # nothing holds the port yet
+    real.run("stop", "db")
     with socket.create_server(("127.0.0.1", port)) as server:
         said = real.run("run", "migrate", expect=1).stderr
         assert f"migrate is held back, because port {port} of db is taken by " in said
         assert count_callers(server) == 0
 
-        real.run("stop", "db")
+        real.run("up", "-d", "--scale", "db=0", "db")
         real.run("run", "migrate")
         assert count_callers(server) == 1
 
@@ -177,15 +175,13 @@ def test_the_clusters_own_listener_at_another_address_does_not_hide_the_holder(r
     assert f"(pid {holder.pid})" in said
 
 
-def test_the_holder_of_a_port_that_db_binds_itself_is_named_once_db_has_failed(real: RealCluster, port: int) -> None:
-    project = PROJECT.format(port=port).replace(f'sleep 300, ports: ["{port}:auto"]', f'"false", ports: [{port}]')
+def test_nothing_starts_beside_the_holder_of_a_port_that_db_binds_itself(real: RealCluster, port: int) -> None:
+    project = PROJECT.format(port=port).replace(f'sleep 300, ports: ["{port}:auto"]', f"sleep 300, ports: [{port}]")
     (real.directory / "compose.yaml").write_text(project)
-    taken = f"port {port} of db is taken by "
-    assert taken not in real.run("up", "-d", "db", expect=1).stderr
     with socket.create_server(("127.0.0.1", port)) as server:
-        said = real.run("run", "migrate", expect=1).stderr
-        assert f"migrate is held back, because {taken}" in said
-        assert count_callers(server) == 0
+        assert real.run("run", "migrate", expect=1).stderr.endswith("swarmtui run --no-deps migrate\n")
         said = real.run("up", "-d", expect=1).stderr
-        assert taken in said
-        assert "so migrate may have used that program instead of db" in said
+        assert f"port {port} of db is taken by " in said
+        assert said.endswith("swarmtui up --scale db=0 -d\n")
+        assert count_callers(server) == 0
+        real.run("up", "-d", "db")  # nothing that starts needs it

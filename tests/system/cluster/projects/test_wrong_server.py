@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import subprocess
+import sys
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -29,7 +31,8 @@ while True:
 CLIENT = """
 import os, socket, sys, time
 db = socket.create_connection(("127.0.0.1", int(os.environ["DB_PORT"]) if "variable" in sys.argv else {port}))
-db.recv(1)
+if db.recv(1) != b"+":
+    sys.exit("no answer")
 if "pool" in sys.argv:
     time.sleep(300)
 """
@@ -62,27 +65,28 @@ def notes(cluster: RealCluster) -> dict[str, str]:
     return {note["subject"]: note["text"] for note in status["notes"]}
 
 
-def test_tasks_and_run_are_named_unless_the_other_database_is_meant(checkouts: list[RealCluster]) -> None:
+def test_tasks_and_run_are_refused_unless_the_other_database_is_meant(checkouts: list[RealCluster]) -> None:
     first, second = checkouts
     first.run("up", "-d")
-    second.run("up", "-d", "--free-ports")
+    assert "add to .env: DB_PORT=" in second.run("up", "-d", "--free-ports", expect=None).stderr
     wait_for(lambda: notes(second).keys() == {"pool", "migrate"}, "a note on both wrong connections")
-    fact = f"has connected to the cluster in {first.directory}, and not to this project's db"
-    assert f"migrate.1 {fact}" in notes(second)["migrate"]
-    assert second.run("status", "--format", "{{.healthy}}").stdout == "true\n"
-    assert notes(first) == {}
-    assert second.run("run", "migrate").stderr.count(f"the command {fact}") == 1
+    fact = f"the cluster in {first.directory} has refused"
+    assert f"{fact} migrate.1" in notes(second)["migrate"]
+    assert (
+        f"refused a task of the checkout in {second.directory}"
+        in first.run("events", "--since", "1h", "--no-follow").stdout
+    )
+    assert second.run("run", "migrate", expect=1).stderr.count(f"{fact} the command") == 1
     assert fact not in second.run("run", "good", "python", "-S", "client.py", "variable").stderr
-    assert fact not in second.run("run", "--no-deps", "migrate").stderr
-    second.run("stop", "db")
-    assert notes(second) == {}
-    assert fact not in second.run("run", "migrate").stderr
+    first.run("run", "migrate")
+    subprocess.run([sys.executable, "client.py"], cwd=second.directory, check=True)
+    second.run("run", "--no-deps", "migrate")
+    second.run("up", "-d", "--scale", "db=0", "db", "pool")
+    assert list(second.running("pool")) == ["pool.1"]
+    second.run("run", "migrate")
 
     second.run("down", "--volumes", "--yes", "-t", "0")
-    second.run("up", "-d", "db", expect=1)  # without the flag, its port is taken
-    assert fact in second.run("run", "db", "python", "-S", "client.py").stderr
+    assert fact in second.run("run", "db", "python", "-S", "client.py", expect=1).stderr  # without the flag
     second.run("up", "-d", "--no-deps", "pool", "migrate")
     wait_for(lambda: second.tasks("migrate")[0]["CurrentState"].startswith("Complete"), "the migration")
     assert notes(second) == {}
-    second.run("up", "-d", expect=1)
-    wait_for(lambda: "pool" in notes(second), "the note, once up has been run without --no-deps")
