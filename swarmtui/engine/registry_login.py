@@ -7,6 +7,9 @@ from __future__ import annotations
 
 import base64
 import json
+import os
+import platform
+import shutil
 import subprocess
 from collections.abc import Mapping
 from typing import Any, NamedTuple
@@ -36,17 +39,16 @@ def read_registry_login(image: str, environment: Mapping[str, str]) -> Login:
     server = image_registry(image)
     if from_variable := variable_logins(environment).get(server):
         return Login(_as_header(server, from_variable), "")
-    config = read_docker_config(environment)
-    helpers = config.get("credHelpers")
+    config = _with_lower_keys(read_docker_config(environment))
     logins = config.get("auths")
-    helper = (helpers.get(server) if isinstance(helpers, dict) else None) or config.get("credsStore")
+    helper = _choose_helper(server, config, environment)
     credentials = None
     problem = ""
     if environment.get(AUTH_VARIABLE) and not variable_logins(environment):
         problem = f"{AUTH_VARIABLE} has no valid login"  # The value is not quoted, since it may contain a password.
     if helper:
         try:
-            credentials = _run_helper(str(helper), server, environment)
+            credentials = _run_helper(helper, server, environment)
         except _HelperFailed as error:
             problem = f"docker-credential-{helper} failed: {error}"
     if credentials is None and isinstance(logins, dict):
@@ -55,6 +57,25 @@ def read_registry_login(image: str, environment: Mapping[str, str]) -> Login:
     if credentials is None:
         return Login("", problem)
     return Login(_as_header(server, credentials), problem)
+
+
+def _choose_helper(server: str, config: Mapping[str, Any], environment: Mapping[str, str]) -> str:
+    """Return the name of the registry's credential helper, or "" if its login is in the file."""
+    helpers = config.get("credhelpers")
+    if isinstance(helpers, dict) and server in helpers:  # an empty entry overrides `credsStore`
+        return str(helpers[server] or "")
+    if helpers or config.get("credsstore") or config.get("auths"):
+        return str(config.get("credsstore") or "")
+    path = environment.get("PATH", os.defpath)
+    default = "osxkeychain"
+    if platform.system() != "Darwin":
+        default = "pass" if shutil.which("pass", path=path) else "secretservice"
+    return default if shutil.which(f"docker-credential-{default}", path=path) else ""
+
+
+def _with_lower_keys(table: Mapping[str, Any]) -> dict[str, Any]:
+    """The docker command reads the names of settings in any case."""
+    return {key.lower(): value for key, value in table.items()}
 
 
 def variable_logins(environment: Mapping[str, str]) -> dict[str, dict[str, str]]:
@@ -66,15 +87,17 @@ def variable_logins(environment: Mapping[str, str]) -> dict[str, dict[str, str]]
     logins = {}
     for key, entry in entries:
         host = _host_of(key)
-        if credentials := _read_login(entry):
+        credentials = _read_login(entry) or {}
+        if "password" in credentials or "identitytoken" in credentials:  # a helper can pass on no other kind
             logins[DOCKER_HUB if host in HUB_NAMES else host] = credentials
     return logins
 
 
 def helper_response(server: str, credentials: Mapping[str, str]) -> str:
     """Return what a credential helper prints for these credentials."""
-    secret = credentials.get("identitytoken") or credentials["password"]
-    return json.dumps({"ServerURL": server, "Username": credentials.get("username", _TOKEN_USER), "Secret": secret})
+    if token := credentials.get("identitytoken"):
+        return json.dumps({"ServerURL": server, "Username": _TOKEN_USER, "Secret": token})
+    return json.dumps({"ServerURL": server, "Username": credentials["username"], "Secret": credentials["password"]})
 
 
 def _as_header(server: str, credentials: Mapping[str, str]) -> str:
@@ -95,15 +118,23 @@ def image_registry(image: str) -> str:
 
 
 def _read_login(entry: Any) -> dict[str, str] | None:
+    """Read an entry of `auths`. Its `auth` overrides its `username` and `password`."""
     if not isinstance(entry, dict):
         return None
-    if entry.get("identitytoken"):
-        return {"identitytoken": str(entry["identitytoken"])}
-    try:
-        name, colon, password = base64.b64decode(str(entry.get("auth", ""))).decode().partition(":")
-    except ValueError:
-        return None
-    return {"username": name, "password": password.rstrip("\0")} if colon else None
+    fields = {key: str(value) for key, value in _with_lower_keys(entry).items() if value}
+    credentials: dict[str, str] = {key: fields[key] for key in ("identitytoken", "registrytoken") if key in fields}
+    name = fields.get("username", "")
+    password = fields.get("password", "")
+    if "auth" in fields:
+        try:
+            name, colon, password = base64.b64decode(fields["auth"]).decode().partition(":")
+        except ValueError:
+            return credentials or None
+        if not colon:
+            return credentials or None
+    if name:
+        credentials |= {"username": name, "password": password.strip("\0")}
+    return credentials or None
 
 
 def _run_helper(helper: str, server: str, environment: Mapping[str, str]) -> dict[str, str] | None:

@@ -85,12 +85,13 @@ def fixed_process_ports(task: Task) -> list[int]:
 
 def expected_slot_port(task: Task) -> int:
     """Return the `PORT` of a running Procfile line that will probably listen on it, or 0. Every line gets one."""
-    return slot_port(task.spec, task.slot) if is_likely_server(task) and task.status.state is TaskState.RUNNING else 0
+    is_expected = is_likely_server(task.service_name, task.spec) and task.status.state is TaskState.RUNNING
+    return slot_port(task.spec, task.slot) if is_expected else 0
 
 
-def is_likely_server(task: Task) -> bool:
-    """Whether the task's service is named `web`, or its command mentions a port variable."""
-    return task.service_name == SERVER_NAME or any(map(_PORT_VARIABLE.search, task.spec.container_spec.args))
+def is_likely_server(service_name: str, spec: TaskSpec) -> bool:
+    """Whether the service is named `web`, or its command mentions a port variable."""
+    return service_name == SERVER_NAME or any(map(_PORT_VARIABLE.search, spec.container_spec.args))
 
 
 def address_variable(service: str) -> str:

@@ -16,7 +16,7 @@ Without `managers` and `workers`, the node tables list all nodes. With them, the
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any
 
 import attrs
@@ -44,7 +44,7 @@ from swarmtui.project.compose.ignored import ignored_key_warnings, provider_warn
 from swarmtui.project.compose.networks import with_networks
 from swarmtui.project.compose.ports import shared_port_notes, start_first_notes
 from swarmtui.project.compose.secrets import ValueSource, read_sources
-from swarmtui.project.compose.service import ReadFile, ServiceInputs, read_service
+from swarmtui.project.compose.service import MissingEnvFile, ReadFile, ServiceInputs, read_service
 from swarmtui.project.compose.volumes import check_declared_volumes, protected_volumes, volume_names
 from swarmtui.project.file_text import FileText, is_yaml
 from swarmtui.project.jobs import (
@@ -105,6 +105,7 @@ class ClusterFile:
     inactive_services: tuple[str, ...] = ()  # defined but not selected, such as those of an inactive profile
     jobs: Mapping[str, Job] = {}  # the services, also inactive ones, that the file has under `jobs`
     job_errors: Mapping[str, str] = {}  # why a manual job cannot run, by its name; its spec is then incomplete
+    env_file_errors: Mapping[str, str] = {}  # the missing `env_file` of each service whose spec lacks its variables
     builds: Mapping[str, Build] = {}  # images to build, by service
     default_platform: str = ""  # DOCKER_DEFAULT_PLATFORM, which the services' specs already include
     ignores_orphans: bool = False  # whether COMPOSE_IGNORE_ORPHANS turns off the warning about them
@@ -159,6 +160,7 @@ def parse_project(
     name_override: str = "",
     image_prefix: str = "",
     may_be_empty: bool = False,
+    may_lack_env_files: bool = False,
 ) -> ClusterFile:
     """Merge and parse a project's files; later files override earlier ones. Raises InvalidClusterFile.
 
@@ -166,7 +168,8 @@ def parse_project(
     replaces `name` in the names of built images. `managers` and `workers` come from the command line and override the
     files. The services in `named`, which the command line names, activate their profiles. For `for_all`, see
     `ServiceInputs`. `is_stack` selects the defaults of `docker stack deploy` instead of Compose's. A Compose file or
-    Procfile without an active service is an error, unless `may_be_empty` is set.
+    Procfile without an active service is an error, unless `may_be_empty` is set. With `may_lack_env_files`, the caller
+    must check `env_file_errors`.
     """
     problems = Problems()
     reader = ProjectReader(environment, read_file, problems)
@@ -197,6 +200,7 @@ def parse_project(
         sources = read_sources(top, inputs.environment)
         specs = _read_services(top, attrs.evolve(inputs, sources=sources))
         job_errors = _take_job_errors(problems, root, jobs, specs, services.inactive)
+        env_file_errors = _take_missing_env_files(problems, root, jobs, specs) if may_lack_env_files else {}
         cluster_file = _read_cluster(top, name, managers, workers, specs, _default_manager_count(root))
         refuse_dependencies_on_jobs(cluster_file.services, jobs, problems)
     if cluster_file is None or problems.errors:
@@ -217,6 +221,7 @@ def parse_project(
         inactive_services=services.inactive,
         jobs=jobs,
         job_errors=job_errors,
+        env_file_errors=env_file_errors,
         protected_volumes=protected,
         volume_names=names_by_key,
         builds=services.builds,
@@ -230,6 +235,20 @@ def parse_project(
 
 def _ignores_orphans(environment: Mapping[str, str]) -> bool:
     return environment.get("COMPOSE_IGNORE_ORPHANS", "").lower() in ("1", "t", "true", "y")
+
+
+def _take_missing_env_files(
+    problems: Problems, root: Located, jobs: Mapping[str, Job], names: Iterable[str]
+) -> dict[str, str]:
+    """Remove from `problems` the errors for missing env files, and return their text for each service."""
+    missing = {error.key: error for error in reversed(problems.errors) if isinstance(error, MissingEnvFile)}
+    errors = {name: missing[key] for name in names if (key := f"services.{name}.env_file") in missing}
+    taken_keys = {error.key for error in errors.values()}
+    problems.errors = [
+        error for error in problems.errors if not (isinstance(error, MissingEnvFile) and error.key in taken_keys)
+    ]
+    located = {name: with_key_of_job(error, jobs) for name, error in errors.items()}
+    return {name: str(combine_errors([error], root, show_files=True)) for name, error in located.items()}
 
 
 def _take_job_errors(

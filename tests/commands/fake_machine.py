@@ -132,6 +132,9 @@ class FakeMachine:
     async def is_port_open(self, port: int) -> bool:
         return port not in self.silent_ports
 
+    def has_listener_at(self, host: str, port: int) -> bool:
+        return port in self.holders
+
     def is_port_taken(self, port: int) -> bool:
         return port in self.holders
 

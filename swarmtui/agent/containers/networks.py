@@ -35,6 +35,7 @@ from swarmtui.storage.files import replace_file
 
 HOSTS = "/etc/hosts"
 PEER_POLL_S = 1.0
+ALL_NETWORKS_MINOR = 44  # from this API version on, a container can be created with several networks
 
 
 class NamespaceOwner(Struct, frozen=True):
@@ -66,6 +67,11 @@ class Networking(Struct, frozen=True):
     peer: NamespaceOwner | None = None
     discovery_endpoints: Mapping[str, NamedEndpoint] = {}
 
+    @property
+    def has_later_mac(self) -> bool:
+        """Whether a network other than the first has a MAC address, which most engines take only at the creation."""
+        return any("MacAddress" in endpoint for name, endpoint in self.endpoints.items() if name != self.mode)
+
     def add_to(self, config: Mapping[str, Any]) -> dict[str, Any]:
         """Return `config` with the first network added. Before Docker 25, creation accepts only one network."""
         host_config = {**config["HostConfig"], "NetworkMode": self.mode}
@@ -78,7 +84,7 @@ class Networking(Struct, frozen=True):
             **config,
             **without_empty_values({"MacAddress": first_endpoint.get(self.mode, {}).get("MacAddress")}),
             "HostConfig": host_config,
-            "NetworkingConfig": {"EndpointsConfig": first_endpoint},
+            "NetworkingConfig": {"EndpointsConfig": self.endpoints if self.has_later_mac else first_endpoint},
         }
 
     async def connect(self, engine: Engine, container: str) -> None:
@@ -149,7 +155,10 @@ async def prepare_networking(
     hosts = None
     if bridge:
         hosts = await _create_hosts_file(bridge, env, plan)
-    return Networking(next(iter(endpoints)), endpoints, hosts, discovery_endpoints=discovery_endpoints)
+    networking = Networking(next(iter(endpoints)), endpoints, hosts, discovery_endpoints=discovery_endpoints)
+    if networking.has_later_mac and not await engine.use_version(ALL_NETWORKS_MINOR):
+        raise EngineRefused(400, "mac_address on a second network needs Docker Engine 25 or later")
+    return networking
 
 
 async def _can_reconnect(

@@ -115,6 +115,10 @@ class Machine(Protocol):
         """Whether a program listens on this port."""
         ...
 
+    def has_listener_at(self, host: str, port: int) -> bool:
+        """Whether a connection to this local address would reach a program."""
+        ...
+
     def is_port_taken(self, port: int) -> bool:
         """Whether a host could not listen on this port, because a program does so at the same address."""
         ...

@@ -188,6 +188,7 @@ def _read_files(
         no_deps=options.no_deps,
         awaited=options.exit_code_from,
         with_manual_jobs=options.with_manual_jobs,
+        needs_env_files=not options.with_manual_jobs,  # `config` and `run` check those that they need
     )
     resolved = resolve_project(context, selection, options.profile)
     file = read_project_files(resolved, choice, name, options.managers, options.workers, cluster)
@@ -251,5 +252,5 @@ def read_cluster_project(
 ) -> ClusterFile:
     """Read a cluster's selected files with the command's profiles and variables. Raises CommandFailed."""
     resolved = resolve_project(context, selection)
-    choice = Choice(may_be_empty=True, with_manual_jobs=with_manual_jobs)
+    choice = Choice(may_be_empty=True, with_manual_jobs=with_manual_jobs, needs_env_files=False)
     return read_project_files(resolved, choice, cluster.name, existing=cluster)

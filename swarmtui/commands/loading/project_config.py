@@ -11,6 +11,7 @@ import attrs
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Document, Line, Note
+from swarmtui.commands.loading.cluster_files import refuse_missing_env_files
 from swarmtui.commands.loading.project import load_project
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.selection.files import NO_PROJECT, PROJECT_FILES
@@ -29,13 +30,16 @@ async def show_config(context: Context, arguments: Arguments) -> None:
     if project.file is None or not project.paths:
         raise CommandFailed(f"{NO_PROJECT}; specify one with -f")
     _refuse_redirect_to_input(project.paths[0])
+    names = _requested_names(project.file, arguments)
+    if names is None:
+        refuse_missing_env_files(project.file, project.file.services)
     if project.introduction and not arguments.get_flag("quiet"):
         context.out.show(Note(project.introduction))
     for note in project.file.notes:
         context.out.show(Note(note))
     for name, error in project.file.job_errors.items():
         context.out.show(Note(f"{name} cannot run: {error}"))
-    if (names := _requested_names(project.file, arguments)) is not None:
+    if names is not None:
         for name in names:
             context.out.show(Line(name))
     elif not arguments.get_flag("quiet"):

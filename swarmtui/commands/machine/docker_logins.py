@@ -21,7 +21,8 @@ from swarmtui.engine.address import config_directory, read_docker_config
 from swarmtui.engine.registry_login import AUTH_VARIABLE, helper_response, variable_logins
 
 _CONFIG_NAME = "config.json"
-_HELPER_SCRIPT = '#!/bin/sh\nread -r server\nprintf %s "${variable}"\n'
+# The temporary directory gets only links to it, because its file system may be mounted with `noexec`.
+_HELPER = Path(__file__).with_name("credential_helper.sh")
 
 
 @contextmanager
@@ -67,14 +68,11 @@ def _write_settings(directory: Path, shell: Mapping[str, str]) -> dict[str, str]
     own_helpers = config.get("credHelpers")
     helpers = dict(own_helpers) if isinstance(own_helpers, dict) else {}
     for number, (server, credentials) in enumerate(variable_logins(shell).items()):
-        variable = f"SWARMTUI_LOGIN_{number}"
-        environment[variable] = helper_response(server, credentials)
+        environment[f"SWARMTUI_LOGIN_{number}"] = helper_response(server, credentials)
         helpers[server] = f"swarmtui-{number}"
-        script = directory / f"docker-credential-{helpers[server]}"
-        script.write_text(_HELPER_SCRIPT.format(variable=variable))
-        script.chmod(0o700)
-        if not os.access(script, os.X_OK):  # docker would silently use the other logins
-            raise OSError(f"no program can run from {directory.parent}; set TMPDIR to another directory")
+        (directory / f"docker-credential-{helpers[server]}").symlink_to(_HELPER)
+    if not os.access(_HELPER, os.X_OK):  # docker would silently use the other logins
+        raise OSError(f"{_HELPER} is not executable; install swarmtui again")
     settings.mkdir()
     (settings / _CONFIG_NAME).write_text(json.dumps({**config, "credHelpers": helpers}))
     for path in config_directory(shell).absolute().glob("*"):  # such as contexts, plugins and builders

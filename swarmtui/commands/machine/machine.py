@@ -217,6 +217,11 @@ class ThisMachine:
 
         return has_listener(port)
 
+    def has_listener_at(self, host: str, port: int) -> bool:
+        from swarmtui.platforms.ports import has_listener
+
+        return has_listener(port, [host])
+
     def is_port_taken(self, port: int) -> bool:
         from swarmtui.platforms.ports import bind_error
 

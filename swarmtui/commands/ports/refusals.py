@@ -27,6 +27,7 @@ from swarmtui.commands.ports.taken.by_cluster import (
 )
 from swarmtui.commands.ports.taken.other_checkouts import SharedPort, find_checkout_holders, find_shared_ports
 from swarmtui.commands.ports.taken.port import dependencies_among
+from swarmtui.commands.ports.unserved_calls import find_unserved_call
 from swarmtui.datadir.host_info import is_same_directory
 from swarmtui.health.port_advice import add_variable_advice
 from swarmtui.objects.fixed_ports import auto_port_hint, fixed_target_port
@@ -66,6 +67,8 @@ class _Evidence(Struct, frozen=True):
 
 async def find_port_problem(context: Context, start: Start) -> PortProblem | None:
     """Return the first reason to refuse the command, if there is one."""
+    if problem := find_unserved_call(context, start.project, start.callers):
+        return problem
     scaled_to_zero = None
     async with aclosing(_find_evidence(context, start)) as found:
         async for evidence in found:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
@@ -11,6 +11,7 @@ from swarmtui.commands.framework.advice import with_selection
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.output import Document
 from swarmtui.commands.query.quorum_advice import quorum_advice
+from swarmtui.commands.query.service_addresses import addresses_of, summarize_addresses
 from swarmtui.commands.query.status_text import format_status, status_json
 from swarmtui.commands.query.views import TableSnapshot, tables_from_records
 from swarmtui.commands.selection.project import selecting_options
@@ -37,8 +38,13 @@ async def build_status(
     records: Records | None,
     host: HostReport | None,
     failures: Sequence[Trouble] = (),
+    *,
+    told_elsewhere: Collection[str] = (),
 ) -> Document:
-    """`failures` are the troubles that a wait has found, such as a failed check that no node has recorded."""
+    """`failures` are the troubles that a wait has found, such as a failed check that no node has recorded.
+
+    `told_elsewhere` names the services whose problem the text leaves to the error of that wait.
+    """
     advice = await quorum_advice(context.cluster, status)
     tables = tables_from_records(records) if records is not None else TableSnapshot(0, False)
     verdicts = tables.verdicts()
@@ -46,8 +52,12 @@ async def build_status(
     problems = find_problems(replace(facts, quorum_advice=advice, is_host_silent=host is None))
     waiting = _describe_waiting_services(tables, verdicts, context.wall()) if status.quorum.held else ()
     notes = find_notes(host, context.wall())
-    text = format_status(status, problems, advice, waiting, facts.faults, notes=notes) + _upgrade_note(host)
-    return Document(status_json(status, problems, notes), with_selection(text, selecting_options(context)))
+    summaries = {service.name: summarize_addresses(service) for service in tables.services}
+    text = format_status(
+        status, problems, advice, waiting, facts.faults, notes=notes, addresses=summaries, told_elsewhere=told_elsewhere
+    )
+    values = status_json(status, problems, notes, {service.name: addresses_of(service) for service in tables.services})
+    return Document(values, with_selection(text + _upgrade_note(host), selecting_options(context)))
 
 
 def _upgrade_note(host: HostReport | None) -> str:

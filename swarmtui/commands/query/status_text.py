@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from itertools import compress
 from typing import TYPE_CHECKING, Any
 
@@ -23,15 +23,22 @@ HEADINGS = ("NODE", "ROLE", "STATE", "TERM", "COMMIT", "LAST", "AVAILABILITY", "
 RAFT_HEADINGS = ("STATE", "TERM", "COMMIT", "LAST")
 LOCAL_HEADINGS = ("TERM", "COMMIT", "LAST", "PID")  # Docker does not report these
 CLUSTER_KINDS = (ProblemKind.STOPPING, ProblemKind.SPLIT, ProblemKind.NODE)
+PAST_STATES = ("failed", "rejected", "shutdown")  # of tasks that have been replaced, if nothing has a problem
 SERVICE_KINDS = (ProblemKind.SERVICE, ProblemKind.MISSING_TASKS)
 
 
-def status_json(status: ClusterStatus, problems: Sequence[Problem], notes: Sequence[HealthNote] = ()) -> dict[str, Any]:
+def status_json(
+    status: ClusterStatus,
+    problems: Sequence[Problem],
+    notes: Sequence[HealthNote] = (),
+    addresses: Mapping[str, Sequence[str]] = {},
+) -> dict[str, Any]:
     """Return the JSON object of `status`, whose fields scripts rely on. A healthy service's `trouble` is ""."""
     values: dict[str, Any] = attrs.asdict(status)
     troubles = [problem for problem in problems if problem.kind in (ProblemKind.SERVICE, ProblemKind.PAUSED_TASK)]
     for service in values["services"]:
         service["trouble"] = "; ".join(trouble.cause for trouble in troubles if trouble.subject == service["name"])
+        service["addresses"] = list(addresses.get(service["name"], ()))
     return values | problems_json(problems, notes)
 
 
@@ -43,6 +50,8 @@ def format_status(
     faults: Sequence[ActiveFault] = (),
     *,
     notes: Sequence[HealthNote] = (),
+    addresses: Mapping[str, str] = {},
+    told_elsewhere: Collection[str] = (),
     is_local: bool = True,
 ) -> str:
     """Format `status` as text. Each problem stands beside its subject: the quorum, the nodes, a service or a fault.
@@ -80,16 +89,21 @@ def format_status(
     elif not is_local:
         hidden_headings = LOCAL_HEADINGS
     lines.append("")
-    lines += _node_table(status, hidden_headings)
-    lines.append("")
-    tasks = ", ".join(f"{count} {state}" for state, count in status.tasks.items()) or "none"
+    is_alone = is_single_manager and len(status.nodes) == 1 and not status.faults and not status.stale
+    if not (is_alone and _has_plain_node(status, problems)):
+        lines += [*_node_table(status, hidden_headings), ""]
+    hidden_states = PAST_STATES if is_alone and not problems else ()
+    counts = (f"{count} {state}" for state, count in status.tasks.items() if state not in hidden_states)
+    tasks = ", ".join(counts) or "none"
     if status.services:
         words = ", ".join(map(_describe_service, status.services))
         lines.append(f"services: {words}")
     paused = paused_tasks(faults)
-    lines += [f"  {problem}" for problem in problems if _is_listed_under_services(problem, paused)]
+    untold = (problem for problem in problems if problem.subject not in told_elsewhere)
+    lines += [f"  {problem}" for problem in untold if _is_listed_under_services(problem, paused)]
     lines += [f"  {line}" for line in waiting]
     lines.append("tasks: not known, because no manager answers" if has_no_state else f"tasks: {tasks}")
+    lines += [f"{name} is at {text}" for name, text in sorted(addresses.items()) if text]
     lines += [f"fault: {fault}" for fault in status.faults]
     if advice:
         lines.append(advice)
@@ -98,6 +112,13 @@ def format_status(
     if paused:
         lines.append(resume_advice(paused))
     return "\n".join(lines)
+
+
+def _has_plain_node(status: ClusterStatus, problems: Sequence[Problem]) -> bool:
+    """Whether the table of the only node would say nothing of use."""
+    (node,) = status.nodes
+    is_usable = node.status == "ready" and node.availability == "active"
+    return is_usable and not any(problem.kind in CLUSTER_KINDS for problem in problems)
 
 
 def _is_listed_under_services(problem: Problem, paused: Sequence[str]) -> bool:

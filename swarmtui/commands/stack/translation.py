@@ -68,7 +68,7 @@ def translate_project(
         directory=str(directory),
         profiles=texts.profiles,
         to_deploy=to_deploy,
-        is_ordered=to_deploy and not arguments.get_flag("no_ordered"),
+        is_ordered=to_deploy and not arguments.if_declared("no_ordered"),
         skips_included_dot_envs=skips_included_dot_envs,
         shell=Shell(context.place.environment, typed_directory if is_same_directory else str(directory)),
         naming=naming,

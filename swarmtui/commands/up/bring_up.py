@@ -145,14 +145,14 @@ async def up_detached(context: Context, deployment: Deployment, plan: UpPlan) ->
 
 async def _apply_project(context: Context, deployment: Deployment, plan: UpPlan, on_applied: Callable[[], None]) -> int:
     """Apply the project, wait until it is healthy, and return the number of failures."""
-    from swarmtui.commands.query.port_notes import show_assigned_ports
     from swarmtui.commands.up.apply import apply_and_wait  # slow to import, so it is preloaded during startup
+    from swarmtui.commands.up.result import show_addresses
 
     failures = await apply_and_wait(context, deployment, plan, on_applied=on_applied)
     for warning in describe_files_in_project(deployment.project.directory):
         context.out.show(Note(warning))
-    if not failures and deployment.project.ports is None:  # otherwise the addresses have been shown
-        await show_assigned_ports(context)
+    if not failures:
+        await show_addresses(context, deployment.project)
     return failures
 
 

@@ -73,7 +73,7 @@ async def apply_with_free_port(
         request = replace(request, recreate=NO_RENEWAL)
         tables = await read_snapshot(context, file)
     if port != usual_port:
-        context.out.show(Note(f"port {usual_port} was taken: {spec.name} is at http://127.0.0.1:{port}"))
+        context.out.show(Note(f"port {usual_port} was taken, so {spec.name} has port {port}"))
     return rejections
 
 

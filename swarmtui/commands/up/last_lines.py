@@ -15,8 +15,8 @@ from swarmtui.objects.states import TaskState
 _UPDATE_KINDS = (TroubleKind.ROLLED_BACK, TroubleKind.PAUSED)
 
 
-async def show_output_of_failed(context: Context, deployment: Deployment, troubles: Sequence[Trouble]) -> None:
-    """Show the output of the services with these troubles."""
+async def show_output_of_failed(context: Context, deployment: Deployment, troubles: Sequence[Trouble]) -> list[str]:
+    """Show the output of the services with these troubles, and return its lines."""
     names = {trouble.service for trouble in troubles if trouble.kind not in OUTSIDE_KINDS}
     silent = {trouble.service for trouble in troubles if trouble.kind is TroubleKind.NOT_ANSWERING}
     failed_updates = {trouble.service for trouble in troubles if trouble.kind in _UPDATE_KINDS}
@@ -26,7 +26,7 @@ async def show_output_of_failed(context: Context, deployment: Deployment, troubl
             return task.status.state is TaskState.RUNNING
         return True
 
-    await show_last_lines(context, _quotable(deployment, names), is_cause, failed_updates)
+    return await show_last_lines(context, _quotable(deployment, names), is_cause, failed_updates)
 
 
 async def show_output_of_unready(context: Context, deployment: Deployment) -> None:

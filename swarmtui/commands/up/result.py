@@ -1,4 +1,4 @@
-"""Prints the end of `up`: the problems, and a last line that sums them up."""
+"""Prints the end of `up`: the problems, a line that sums them up, and the services' addresses."""
 
 from __future__ import annotations
 
@@ -6,13 +6,19 @@ from collections.abc import Collection
 
 from msgspec.structs import replace
 
+from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.docker_text import counted
 from swarmtui.commands.framework.output import Failure, Line, Note, Output, cluster_line
+from swarmtui.commands.loading.loaded_project import LoadedProject
 from swarmtui.commands.query.problems import result_fields
+from swarmtui.commands.query.service_addresses import describe_addresses
+from swarmtui.commands.query.views import fetch
 from swarmtui.commands.waiting.cluster import HealthOutcome
 from swarmtui.commands.waiting.ending import describe_ports, describe_success
+from swarmtui.commands.waiting.last_lines import without_quoted_lines
 from swarmtui.health.problems import Problem, ProblemKind, worst_problems_first
 from swarmtui.health.status import is_node_ready
+from swarmtui.objects.moved_ports.table import NO_MOVED_PORTS
 from swarmtui.objects.states import TaskState
 
 
@@ -28,7 +34,8 @@ def show_result(
     # `run` gives its own advice for a taken port, because it may stop the cluster that this advice needs.
     advised_by_run = {trouble.text for trouble in outcome.troubles if for_run and trouble.awaited}
     for failure in outcome.failures:
-        out.show(Failure(failure.problem) if failure.problem in advised_by_run else failure)
+        text = failure.problem if failure.problem in advised_by_run else failure.text
+        out.show(Failure(without_quoted_lines(text, outcome.quoted_lines), failure.problem))
     # The cluster does not know that it lacks these services. Their errors have been shown.
     problems = worst_problems_first([*outcome.problems, *map(_held_back_problem, held_back)])
     out.show(_last_line(replace(outcome, problems=problems), rejected_count))
@@ -81,3 +88,12 @@ def _describe_outcome(outcome: HealthOutcome, rejected_count: int) -> str:
     if outcome.lost_nodes:
         return "is running, but not on all nodes"
     return describe_success("is up", outcome.problems, outcome.optional_ports)
+
+
+async def show_addresses(context: Context, project: LoadedProject) -> None:
+    """Show where the selected services are. The store has the numbers that were chosen from a range."""
+    services = (await fetch(context, "service")).services
+    if project.file_to_apply is not None:
+        services = tuple(service for service in services if service.name in project.services)
+    for text in describe_addresses(services, project.ports.table if project.ports is not None else NO_MOVED_PORTS):
+        context.out.show(Note(text))

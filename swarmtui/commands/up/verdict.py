@@ -22,7 +22,7 @@ async def with_verdict(context: Context, outcome: HealthOutcome, request: Workin
         context.out.show(Line(unseen))
     if not verdict.failure and not verdict.has_waited:
         return outcome
-    await show_output_of_findings(context, verdict.failed)
+    quoted_lines = await show_output_of_findings(context, verdict.failed)
     poll, host = await poll_cluster(context)
     troubles = [finding.trouble for finding in verdict.findings if finding.trouble is not None]
     return replace(
@@ -32,5 +32,6 @@ async def with_verdict(context: Context, outcome: HealthOutcome, request: Workin
         optional_ports=() if verdict.failure else outcome.optional_ports,
         notes=find_notes(host, poll.time) if host is not None else (),
         verdict_failure=verdict.failure,
+        quoted_lines=quoted_lines,
         not_working=[finding.service.name for finding in verdict.failed],
     )

@@ -3,28 +3,34 @@
 from __future__ import annotations
 
 from swarmtui.commands.framework.command import Arguments, Command, Completes, Context, option, positional
-from swarmtui.commands.framework.errors import CommandFailed
+from swarmtui.commands.framework.errors import CommandFailed, WrongUsage
 from swarmtui.commands.framework.output import Line
 from swarmtui.commands.query.listings import format_local_ports
 from swarmtui.commands.query.targets import find_service
 from swarmtui.commands.query.views import fetch
 from swarmtui.datadir.markers.moved_ports import read_port_table
 from swarmtui.objects.notations import parse_count
+from swarmtui.objects.service_calls import is_private
 
-PORT = positional("port", "The port that the service listens on", reader=parse_count)
+PORT = positional("port", "The port that the service listens on, if it has several", reader=parse_count, required=False)
 
 
 async def run_port(context: Context, arguments: Arguments) -> None:
     service = find_service(arguments.get_text("service"), (await fetch(context, "service")).services)
-    number = arguments.value(PORT)
+    number = arguments.get(PORT)
     protocol = arguments.get_text("protocol")
+    published = [port for port in service.spec.endpoint_spec.ports if port.protocol == protocol]
+    choices = [port for port in published if not is_private(port)] or published
+    if number is None and len({port.target_port or port.published_port for port in choices}) > 1:
+        raise WrongUsage(f"{service.name} has several ports: {format_local_ports(service.spec)}; name one of them")
     table = read_port_table(context.cluster.directory, context.cluster.manifest.id)
     if address := table.address_of(service.spec, number, protocol):
         context.out.show(Line(address, "Address"))
         return
     ports = format_local_ports(service.spec)
     hint = f"its ports: {ports}" if ports else "it has no ports"
-    raise CommandFailed(f"{service.name} does not publish port {number}/{protocol}; {hint}")
+    wanted = f"a {protocol} port" if number is None else f"port {number}/{protocol}"
+    raise CommandFailed(f"{service.name} does not publish {wanted}; {hint}")
 
 
 COMMANDS: tuple[Command, ...] = (
@@ -37,6 +43,6 @@ COMMANDS: tuple[Command, ...] = (
             PORT,
         ),
         run=run_port,
-        examples=("port web 80",),
+        examples=("port web", "port web 80"),
     ),
 )

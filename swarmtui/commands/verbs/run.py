@@ -105,14 +105,17 @@ async def _prepare(
     context: Context, options: UpOptions, name: str, project: LoadedProject, dependencies: AsyncExitStack
 ) -> LoadedProject:
     """Provide what the service needs until `dependencies` is closed, and return the project to run it with."""
+    from swarmtui.commands.loading.cluster_files import refuse_missing_env_files
     from swarmtui.commands.run.prepare import prepared_for_run  # slow to import
-    from swarmtui.project.selection import without_manual_jobs
+    from swarmtui.project.selection import select_services, without_manual_jobs
 
     if project.file is not None and name in project.file.job_errors:
         raise CommandFailed(project.file.job_errors[name])
     if project.existing_cluster is not None and project.existing_cluster.is_temporary:
         return await _without_file_services(context, project, name)
     if project.file is not None:
+        if name in project.file.services:
+            refuse_missing_env_files(project.file, select_services(project.file.services, [name], options.no_deps))
         project = project.with_file(without_manual_jobs(project.file, kept=[name]))
     options = attrs.evolve(options, with_manual_jobs=False)  # these are passed to the `up` of the dependencies
     preparing = prepared_for_run(context, options, name, project, no_deps=options.no_deps)

@@ -18,7 +18,7 @@ COMMANDS: tuple[Command, ...] = (
         name=("watch",),
         summary="Restart services whenever their files change",
         detail="Each service lists its files under develop.watch in the project file. Files matched by .gitignore "
-        "are ignored. `up --watch` starts the project and then does the same.",
+        "are ignored, unless they are copied into a container. `up --watch` starts the project and then does the same.",
         parameters=(
             positional(
                 "names",

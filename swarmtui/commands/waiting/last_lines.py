@@ -5,7 +5,8 @@ A service with secrets is left out, because its output may have them, and that o
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection
+import re
+from collections.abc import Callable, Collection, Iterable
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
@@ -28,10 +29,13 @@ OUTSIDE_KINDS = (TroubleKind.UNREACHABLE, TroubleKind.WAITING, TroubleKind.STUCK
 
 async def show_last_lines(
     context: Context, names: Collection[str], where: Callable[[Task], bool], failed_updates: Collection[str] = ()
-) -> None:
-    """Quote the services' tasks for which `where` is true. The caller leaves out those that `declares_secrets`."""
+) -> list[str]:
+    """Quote the services' tasks for which `where` is true, and return the lines.
+
+    The caller leaves out the services for which `declares_secrets` is true.
+    """
     if not names:
-        return
+        return []
     lines = []
     # Shielded, because the time limit of the wait must not replace a failure that is already known.
     with trio.move_on_after(2 * OUTPUT_TIMEOUT_S, shield=True), suppress(ExpectedError):
@@ -45,6 +49,14 @@ async def show_last_lines(
         )
     for line in lines:
         context.out.show(Note(line, is_task_output=True))
+    return lines
+
+
+def without_quoted_lines(error: str, quoted_lines: Iterable[str]) -> str:
+    """A task's error ends with the last line of its output. Drop that if it has just been shown."""
+    for line in quoted_lines:
+        error = re.sub(rf"(?<=\)): {re.escape(line.strip())}(?=; |$)", "", error, flags=re.MULTILINE)
+    return error
 
 
 def declares_secrets(file: ClusterFile | None, name: str) -> bool:

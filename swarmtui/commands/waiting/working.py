@@ -18,13 +18,15 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.waiting.fresh_checks import RepeatedChecks
 from swarmtui.datadir.markers.watch_states import WatchState, read_watch_states
 from swarmtui.health.stopped_steps import StoppedSteps
-from swarmtui.health.working import Finding, HealthPoll, judge_working, tasks_to_check
+from swarmtui.health.working import Evidence, Finding, HealthPoll, judge_working, tasks_to_check
+from swarmtui.objects.addresses import expected_slot_port
 from swarmtui.objects.health import fails_health_check
 from swarmtui.objects.records import Task
 from swarmtui.objects.slots.lifecycle import is_runnable
 from swarmtui.util.exception_groups import open_unwrapping_nursery
 
 RELOADER_DELAY_S = 2.0  # until a reloader has seen an edit, the old code still passes its check
+NEW_SERVER_DELAY_S = 2.0
 POLL_PAUSE_S = 0.2
 NO_SERVICE = "there is no service to wait for; start the services with: swarmtui up"
 
@@ -80,6 +82,7 @@ class _WorkingWait:
         self._reloaded_at = request.began_at + RELOADER_DELAY_S
         self._limit_from = max(self._reloaded_at, trio.current_time())
         self._has_reloaded = False
+        self._settles_at: float | None = None
         self._poll: HealthPoll | None = None  # the latest that has succeeded
         self._findings: Sequence[Finding] = ()  # of that poll
         self._watch_states: Sequence[WatchState] = ()
@@ -108,12 +111,28 @@ class _WorkingWait:
         elif self._unapplied:
             self.outcome = WorkingOutcome((), self._unapplied)
         elif failed:
+            self._settles_at = None
             return {finding.service.name: finding.reason for finding in failed}
         elif self._awaits_reloaders() or self._unapplied is None:
             return {CLUSTER: "a reloader may not have seen the last edit yet"}
+        elif self._awaits_new_servers(poll, findings):
+            return {CLUSTER: "a new server may still be loading its code"}
         else:
             self.outcome = WorkingOutcome(findings, has_waited=self.poll_count > 1)
         return {}
+
+    def _awaits_new_servers(self, poll: HealthPoll, findings: Sequence[Finding]) -> bool:
+        """After an edit, let a server without a health check run on. gunicorn listens before it loads the code."""
+        earlier_ids = self._request.earlier_task_ids
+        if not earlier_ids or self.left_s < 2 * POLL_PAUSE_S:
+            return False
+        unchecked = {finding.service.id for finding in findings if finding.evidence is Evidence.NONE}
+        tasks = (task for task in poll.tasks if task.service_id in unchecked and is_runnable(task))
+        if not any(task.id not in earlier_ids and (task.ports or expected_slot_port(task)) for task in tasks):
+            return False
+        if self._settles_at is None:
+            self._settles_at = trio.current_time() + NEW_SERVER_DELAY_S
+        return trio.current_time() < self._settles_at
 
     def _awaits_reloaders(self) -> bool:
         if self._has_reloaded or self._request.earlier_task_ids is None or self._poll is None:
@@ -155,7 +174,7 @@ class _WorkingWait:
         if self._poll is not None and CLUSTER not in reasons:
             findings = self._judge(self._poll, self._checks.final_failures())
         failed = [finding for finding in findings if finding.reason and not finding.lacks_only_checks]
-        texts = [finding.reason for finding in failed] or reasons.values()
+        texts = [str(finding.trouble or finding.reason) for finding in failed] or reasons.values()
         return WorkingOutcome(findings, f"not working after {self._request.limit_s:g} s: {'; '.join(texts)}", failed)
 
     def _judge(self, poll: HealthPoll, check_failures: Mapping[str, str]) -> list[Finding]:

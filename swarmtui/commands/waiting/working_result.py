@@ -12,7 +12,7 @@ from swarmtui.commands.framework.errors import CommandFailed, TryLater
 from swarmtui.commands.query.status_report import build_status
 from swarmtui.commands.selection.project import describe_other_checkout, select_files_of
 from swarmtui.commands.waiting.cluster_poll import poll_status
-from swarmtui.commands.waiting.last_lines import OUTSIDE_KINDS, declares_secrets, show_last_lines
+from swarmtui.commands.waiting.last_lines import OUTSIDE_KINDS, declares_secrets, show_last_lines, without_quoted_lines
 from swarmtui.commands.waiting.working import WorkingOutcome, WorkingRequest, wait_until_working
 from swarmtui.health.troubles import TroubleKind
 from swarmtui.health.working import Evidence, Finding
@@ -37,12 +37,13 @@ async def show_status_once_working(
     request = WorkingRequest(names=names, began_at=began_at, limit_s=limit_s, find_unapplied=find_unapplied)
     outcome = await wait_until_working(context, request)
     troubles = [finding.trouble for finding in outcome.findings if finding.trouble is not None]
-    status = await build_status(context, *await poll_status(context), troubles)
+    failed_names = {finding.service.name for finding in outcome.failed}
+    status = await build_status(context, *await poll_status(context), troubles, told_elsewhere=failed_names)
     text = status.text if outcome.failure else f"{status.text}\n\n{_describe_success(outcome.findings)}"
     context.out.show(replace(status, value={**status.value, "wait": _verdict_json(outcome)}, text=text))
     if outcome.failure:
-        await show_output_of_findings(context, outcome.failed)
-        raise CommandFailed(outcome.failure)
+        quoted_lines = await show_output_of_findings(context, outcome.failed)
+        raise CommandFailed(without_quoted_lines(outcome.failure, quoted_lines))
 
 
 def _describe_success(findings: Sequence[Finding]) -> str:
@@ -81,7 +82,7 @@ def _works(finding: Finding, outcome: WorkingOutcome) -> bool | None:
     return False if finding.trouble is not None or finding in outcome.failed else None
 
 
-async def show_output_of_findings(context: Context, failed: Sequence[Finding]) -> None:
+async def show_output_of_findings(context: Context, failed: Sequence[Finding]) -> list[str]:
     quoted = [finding for finding in failed if _is_caused_by_program(finding)]
     names = {finding.service.name for finding in quoted}
     running_names = {finding.service.name for finding in quoted if _is_caused_by_running_task(finding)}
@@ -90,7 +91,7 @@ async def show_output_of_findings(context: Context, failed: Sequence[Finding]) -
         return not (task.service_name in running_names and has_ended(task))
 
     names -= _with_mounted_secrets(context, [finding.service for finding in quoted])
-    await show_last_lines(context, names, is_cause)
+    return await show_last_lines(context, names, is_cause)
 
 
 def _is_caused_by_program(finding: Finding) -> bool:

@@ -32,7 +32,7 @@ from swarmtui.commands.watch.watched_files import KnownFiles, WatchedFiles
 from swarmtui.datadir.markers.synced_files import SyncedFiles
 from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.project.compose.build import Build
-from swarmtui.project.compose.watch import WatchRule, watch_rules
+from swarmtui.project.compose.watch import WatchRule, effective_rules, watch_rules
 from swarmtui.util.errors import ExpectedError
 from swarmtui.util.exception_groups import open_unwrapping_nursery
 from swarmtui.util.threads import run_in_thread
@@ -70,11 +70,7 @@ async def watch_files(
 ) -> None:
     """Restart or sync the services according to their rules, whose paths are relative to `base`."""
     containers = {name for name, spec in file.services.items() if spec.task_template.is_container}
-    # A rule that only copies files has no effect on a process, which reads the project's files directly.
-    rules = {
-        name: tuple(rule for rule in service_rules if rule.restarts or (rule.target and name in containers))
-        for name, service_rules in rules.items()
-    }
+    rules = {name: effective_rules(own, is_container=name in containers) for name, own in rules.items()}
     paths = sorted({base / rule.path for service_rules in rules.values() for rule in service_rules})
     if not paths:
         raise CommandFailed(NO_RULES)
@@ -122,7 +118,7 @@ async def watch_files(
     async def list_and_sync_all() -> None:
         """Note the files that each copying rule matches at the start, and copy them if it has `initial_sync`."""
         for (name, rule), files in known_files.items():
-            if rule.target and name in containers:
+            if rule.target:
                 matches = await run_in_thread(matching_files, name, rule, [base / rule.path])
                 files.add(matches)
                 if rule.initial_sync:
@@ -157,7 +153,7 @@ async def _watch_rule_paths(
 
 
 def _loop_warning(name: str, file: str) -> str:
-    advice = "if the service writes this file, list it in develop.watch.ignore or in .gitignore"
+    advice = "if the service writes this file, list it in develop.watch.ignore"
     return f"{name} was restarted {LOOP_RESTARTS_MIN} times in a row for {file}; {advice}"
 
 

@@ -2,7 +2,8 @@
 
 Files in a `.gitignore` or the build's `.dockerignore` are skipped, and so are the temporary files and caches of
 editors, Python and Node. If an ignore file excludes the rule's own `path`, such as `.env` or `dist`, that ignore file
-is not used, because the rule could never match.
+is not used, because the rule could never match. A rule that copies files into a container uses no `.gitignore`, as in
+Compose, because the container needs generated files too.
 """
 
 from __future__ import annotations
@@ -40,7 +41,10 @@ class WatchedFiles:
         self._include = _parse_rule_patterns(rule.include)
         # If the project's `.gitignore` files exclude the rule's own path, only those below that path apply.
         self._git = GitIgnore(self._root if GitIgnore(base).ignores(self._root) else base)
-        self.paths = [self._root, *self._git.ignore_files(self._root)]  # the paths to watch, which may not exist
+        self._obeys_git = not rule.target
+        self.paths = [self._root]  # the paths to watch, which may not exist
+        if self._obeys_git:
+            self.paths += self._git.ignore_files(self._root)
         self._docker = DockerIgnore(())
         self._in_context = Path()  # the rule's path, relative to the build context
         if build is not None:
@@ -81,7 +85,7 @@ class WatchedFiles:
             or not _USUAL_FILTER(Change.modified, str(relative_path))
             or self._matches(self._ignore, path)
             or self._is_ignored_by_docker(path, relative_path)
-            or self._git.ignores(path)
+            or (self._obeys_git and self._git.ignores(path))
         )
 
     def _is_ignored_by_docker(self, path: Path, relative_path: Path) -> bool:

@@ -145,7 +145,7 @@ def must_listen(task: Task) -> bool:
         return True
     procfile_port = slot_port(task.spec, task.slot)
     may_ignore_port = bool(procfile_port) and not is_published(task, procfile_port)
-    return is_likely_server(task) and not may_ignore_port
+    return is_likely_server(task.service_name, task.spec) and not may_ignore_port
 
 
 def must_listen_somewhere(task: Task) -> bool:

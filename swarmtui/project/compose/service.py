@@ -61,6 +61,10 @@ ReadFile = Callable[[str], str]
 """Returns the text of a file, given its path relative to the project. Raises OSError."""
 
 
+class MissingEnvFile(InvalidClusterFile):
+    """Such files are seldom in Git, so the lack of one matters only to a command that needs its service's variables."""
+
+
 @attrs.frozen
 class ServiceInputs:
     """The variables, files, secrets and configs that a service may refer to.
@@ -261,8 +265,11 @@ def read_env_files(table: FileTable, inputs: ServiceInputs) -> dict[str, str]:
             syntax = options.get("format")
             variables |= _load_env_file(name, syntax, inputs, variables)
         except OSError as error:
-            if not (is_optional and isinstance(error, FileNotFoundError)):
-                table.refuse("env_file", f"{name!r} cannot be read: {error.strerror or error}")
+            message = f"{name!r} cannot be read: {error.strerror or error}"
+            if not isinstance(error, FileNotFoundError):
+                table.refuse("env_file", message)
+            elif not is_optional:
+                table.problems.errors.append(MissingEnvFile(table.at("env_file"), message))
         except ValueError as error:
             table.refuse("env_file", str(error))
     secret_names = secret_variables(inputs.sources)  # must not enter a spec, which is stored unencrypted

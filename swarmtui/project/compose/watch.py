@@ -12,7 +12,7 @@ A plain path is short for a restart rule: `develop.watch = ["src"]`.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any
 
 import attrs
@@ -101,3 +101,10 @@ def _parse_action(value: Any) -> str:
 def _parse_patterns(value: Any) -> tuple[str, ...]:
     patterns = value if isinstance(value, list) else [value]
     return tuple(as_entries(patterns))
+
+
+def effective_rules(rules: Iterable[WatchRule], *, is_container: bool) -> tuple[WatchRule, ...]:
+    """Nothing is copied for a process, which reads the project's files directly."""
+    if not is_container:
+        rules = (attrs.evolve(rule, target="") for rule in rules)
+    return tuple(rule for rule in rules if rule.restarts or rule.target)

@@ -99,3 +99,44 @@ def test_a_killed_command_leaves_no_copy_of_the_settings(tmp_path: Path) -> None
     )
     assert copy.name == "config"
     wait_for(lambda: not copy.parent.exists(), "the deletion")
+
+
+FILE_LOGIN = {"auths": {"a.io": {"username": "file", "password": "x"}}}
+
+
+@pytest.mark.parametrize(
+    ("config", "expected"),
+    [
+        (FILE_LOGIN, "file"),
+        ({"Auths": {"a.io": {"Username": "file", "Password": "x"}}}, "file"),
+        ({"auths": {"https://a.io/v1/": {"username": "file", "password": "x"}}}, "file"),
+        ({"auths": {"a.io": {"username": "file", "password": "x", "auth": "YXV0aDp4"}}}, "auth"),
+        ({**FILE_LOGIN, "credsStore": "store"}, "store"),
+        ({**FILE_LOGIN, "credsStore": "store", "credHelpers": {"a.io": "own"}}, "own"),
+        ({**FILE_LOGIN, "credsStore": "store", "credHelpers": {"b.io": "own"}}, "store"),
+        ({**FILE_LOGIN, "credsStore": "store", "credHelpers": {"a.io": ""}}, "file"),
+        ({}, "default"),
+    ],
+)
+def test_the_login_is_the_one_that_the_docker_command_would_use(tmp_path: Path, config: dict, expected: str) -> None:
+    (tmp_path / "config.json").write_text(json.dumps(config))
+    for name, user in {"store": "store", "own": "own", "secretservice": "default", "osxkeychain": "default"}.items():
+        helper = tmp_path / f"docker-credential-{name}"
+        helper.write_text(f"#!/bin/sh\necho '{json.dumps({'Username': user, 'Secret': 'x'})}'\n")
+        helper.chmod(0o700)
+    assert user_for("a.io/app", {"DOCKER_CONFIG": str(tmp_path), "PATH": str(tmp_path)}) == expected
+
+
+@pytest.mark.parametrize("kind", ["identitytoken", "registrytoken"])
+def test_a_token_is_passed_on(tmp_path: Path, kind: str) -> None:
+    (tmp_path / "config.json").write_text(json.dumps({"auths": {"a.io": {kind: "token"}}}))
+    header = read_registry_login("a.io/app", {"DOCKER_CONFIG": str(tmp_path)}).header
+    assert json.loads(base64.urlsafe_b64decode(header))[kind] == "token"
+
+
+def test_no_program_lies_in_the_temporary_directory_which_may_be_noexec(tmp_path: Path) -> None:
+    shell = {"DOCKER_CONFIG": str(tmp_path), "DOCKER_AUTH_CONFIG": auths({"a.io": "me:x"})}
+    with with_variable_logins(shell) as environment:
+        directory = Path(environment["DOCKER_CONFIG"]).parent
+        (helper,) = directory.glob("docker-credential-*")
+        assert not helper.resolve().is_relative_to(directory.resolve())

@@ -255,7 +255,9 @@ async def test_up_waits_for_a_port_that_is_about_to_be_released(run_command, emp
         cluster.host.report = later
 
     empty.after_connect = free_soon
-    assert texts(await run_command("up -d"))[-1].startswith("dev is up")
+    result, address = texts(await run_command("up -d"))[-2:]
+    assert result.startswith("dev is up")
+    assert address == "web is at 127.0.0.1:8080"
 
 
 async def test_up_watches_newly_started_tasks_for_a_second(run_command, empty, tmp_path, autojump_clock):
@@ -317,9 +319,8 @@ async def test_status_reports_a_crashing_service_instead_of_healthy(run_command,
     lines, value = await status_of(run_command)
     assert lines[0] == "dev: web CRASHING, leader n1, term 7"
     assert f"  {CRASHING}; see: swarmtui logs web" in lines
-    assert list(value["services"]) == [
-        {"name": "web", "running": 2, "wanted": 2, "stopped": False, "completed": 0, "job": "", "trouble": CRASHING}
-    ]
+    counts = {"running": 2, "wanted": 2, "stopped": False, "completed": 0, "job": ""}
+    assert list(value["services"]) == [{"name": "web", **counts, "trouble": CRASHING, "addresses": ["127.0.0.1:8080"]}]
 
 
 async def test_status_names_a_port_that_does_not_listen(run_command, cluster, web):

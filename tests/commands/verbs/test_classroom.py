@@ -46,7 +46,7 @@ async def test_the_demo_picks_another_port_if_its_own_is_taken(run_command, mach
         cluster.host.report = with_ports
 
     machine.text, machine.silent_ports, machine.after_connect = WEB, {8081, 8083}, publish
-    moved = "port 8080 was taken: web is at http://127.0.0.1:8083"
+    moved = "port 8080 was taken, so web has port 8083"
     assert moved in texts(await run_command("up -d"))
     machine.silent_ports = {8080}
     again = texts(await run_command("up -d"))

@@ -180,6 +180,7 @@ def test_the_nearest_matching_gitignore_decides(tmp_path: Path):
         (WatchRule(".", ignore=("./dist",), include=("*.py", "*.js")), "", "", "src/a.py src/dist/b.py"),
         (WatchRule("./dist"), "dist/", "dist", "dist/a.js"),
         (WatchRule(".env"), ".env", ".env", ".env"),
+        (WatchRule(".", target="/app"), "dist/", ".env", "dist/a.js src/a.py src/dist/b.py"),
     ],
 )
 def test_a_rule_covers_the_files_that_are_not_ignored(

@@ -113,7 +113,7 @@ def test_every_compose_file_and_procfile_of_the_manual_is_valid() -> None:
         ("compose.yaml", example) for example in re.findall(r"```yaml\n(?!# \.github)(.*?)```", text, flags=re.DOTALL)
     ]
     files += [("Procfile", example) for example in re.findall(r"```\n(web: .*?)```", text, flags=re.DOTALL)]
-    assert len(files) == 6
+    assert len(files) == 7
     for name, example in files:
         file = parse_project([FileText(name, example)], environment={}, name="manual")
         assert "web" in file.services

@@ -8,7 +8,6 @@ reservations       finds free numbers, and keeps other commands from choosing th
 remembered         the table that a cluster keeps: when it is read, extended or replaced
 apply              puts a table's numbers into the project's services
 stored             puts them into the services that the cluster has stored
-new_addresses      tells where the services are now
 old_addresses      finds the settings that still have an old number
 missing_addresses  names the processes that show no address that could follow
 warnings           warns of both, and of the holders of the old ports

@@ -16,6 +16,7 @@ from msgspec import Struct
 from swarmtui.objects.addresses import slot_port, slot_ports
 from swarmtui.objects.fixed_ports import fixed_target_port
 from swarmtui.objects.moved_ports.table import MovedPort, PortTable
+from swarmtui.objects.service_calls import is_private
 from swarmtui.objects.specs import EPHEMERAL_PORTS, PortConfig, ServiceSpec
 
 SLOT_PORTS_MIN = 10  # for a Procfile's line, so that it can be scaled later
@@ -114,7 +115,7 @@ def declared_ports(services: Iterable[ServiceSpec]) -> dict[int, str]:
 
 
 def _can_move(port: PortConfig, free_ports: bool) -> bool:
-    if port.published_range:  # the file leaves the choice to swarmtui
+    if port.published_range or is_private(port):  # the file leaves the choice to swarmtui
         return True
     return free_ports and not _is_bound_by_program(port)
 

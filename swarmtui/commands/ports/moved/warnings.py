@@ -18,6 +18,7 @@ from swarmtui.inspection.port_holder import PortHolder
 from swarmtui.objects.image_label import with_container
 from swarmtui.objects.moved_ports.table import MovedPort
 from swarmtui.objects.programs import with_only_main_program
+from swarmtui.objects.service_calls import is_private
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.parsing.tables import join_names
 
@@ -66,8 +67,11 @@ async def _describe_holders(context: Context, project: LoadedProject, services: 
     """Return a warning for each program that holds old ports, but only from the command that chooses their numbers."""
     assert project.ports is not None
     changes_by_holder: dict[PortHolder, list[MovedPort]] = {}
+    ports = (port for spec in project.ports.services.values() for port in spec.endpoint_spec.ports)
+    private_numbers = {port.published_port for port in ports if is_private(port)}  # no program's code has these
+    new_numbers = set(project.ports.new_numbers) - private_numbers
     for change in project.ports.table.tcp_changes:
-        if change.new in project.ports.new_numbers and await context.machine.is_port_open(change.old):
+        if change.new in new_numbers and await context.machine.is_port_open(change.old):
             changes_by_holder.setdefault(context.machine.find_port_holder(change.old), []).append(change)
     warnings = []
     for holder, changes in changes_by_holder.items():

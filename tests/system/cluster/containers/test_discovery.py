@@ -11,7 +11,7 @@ import pytest
 from swarmtui.engine.blocked_peers import HELPER_IMAGE
 from tests.support.real_engine.container_engine import IMAGE, OwnEngine, why_unavailable
 from tests.support.waiting import wait_for
-from tests.system.cluster.containers.projects import box
+from tests.system.cluster.containers.projects import box, compose
 from tests.system.cluster.real_cluster import RealCluster, ended
 
 pytestmark = [
@@ -147,3 +147,15 @@ def test_a_task_keeps_its_mac_address_when_it_becomes_healthy(project: RealClust
     project.run("stack", "deploy", "-d", "-c", "stack.yml", "shop")
     project.wait_running("shop_app", 1)
     assert project.run("exec", "shop_app", "sh", "-c", "cat /sys/class/net/eth*/address").stdout.strip() == mac
+
+
+def test_a_mac_address_applies_on_every_network_or_is_refused(project: RealCluster) -> None:
+    macs = {"front": "02:11:22:33:44:55", "back": "02:11:22:33:44:66"}
+    app = box(networks={name: {"mac_address": mac} for name, mac in macs.items()})
+    compose(project, {"app": app}, networks={name: {} for name in macs})
+    started = project.run("up", "-d", expect=None)
+    if started.returncode:
+        assert "mac_address on a second network needs Docker Engine 25 or later" in started.stderr
+    else:
+        found = project.run("exec", "app", "sh", "-c", "cat /sys/class/net/eth*/address").stdout
+        assert set(found.split()) == set(macs.values())

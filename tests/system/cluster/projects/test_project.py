@@ -63,7 +63,7 @@ def test_a_procfile_comes_up_and_is_scaled(cluster: RealCluster) -> None:
     (cluster.directory / "page.txt").write_text("hello")
     (cluster.directory / "Procfile").write_text(f"web: test -n '{{{{x}}}}' && exec {SERVER}\n")
     cluster.environment["PORT"] = str(port)
-    assert f"assigned PORT: web {port}" in cluster.run("up", "-d").stderr
+    assert f"web is at 127.0.0.1:{port}" in cluster.run("up", "-d").stderr
     cluster.run("service", "scale", "web=2")
     cluster.wait_running("web", 2)
     for one in (port, port + 1):

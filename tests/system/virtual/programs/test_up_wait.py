@@ -6,7 +6,7 @@ import pytest
 import trio
 
 from swarmtui.commands.waiting.fresh_checks import CHECKS_AT_ONCE_MAX
-from swarmtui.commands.waiting.working import RELOADER_DELAY_S
+from swarmtui.commands.waiting.working import NEW_SERVER_DELAY_S, RELOADER_DELAY_S
 from tests.system.virtual.programs.edits import CHECKED, OFTEN_CHECKED, Edits
 from tests.system.virtual.projects import compose
 from tests.system.virtual.world import World, simulated
@@ -46,7 +46,7 @@ async def test_a_broken_edit_fails_it_at_the_timeout_but_not_a_plain_up(world):
     result = await world.run("up --wait --wait-timeout 1s --format json")
     last = json.loads(result.out.splitlines()[-1])
     assert (last["Healthy"], last["Headline"]) == (False, "web UNHEALTHY")
-    assert last["Failures"] == ["not working after 1 s: web is unhealthy: HTTP 500"]
+    assert last["Failures"] == ["not working after 1 s: web is unhealthy: HTTP 500; see: swarmtui logs web"]
     await world.must("up --wait db")
 
 
@@ -186,3 +186,19 @@ async def test_a_service_that_was_not_judged_is_not_called_broken(world):
     await trio.sleep(1)
     verdict = json.loads((await world.run("status --wait --format json")).out)["wait"]
     assert {service["name"]: service["works"] for service in verdict["services"]} == {"db": None, "worker": False}
+
+
+@simulated
+async def test_a_new_server_that_listens_before_it_fails_to_load_its_code_fails_it(world):
+    async def serve(task):
+        async with world.network.bind(f"127.0.0.1:{task.environment['PORT']}", None, None):
+            await trio.sleep(1 if task.environment["MODE"] == "broken" else float("inf"))
+        task.last_line = "Worker failed to boot"
+        return 3
+
+    world.programs["server.sh"] = serve
+    world.write("Procfile", "web: sh server.sh\n")
+    world.write(".env", "MODE=good\n")
+    assert await time_of(world, "up --wait") < NEW_SERVER_DELAY_S
+    world.write(".env", "MODE=broken\n")
+    assert (await world.must_fail("up --wait --wait-timeout 5s")).count("Worker failed to boot") == 1
