@@ -8,7 +8,6 @@
     ssh/         one login for all the connections of an ssh context
     relay        lets a docker command use those connections, through a `private_socket`
     errors       what can go wrong
-    credentials  recognises a credential by its name or notation
     redaction    hides credentials, environment values and join tokens
     fields       reads Engine JSON in which any field may be missing
     specs        converts that JSON to specs (`other_fields`: what they have no place for)
