@@ -14,20 +14,25 @@ import trio
 from swarmtui.datadir.files import read_text_or_empty
 from swarmtui.datadir.markers.kept_containers import keeps_containers
 from swarmtui.engine.api import EngineAway, EngineRefused
-from swarmtui.engine.labels import CLUSTER, NODE
+from swarmtui.engine.labels import CLUSTER, NODE, RUN
 from swarmtui.engine.leftovers import RUN_NAME
-from swarmtui.engine.removal import remove_containers
+from swarmtui.engine.removal import is_reusable, remove_containers
+from swarmtui.engine.responses import Json
 
 
 def main() -> int:
     address, node_path, cluster_id, node_id, run = sys.argv[1:]
     directory = Path(node_path)
-    if read_text_or_empty(directory / RUN_NAME) not in ("", run):
-        return 0  # The node has started again. It has cleaned up, and may have reused the containers.
+
+    def is_of_this_run(container: Json) -> bool:
+        if is_reusable(container):  # It keeps its first label, even if a later process of the node has taken it over.
+            return read_text_or_empty(directory / RUN_NAME) in ("", run)
+        return bool(container["Labels"].get(RUN) == run)
+
     labels = {CLUSTER: cluster_id, NODE: node_id}
     is_kept = keeps_containers(directory.parents[1])  # `directory` is .swarmtui/nodes/NAME
     try:
-        trio.run(partial(remove_containers, address, labels, keep_reusable=is_kept, only_run=run))
+        trio.run(partial(remove_containers, address, labels, keep_reusable=is_kept, where=is_of_this_run))
     except (EngineAway, EngineRefused) as error:
         print(f"containers were left at {address}: {error}", file=sys.stderr)
         return 1

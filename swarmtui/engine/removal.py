@@ -13,7 +13,7 @@ from functools import partial
 import trio
 
 from swarmtui.engine.api import Engine, EngineAway, EngineRefused
-from swarmtui.engine.labels import CLUSTER, RUN, SETTINGS, TASK
+from swarmtui.engine.labels import CLUSTER, SETTINGS, TASK
 from swarmtui.engine.responses import Json
 
 
@@ -24,13 +24,12 @@ async def remove_containers(
     with_networks: bool = False,
     keep_stopped: bool = False,
     keep_reusable: bool = False,
-    only_run: str = "",
+    where: Callable[[Json], bool] = lambda container: True,
 ) -> int:
     """Remove the matching containers and return their count. Try all of them before raising any error.
 
     `with_networks` also removes the networks with these labels, and `keep_stopped` spares the containers that have
-    exited. `keep_reusable` only kills those that a later task can reuse. `only_run` spares the containers of a node's
-    other processes, except reusable ones, which keep the label of the process that created them.
+    exited. `keep_reusable` only kills those that a later task can reuse.
     """
     if not labels.get(CLUSTER):
         raise ValueError("the cluster label is required")
@@ -51,12 +50,10 @@ async def remove_containers(
     try:
         # A TASK label means that the container is from `swarmtui run`, so its anonymous volumes are removed too.
         remove_container = partial(engine.remove, with_volumes=TASK in labels)
-        containers = await engine.list_containers(labels)
-        if only_run:
-            containers = [container for container in containers if _is_of_run(container, only_run)]
+        containers = list(filter(where, await engine.list_containers(labels)))
         if keep_stopped:
             containers = [container for container in containers if container["State"] != "exited"]
-        kept = [container for container in containers if keep_reusable and _is_reusable(container)]
+        kept = [container for container in containers if keep_reusable and is_reusable(container)]
         container_ids = [container["Id"] for container in containers if container not in kept]
         async with trio.open_nursery() as nursery:
             for container in kept:
@@ -77,12 +74,8 @@ async def remove_containers(
     return len(container_ids)
 
 
-def _is_reusable(container: Json) -> bool:
+def is_reusable(container: Json) -> bool:
     return SETTINGS in container["Labels"] and container["State"] not in ("created", "dead", "removing")
-
-
-def _is_of_run(container: Json, run: str) -> bool:
-    return _is_reusable(container) or container["Labels"].get(RUN) == run
 
 
 def main() -> int:

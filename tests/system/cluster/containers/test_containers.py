@@ -59,7 +59,7 @@ services:
 
     killed = {task.id for task in project.running("web").values()}
     project.run("kill", "n1")  # only the launcher is left to clean up
-    wait_for(lambda: engine.names() == [], "the containers to be removed")
+    wait_for(lambda: engine.names("status=running") == [], "the containers to stop")
     project.run("start", "n1")
     # The store lists the old tasks as running until the restarted agent has reported them.
     wait_for(lambda: len({task.id for task in project.running("web").values()} - killed) == 2, "two new tasks")

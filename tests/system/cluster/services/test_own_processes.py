@@ -65,3 +65,20 @@ def test_a_running_task_whose_port_another_program_holds_gets_a_warning(cluster:
             notes = cluster.run(*command).stderr
             assert f"port {taken} of web.1 is taken by" in notes
             assert notes.count("is taken by") == 1
+
+
+def test_a_program_that_goes_into_the_background_has_failed_unless_it_is_meant_to_end(cluster: RealCluster) -> None:
+    (cluster.directory / "daemon.py").write_text(
+        "import os, time\nif not os.fork():\n    os.setsid(); time.sleep(80)\n"
+    )
+    (cluster.directory / "compose.yaml").write_text("""
+    services:
+      cache: {command: python daemon.py}
+      build: {command: python daemon.py}
+      job: {command: python daemon.py, deploy: {mode: replicated-job}}
+      web: {command: sleep 999, depends_on: {build: {condition: service_completed_successfully}}}
+    """)
+    cluster.run("up", "--wait", "web", "job")
+    assert "background" in cluster.run("up", "--wait", expect=1).stderr
+    (status,) = cluster.run("status", "--format", "json").json
+    assert [problem["subject"] for problem in status["problems"]] == ["cache"]
