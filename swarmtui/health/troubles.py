@@ -183,14 +183,16 @@ def find_rollback_since(service: Service, since: float) -> Trouble | None:
     return Trouble(name, TroubleKind.ROLLED_BACK, status.message, f"see: swarmtui logs {name}", Wording.NAMED)
 
 
-def explain_delay(service: Service, convergence: Convergence) -> str:
+def explain_delay(service: Service, convergence: Convergence, *, quotes_program: bool = True) -> str:
     """Explain why some of a service's tasks are not running yet. Return "" if nothing has gone wrong."""
     update = current_update(service)
     since = update.started_at if update is not None else 0.0  # ignore failures from before this update
     unfinished_slots = [slot for slot in convergence.accounts if not slot.is_updated or slot.streak is not None]
     exits = [task_exit for task_exit in list_exits(unfinished_slots) if task_exit.at >= since]
     reasons = list(convergence.stuck)
-    if exits:
+    if exits and exits[-1].ran and not quotes_program:
+        reasons.append("its last task has ended")
+    elif exits:
         reasons.append(exits[-1].why or "exited with code 0")
     return "; ".join(reasons)
 

@@ -102,7 +102,7 @@ def service_line(
         return ProgressLine(name, SlotMark.MOVING, "pulling", detail_of(pulling_task.status))
     if step_task := next((task for task in wanted_tasks if runs_step(task.status)), None):
         return ProgressLine(name, SlotMark.MOVING, f"running pre_start[{step_task.status.detail}]")
-    wait_reason = explain_delay(service, convergence)
+    wait_reason = explain_delay(service, convergence, quotes_program=False)  # a failed `up` ends with the output
     awaited = ""
     if waiting_task := next((task for task in tasks if why_not_running(task, lookup)), None):
         awaited = awaited_by(waiting_task, lookup)

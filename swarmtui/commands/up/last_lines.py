@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.up.create import Deployment
@@ -29,14 +29,19 @@ async def show_output_of_failed(context: Context, deployment: Deployment, troubl
     return await show_last_lines(context, _quotable(deployment, names), is_cause, failed_updates)
 
 
-async def show_output_of_unready(context: Context, deployment: Deployment) -> None:
-    """After a timeout, show the output of the tasks that have not passed their health check."""
+async def show_output_of_unready(context: Context, deployment: Deployment, incomplete: Collection[str]) -> list[str]:
+    """After a timeout, show the output of the tasks that have not passed their health check.
+
+    Tasks that have ended count only for the `incomplete` services, which lack a running one.
+    """
 
     def is_unready(task: Task) -> bool:
-        is_wanted = task.desired_state is TaskState.RUNNING and not task.status.state.is_terminal
+        if task.status.state.is_terminal:
+            return task.service_name in incomplete and has_failed(task)
+        is_wanted = task.desired_state is TaskState.RUNNING
         return is_wanted and (task.status.state is TaskState.STARTING or has_failed(task))
 
-    await show_last_lines(context, _quotable(deployment, deployment.project.services), is_unready)
+    return await show_last_lines(context, _quotable(deployment, deployment.project.services), is_unready)
 
 
 def _quotable(deployment: Deployment, names: Iterable[str]) -> list[str]:

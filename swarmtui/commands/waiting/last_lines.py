@@ -55,7 +55,7 @@ async def show_last_lines(
 def without_quoted_lines(error: str, quoted_lines: Iterable[str]) -> str:
     """A task's error ends with the last line of its output. Drop that if it has just been shown."""
     for line in quoted_lines:
-        error = re.sub(rf"(?<=\)): {re.escape(line.strip())}(?=; |$)", "", error, flags=re.MULTILINE)
+        error = re.sub(rf": {re.escape(line.strip())}(?=; |$)", "", error, flags=re.MULTILINE)
     return error
 
 

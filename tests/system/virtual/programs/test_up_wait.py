@@ -202,3 +202,18 @@ async def test_a_new_server_that_listens_before_it_fails_to_load_its_code_fails_
     assert await time_of(world, "up --wait") < NEW_SERVER_DELAY_S
     world.write(".env", "MODE=broken\n")
     assert (await world.must_fail("up --wait --wait-timeout 5s")).count("Worker failed to boot") == 1
+
+
+@pytest.mark.parametrize("restart", ["always", "no"])
+@simulated
+async def test_each_failed_wait_prints_the_programs_error_once(world, restart):
+    async def crash(task):
+        task.last_line = "KeyError: 'DATABASE'"
+        return 1
+
+    world.programs["crash.sh"] = crash
+    compose(world, web={"command": "sh crash.sh", "restart": restart})
+    for line in ("up -d", "up --wait --wait-timeout 1s", "status --wait --wait-timeout 1s"):
+        result = await world.run(line)
+        assert result.code == 1
+        assert (result.out + result.error).count("KeyError") == 1, line
