@@ -18,13 +18,16 @@ Every start repeats these steps, so a crash between two of them loses nothing.
 from __future__ import annotations
 
 import errno
+import fcntl
+import os
 import shutil
-from contextlib import suppress
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from time import time as wall_time
 
 from swarmtui.datadir.certificates import provide_node_files, read_authority, renew_certificates
-from swarmtui.datadir.files import PRIVATE_DIRECTORY, lock_directory
+from swarmtui.datadir.files import PRIVATE_DIRECTORY, PRIVATE_FILE
 from swarmtui.datadir.layout import AUTHORITY_CERTIFICATE, PRIVATE_NAME, Layout
 from swarmtui.datadir.output_directory import claim_output
 from swarmtui.datadir.secrets_keys import collect_keys, lock_keys
@@ -34,6 +37,7 @@ from swarmtui.storage.secrets_key import KEY_FILE, Keyring, SecretsKey
 from swarmtui.wire.authority import create_authority
 from swarmtui.wire.certificates import NotCertified
 
+_LOCK_NAME = "keys.lock"
 # A full or failing disk is not among these errors, because it is no reason to put keys into the project.
 _FORBIDDEN = frozenset({errno.EACCES, errno.EPERM, errno.EROFS, errno.ENOENT, errno.ENOTDIR, errno.EEXIST})
 _CERTIFICATES = ("*.pem", "*.pem.tmp", "nodes/*/*.pem", "nodes/*/*.pem.tmp")
@@ -43,7 +47,7 @@ _TASK_SECRETS = ("secrets", "task.pem", "private/cluster")  # in a task's direct
 
 def provide_private_files(layout: Layout, manifest: Manifest) -> None:
     """Make what is missing, and move any keys out of the project. No node may be running. Raises OSError."""
-    with lock_directory(layout.directory):
+    with _lock_private_files(layout):
         keyring = collect_keys(layout)
         if not keyring.keys:
             keyring = Keyring((SecretsKey(),))
@@ -66,6 +70,17 @@ def store_restored_keys(layout: Layout, keyring: Keyring) -> None:
         if error.errno not in _FORBIDDEN:
             raise
         _write_plain_keys(layout, keyring)
+
+
+@contextmanager
+def _lock_private_files(layout: Layout) -> Iterator[None]:
+    """Lock a file, because a lock on `.swarmtui/` itself says that its volumes are being deleted (`volume_lock`)."""
+    descriptor = os.open(layout.directory / _LOCK_NAME, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, PRIVATE_FILE)
+    try:
+        fcntl.flock(descriptor, fcntl.LOCK_EX)
+        yield
+    finally:
+        os.close(descriptor)
 
 
 def _claim_private_directory(layout: Layout, keyring: Keyring) -> Path:

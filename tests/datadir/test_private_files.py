@@ -9,12 +9,14 @@ from pathlib import Path
 
 import pytest
 
+from swarmtui.datadir import private_files
 from swarmtui.datadir.credentials import load_role_credentials
 from swarmtui.datadir.layout import Layout
 from swarmtui.datadir.manifest_file import read_manifest
 from swarmtui.datadir.private_files import provide_private_files
 from swarmtui.datadir.secrets_keys import find_keys
 from swarmtui.datadir.user_state import user_key_path
+from swarmtui.datadir.volume_lock import try_lock
 from swarmtui.host.provision.create import create_cluster
 from swarmtui.storage.secrets_key import Keyring, SecretsKey
 from swarmtui.wire.certificates import load_credentials
@@ -174,3 +176,20 @@ def start_with_crash(layout: Layout, after: int) -> bool:
         except Crash:
             return True
     return False
+
+
+def test_a_start_neither_waits_for_a_run_nor_looks_like_a_deletion(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    layout = create(tmp_path / "a")
+    were_free = []
+
+    def try_as_a_run(*_: object) -> None:
+        with try_lock(layout.directory, alone=False) as is_free:
+            were_free.append(is_free)
+
+    monkeypatch.setattr(private_files, "renew_certificates", try_as_a_run)
+    start(layout)
+    assert were_free == [True]
+    with try_lock(layout.directory, alone=False):
+        start(layout)
