@@ -1,8 +1,8 @@
-"""Measures what a published port costs: `python -m tests.bench.bench_proxy [--baseline PATH]`. Needs `redis-server`.
+"""Measures what a published port costs: `python -m tests.bench.bench_proxy [--baseline PATH]`. Needs Redis and Docker.
 
-It times Redis directly, through this version's port, and through the port of the `swarmtui` at PATH. The routes take
-turns in every round, so that other load affects them alike. Then it measures the host's memory while a fault holds a
-task that never stops sending, and what looking up a caller adds to a connection.
+It times Redis directly, through `docker-proxy`, through this version's port, and through the port of the `swarmtui` at
+PATH. The routes take turns in every round, so that other load affects them alike. Then it measures the host's memory
+while a fault holds a task that never stops sending, and what looking up a caller adds to a connection.
 """
 
 from __future__ import annotations
@@ -10,10 +10,12 @@ from __future__ import annotations
 import argparse
 import socket
 import statistics
+import subprocess
 import tempfile
 import time
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
+from functools import partial
 from pathlib import Path
 
 import attrs
@@ -24,6 +26,7 @@ from tests.support.waiting import wait_for
 from tests.system.cluster.real_cluster import RealCluster, ended
 
 ROUND_TRIPS, CONNECTIONS = 5000, 500
+REQUESTS = 20_000
 VALUE_BYTES, VALUES = 32 * 1024 * 1024, 8
 HOLD_S = 10.0
 MEGABYTE = 1e6
@@ -71,6 +74,22 @@ def running(command: str = "") -> Iterator[Running]:
             ended(real)
 
 
+@contextmanager
+def docker_proxy(target: int) -> Iterator[tuple[int, psutil.Process]]:
+    """Run the program with which Docker forwards a port of localhost, and yield its port and its process."""
+    port = free_port()
+    listen = ["-host-ip", "127.0.0.1", "-host-port", str(port)]
+    forward = ["-container-ip", "127.0.0.1", "-container-port", str(target)]
+    # It reports its start on descriptor 3.
+    command = ["sh", "-c", 'exec docker-proxy "$@" 3>&1', "sh", *listen, *forward]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as process:
+        try:
+            assert process.stdout.readline() == b"0\n", "docker-proxy has not started"
+            yield port, psutil.Process(process.pid)
+        finally:
+            process.terminate()
+
+
 def connect(port: int) -> socket.socket:
     return socket.create_connection(("127.0.0.1", port))
 
@@ -88,6 +107,12 @@ def round_trips(port: int) -> int:
         for _ in range(ROUND_TRIPS):
             send_request(redis, b"PING\r\n", len(b"+PONG\r\n"))
     return ROUND_TRIPS
+
+
+def requests(port: int, *, clients: int) -> int:
+    options = ["-p", str(port), "-c", str(clients), "-n", str(REQUESTS), "-t", "get"]
+    subprocess.run(["redis-benchmark", *options], check=True, capture_output=True)
+    return REQUESTS
 
 
 def connections(port: int) -> int:
@@ -112,13 +137,20 @@ def cost_ms(work: Callable[[int], float], port: int, host: psutil.Process) -> tu
 
 
 def compare(routes: dict[str, tuple[int, psutil.Process]], rounds: int) -> None:
-    works = {"round trip": round_trips, "new connection and round trip": connections, "1 MB in bulk": bulk_megabytes}
+    works = {
+        "round trip": round_trips,
+        "redis-benchmark, 1 client": partial(requests, clients=1),
+        "redis-benchmark, 50 clients": partial(requests, clients=50),
+        "new connection and round trip": connections,
+        "1 MB in bulk": bulk_megabytes,
+    }
     for title, work in works.items():
         costs = [{name: cost_ms(work, *route) for name, route in routes.items()} for _ in range(rounds)]
         print(title)
         for name in routes:
             took_ms, cpu_ms = (statistics.median(one[name][part] for one in costs) for part in (0, 1))
-            print(f"  {name:13} {took_ms:7.3f} ms, host CPU {cpu_ms:7.3f} ms")
+            rate = statistics.median(one["docker-proxy"][0] / one[name][0] for one in costs)
+            print(f"  {name:13} {took_ms:7.3f} ms, proxy's CPU {cpu_ms:7.3f} ms, {rate:.2f} of docker-proxy's rate")
 
 
 def measure_faults(ours: Running) -> None:
@@ -145,6 +177,7 @@ def main() -> None:
     with ExitStack() as stack:
         ours = stack.enter_context(running())
         routes = {"directly": (ours.own_port, ours.host), "this version": (ours.published_port, ours.host)}
+        routes["docker-proxy"] = stack.enter_context(docker_proxy(ours.own_port))
         if arguments.baseline:
             baseline = stack.enter_context(running(arguments.baseline))
             routes["baseline"] = (baseline.published_port, baseline.host)

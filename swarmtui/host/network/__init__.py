@@ -6,6 +6,7 @@ Without a network fault the proxy looks up no caller, and the relay only copies 
 
    task_network   follows the fault table and the tasks; start here
    proxy, relay   the forwarded connections; holding and delaying the bytes of one
+   copier         copies the bytes of those that no fault affects
    arrivals       the new connections that the proxy has not routed yet
    tally          what each fault has done to how many of them
    guard          refuses the tasks of the project's temporary clusters

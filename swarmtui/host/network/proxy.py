@@ -23,6 +23,7 @@ from msgspec.structs import replace
 
 from swarmtui.host.network.arrivals import Arrivals
 from swarmtui.host.network.callers import Caller, Callers, Candidates
+from swarmtui.host.network.copier import Copier
 from swarmtui.host.network.relay import UNAFFECTED, ByteRelay
 from swarmtui.host.network.tally import FaultEffect, FaultTally
 from swarmtui.objects.faults.traffic import Conditions, TaskPlace, TrafficRule, conditions_between
@@ -65,6 +66,7 @@ class FaultProxy:
         self._unidentified: set[ProxiedConnection] = set()  # waiting for the next caller lookup
         self._lookup = trio.Lock()
         self._tally = FaultTally()
+        self.copier = Copier()
         self.arrivals = Arrivals()
         self.changed = Notifier()  # notified when waiting connections should choose a target again
 
@@ -123,7 +125,10 @@ class FaultProxy:
     def accept(self, client: trio.SocketStream, *, is_from_container: bool = False) -> Iterator[ProxiedConnection]:
         """Track a connection. The block is cancelled when the connection is reset."""
         relay = ByteRelay(
-            client, lambda is_outbound: self._count_delay(connection, is_outbound), watches_client=is_from_container
+            client,
+            self.copier,
+            lambda is_outbound: self._count_delay(connection, is_outbound),
+            watches_client=is_from_container,
         )
         connection: ProxiedConnection = ProxiedConnection(relay, is_from_container)
         self._connections.add(connection)

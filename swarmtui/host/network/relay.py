@@ -19,12 +19,13 @@ from contextlib import suppress
 import trio
 from msgspec import Struct, field
 
+from swarmtui.host.network.copier import CHUNK_BYTES, Copier, Flow
 from swarmtui.objects.faults.traffic import Conditions, Delay
 from swarmtui.platforms.send_queue import has_undelivered_data, is_connected
 from swarmtui.platforms.silence import may_have_ignored_data, set_packets_ignored
 from swarmtui.util.notifier import Notifier
 
-CHUNK_BYTES = 64 * 1024
+CHUNKS_BEFORE_COPIER = 2  # handing over takes longer than a connection with a single request would gain
 QUEUE_BYTES_MAX = 1024 * 1024  # in one direction; like TCP's window, it limits the throughput under a delay
 CHUNK_OVERHEAD_BYTES = 256  # so that a queue of tiny chunks is bounded too
 LAST_DATA_S = 5.0  # how long a reset waits for the other side to take the data before it
@@ -50,6 +51,7 @@ class _Direction(Struct):
     target: trio.SocketStream
     queue: deque[_Chunk] = field(default_factory=deque)
     queued_bytes: int = 0
+    flow: Flow | None = None  # of the last time that the copier had it
     is_read: bool = False  # whether the source has been read to its end
 
     def is_delivered(self) -> bool:
@@ -67,12 +69,14 @@ class ByteRelay:
     def __init__(
         self,
         client: trio.SocketStream,
+        copier: Copier,
         on_delay: Callable[[bool], None] = lambda _: None,
         *,
         watches_client: bool = False,
     ) -> None:
         self.client = client
         self.replied = trio.Event()  # set once the backend has sent data
+        self._copier = copier
         self._on_delay = on_delay
         self._watches_client = watches_client
         self._backend: trio.SocketStream | None = None
@@ -143,6 +147,9 @@ class ByteRelay:
         if conditions.is_cut != self.is_cut and (self.has_backend or not self._watches_client):
             self._set_packets_ignored(conditions.is_cut)
         self._conditions = conditions
+        for direction in self._directions:
+            if direction.flow is not None:
+                self._copier.release(direction.flow)
         self._is_waiting &= self.is_cut
         self._changed.notify()
 
@@ -173,8 +180,10 @@ class ByteRelay:
 
     async def _read(self, direction: _Direction, nursery: trio.Nursery) -> None:
         """Read one direction until its end. Data is passed on at once, or queued while a fault applies."""
+        chunks = 0
         while (data := await self._receive(direction.source)) is not None:
-            if self._is_affected or direction.queue:
+            chunks += 1
+            if self._must_queue(direction):
                 if not direction.queue:
                     nursery.start_soon(self._deliver, direction, nursery)
                 await self._enqueue(direction, data)
@@ -184,9 +193,22 @@ class ByteRelay:
                 self._first_to_end = self._first_to_end or direction.source
                 self._is_ended_normally |= direction.source is self._backend
                 break
+            if chunks >= CHUNKS_BEFORE_COPIER and not self._must_queue(direction):
+                await self._hand_over(direction, nursery)
         direction.is_read = True
         if data is None:
             self._begin_reset(direction.source, nursery)
+
+    def _must_queue(self, direction: _Direction) -> bool:
+        return self._is_affected or bool(direction.queue)
+
+    async def _hand_over(self, direction: _Direction, nursery: trio.Nursery) -> None:
+        """Leave the direction to the copier, until that needs help or the conditions change."""
+        flow = Flow(direction.source, direction.target, self._reset_streams.add)
+        direction.flow = flow
+        await self._copier.copy(flow)
+        if flow.unsent:
+            await self._send(direction.target, flow.unsent, nursery)
 
     async def _receive(self, stream: trio.SocketStream) -> bytes | None:
         """Return the next data, which is empty for an end-of-file, or None for a reset."""

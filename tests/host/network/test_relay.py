@@ -16,7 +16,8 @@ import pytest
 import trio
 import trio.testing
 
-from swarmtui.host.network.relay import CHUNK_BYTES, UNAFFECTED, ByteRelay
+from swarmtui.host.network.copier import CHUNK_BYTES, Copier
+from swarmtui.host.network.relay import CHUNKS_BEFORE_COPIER, UNAFFECTED, ByteRelay
 from swarmtui.objects.faults.traffic import Conditions, Delay
 from swarmtui.platforms.send_queue import has_undelivered_data, is_connected
 from swarmtui.util import loopback
@@ -46,10 +47,12 @@ async def connected_pair() -> tuple[trio.SocketStream, trio.SocketStream]:
         return await trio.open_tcp_stream(*listener.socket.getsockname()), await listener.accept()
 
 
-@pytest.fixture
-async def relayed(nursery: trio.Nursery) -> AsyncIterator[Relayed]:
+@pytest.fixture(params=["new", "with the copier"])
+async def relayed(nursery: trio.Nursery, request: pytest.FixtureRequest) -> AsyncIterator[Relayed]:
     (client, accepted), (backend, server) = await connected_pair(), await connected_pair()
-    relay = ByteRelay(accepted)
+    copier = Copier()
+    relay = ByteRelay(accepted, copier)
+    nursery.start_soon(copier.run)
 
     async def run() -> None:
         async with accepted, backend:
@@ -59,6 +62,10 @@ async def relayed(nursery: trio.Nursery) -> AsyncIterator[Relayed]:
     async with client, server:
         await client.send_all(b"hello")
         assert await server.receive_some() == b"hello"
+        if request.param == "with the copier":
+            for source, target in [(client, server), (server, client)] * (CHUNKS_BEFORE_COPIER + 1):
+                await source.send_all(b".")
+                assert await target.receive_some() == b"."
         yield Relayed(client, relay, server)
 
 
@@ -105,6 +112,14 @@ async def test_a_cut_holds_data_and_the_end_of_file_in_both_directions(relayed: 
     assert await read_all(relayed.client) == await read_all(relayed.server) == b"held"
 
 
+async def test_a_delay_holds_data_that_has_arrived_but_is_not_yet_read(relayed: Relayed) -> None:
+    os.write(relayed.client.socket.fileno(), b"held")  # without a checkpoint, at which the relay would read it
+    relayed.relay.set_conditions(delayed(60_000))
+    assert await is_quiet(relayed.server)
+    relayed.relay.set_conditions(UNAFFECTED)
+    assert await relayed.server.receive_some() == b"held"
+
+
 async def test_the_servers_reset_follows_its_data(relayed: Relayed) -> None:
     await relayed.server.send_all(b"half of the reply")
     reset(relayed.server)
@@ -125,8 +140,10 @@ async def test_a_reply_arrives_although_its_sender_can_no_longer_be_written_to(r
     # Nothing here lets the relay run, so it finds the upload, a reply of several chunks and the reset together.
     os.write(staying.socket.fileno(), b"upload")
     reply = bytes(CHUNK_BYTES + 1)
-    os.write(leaving.socket.fileno(), reply)
-    wait_for(lambda: not has_undelivered_data(leaving.socket), "the arrival of the reply")
+    unsent = reply
+    while unsent:
+        unsent = unsent[os.write(leaving.socket.fileno(), unsent) :]
+        wait_for(lambda: not has_undelivered_data(leaving.socket), "the arrival of the reply")
     reset(leaving)
     assert await read_until_reset(staying) == reply
 
@@ -197,11 +214,12 @@ async def test_a_server_that_replies_and_resets_before_the_dial_returns_has_acce
             backend = await loopback.connect(listener.getsockname()[1], [loopback.IPV4])
             assert backend is not None
             async with accepted, backend:
-                await ByteRelay(accepted).run(backend)
+                await ByteRelay(accepted, Copier()).run(backend)
             async with client:
                 assert await read_until_reset(client) == b"too many clients"
 
 
+@pytest.mark.parametrize("relayed", ["new"], indirect=True)
 async def test_only_data_from_the_server_counts_as_a_reply(relayed: Relayed) -> None:
     assert not relayed.relay.replied.is_set()
     await relayed.server.send_all(b"welcome")
@@ -245,7 +263,7 @@ async def test_a_delay_is_added_once_however_many_chunks_wait(nursery, autojump_
     """Unlike TCP, Unix sockets deliver before `send` returns, so the clock cannot jump while data is in transit."""
     client, accepted = map(trio.SocketStream, trio.socket.socketpair())
     backend, server = map(trio.SocketStream, trio.socket.socketpair())
-    relay = ByteRelay(accepted)
+    relay = ByteRelay(accepted, Copier())
     relay.set_conditions(delayed(100))
     async with client, accepted, backend, server:
         nursery.start_soon(relay.run, backend)
