@@ -63,7 +63,7 @@ def waiting_advice(service: Service, task: Task) -> str:
     dependency = task.status.detail
     if is_from_project(service):
         return taken_port_choices(dependency, [service.name])
-    on_purpose = f"swarmtui stop {dependency} && {start}"
+    on_purpose = f"swarmtui service scale {dependency}=0 && {start}"
     return f"free the port and run: {start}; or, to use that server on purpose, run: {on_purpose}"
 
 
