@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import os
 from collections import deque
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncGenerator, Callable
 from pathlib import Path
 from typing import BinaryIO
 
@@ -42,7 +42,7 @@ async def read_output(
     since: float = 0.0,
     failure: Callable[[], str] = lambda: "",
     backlog_max: int = 0,
-) -> AsyncIterator[OutputLines]:
+) -> AsyncGenerator[OutputLines]:
     """Yield the task's last `tail` lines in chunks, omitting those older than `since`.
 
     With `follow`, continue until the task has exited and everything is read. At least one chunk is always yielded.

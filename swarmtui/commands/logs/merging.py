@@ -68,11 +68,11 @@ class PastMerger:
         if backlog is None:
             return
         backlog.has_responded = True
+        self._changed.set()  # also without lines, because the node is not silent
         backlog.lines.extend(lines)
         if backlog.lines and source.task.id in self._awaited:
             del self._awaited[source.task.id]
             self._enqueue_backlog(backlog)
-            self._changed.set()
         while len(backlog.lines) > HELD_LINES_MAX and self.is_merging(source):
             backlog.has_room = trio.Event()
             await backlog.has_room.wait()
@@ -109,11 +109,6 @@ class PastMerger:
                     self._drop_backlog(backlog)
         self._all_shown.set()
         return dropped_sources
-
-    def show_held(self) -> None:
-        """Print the buffered lines without waiting for possibly earlier ones."""
-        while self._ready:
-            self._show_next()
 
     def _show_next(self) -> None:
         _, _, backlog = heapq.heappop(self._ready)

@@ -8,8 +8,8 @@ from __future__ import annotations
 
 import math
 from collections import deque
-from collections.abc import AsyncIterator, Callable, Collection, Sequence
-from contextlib import suppress
+from collections.abc import AsyncGenerator, AsyncIterator, Callable, Collection, Sequence
+from contextlib import aclosing, suppress
 
 import attrs
 import trio
@@ -38,7 +38,7 @@ FOLLOW_FIRST_RESPONSE_TIMEOUT_S = 0.5  # shorter with -f, where late lines are s
 UNTIL_GRACE_S = 0.25  # how long to wait for lines that were written just before --until
 RETRY_S = 0.5  # delay before reconnecting to a node
 
-Stream = Callable[[str, TaskOutput], AsyncIterator[OutputLines]]
+Stream = Callable[[str, TaskOutput], AsyncGenerator[OutputLines]]
 """Streams a task's output from the named node."""
 
 
@@ -171,6 +171,7 @@ async def _show_past_output(
             last_lines: deque[OutputLine] = deque(maxlen=request.tail)
             async for response in _stream_task_output(notes, request, source, stream):
                 last_lines.extend(response.lines)
+                await past.hold(source, ())
             await past.hold(source, last_lines)
         else:
             async for response in _stream_task_output(notes, request, source, stream):
@@ -199,7 +200,13 @@ async def _follow_logs(
     followed_ids = {source.task.id for source in sources}
     past = PastMerger(printer.show, sources)
     live = LiveMerger(printer.show)
-    limit_s = math.inf if request.span.until is None else request.span.until - context.wall() + UNTIL_GRACE_S
+    limit_s = math.inf if request.span.until is None else request.span.until - context.wall()
+    until_at = trio.current_time() + limit_s
+    following = trio.CancelScope()
+
+    def postpone_end() -> None:
+        """End after --until, but not while lines from before that time are arriving."""
+        following.deadline = max(until_at, trio.current_time()) + UNTIL_GRACE_S
 
     started_ids = {task.id for task in view.tasks if task.status.state >= TaskState.RUNNING} | followed_ids
 
@@ -208,6 +215,7 @@ async def _follow_logs(
         if source.task.id not in started_ids:  # it has started during this command, so all its lines are new
             task_request = attrs.evolve(request, tail=OUTPUT_TAIL_MAX, span=request.live_span)
         async for response in _stream_task_output(notes, task_request, source, context.cluster.stream):
+            postpone_end()
             if not past.is_merging(source):
                 live.hold(source, response.lines)
                 continue
@@ -225,18 +233,20 @@ async def _follow_logs(
                     followed_ids.add(source.task.id)
                     nursery.start_soon(follow_task, source)
 
-    with trio.move_on_after(max(0.0, limit_s)):
-        async with trio.open_nursery() as nursery:
-            for source in sources:
-                nursery.start_soon(follow_task, source)
-            await past.show_all(FOLLOW_FIRST_RESPONSE_TIMEOUT_S)
-            printer.mark_successors(sources)
-            nursery.start_soon(live.run)
-            if not request.raw:  # programs that parse raw output need whole lines
-                nursery.start_soon(printer.preview_unfinished_lines)
-            await notes.flush()
-            nursery.start_soon(poll_new_tasks)
-    past.show_held()  # --until may have cancelled the merge
+    async with trio.open_nursery() as nursery:
+        for source in sources:
+            nursery.start_soon(follow_task, source)
+        await past.show_all(FOLLOW_FIRST_RESPONSE_TIMEOUT_S)
+        printer.mark_successors(sources)
+        nursery.start_soon(live.run)
+        if not request.raw:  # programs that parse raw output need whole lines
+            nursery.start_soon(printer.preview_unfinished_lines)
+        await notes.flush()
+        nursery.start_soon(poll_new_tasks)
+        postpone_end()
+        with following:
+            await trio.sleep_forever()
+        nursery.cancel_scope.cancel()
 
 
 async def _refresh_sources(
@@ -336,7 +346,8 @@ async def _stream_task_output(
 ) -> AsyncIterator[OutputLines]:
     """Stream one task's lines within the time span, reporting missing output as a note.
 
-    With -f, reconnect after a lost connection and resume after the last line received.
+    As in Docker, the first line after the span ends the stream. With -f, reconnect after a lost connection and resume
+    after the last line received.
     """
     position = ReadPosition(source.since if request.span.since is None else request.span.since)
     tail = OUTPUT_TAIL_MAX if request.needs_client_side_tail else request.tail
@@ -347,21 +358,24 @@ async def _stream_task_output(
     while True:
         call = TaskOutput(source.task.id, follow=request.follow, tail=tail, since=position.time)
         try:
-            async for answer in stream(source.node_name, call):
-                if request.follow:
-                    notes.forget_unread(source)
-                if position.has_gap_before(answer.lines):
-                    notes.report_gap(source, LOST_TO_ROTATION)
-                lines = position.advance(answer.lines)
-                if lines or answer.is_loss:
-                    notes.record_output(source)
-                if answer.is_loss:
-                    notes.report_gap(source, answer.missing)
-                elif answer.missing and not ended_earlier:
-                    await notes.report(source, answer.missing)
-                yield attrs.evolve(answer, lines=tuple(line for line in lines if line.time in span))
-                if answer.caught_up:
-                    span = request.live_span
+            async with aclosing(stream(source.node_name, call)) as answers:
+                async for answer in answers:
+                    if request.follow:
+                        notes.forget_unread(source)
+                    if position.has_gap_before(answer.lines):
+                        notes.report_gap(source, LOST_TO_ROTATION)
+                    lines = position.advance(answer.lines)
+                    if lines or answer.is_loss:
+                        notes.record_output(source)
+                    if answer.is_loss:
+                        notes.report_gap(source, answer.missing)
+                    elif answer.missing and not ended_earlier:
+                        await notes.report(source, answer.missing)
+                    yield attrs.evolve(answer, lines=tuple(line for line in lines if line.time in span))
+                    if span.until is not None and position.count and position.time > span.until:
+                        break
+                    if answer.caught_up:
+                        span = request.live_span
             return
         except ExpectedError as error:
             notes.report_unread(source, Reworded(error, f"cannot read output: {error}"))

@@ -7,7 +7,7 @@ read before the shutdown, so each task's final status comes from the task's own 
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator
+from collections.abc import AsyncGenerator
 from pathlib import Path
 
 import attrs
@@ -108,7 +108,7 @@ class LastRun:
                 )
         return attrs.evolve(self._saved.records, stale=False, records=tuple(records))
 
-    def output(self, node: str, call: TaskOutput) -> AsyncIterator[OutputLines]:
+    def output(self, node: str, call: TaskOutput) -> AsyncGenerator[OutputLines]:
         directory = TaskDirectory(Layout(self.directory).node(node).tasks, call.task_id).output
         return read_output(call.task_id, directory, call.tail, follow=False, is_running=lambda: False, since=call.since)
 

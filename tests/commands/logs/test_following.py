@@ -17,7 +17,6 @@ from swarmtui.client.errors import NoCluster, NoHost, NotReached, Refused
 from swarmtui.commands.framework.command import Arguments, Context, Place
 from swarmtui.commands.framework.errors import SomeFailed
 from swarmtui.commands.framework.output import CollectedOutput, Document, Item, Note
-from swarmtui.commands.logs import task_output
 from swarmtui.commands.logs.merging import HELD_LINES_MAX, REORDER_WINDOW_S, LiveMerger
 from swarmtui.commands.logs.task_output import (
     FIRST_RESPONSE_TIMEOUT_S,
@@ -177,12 +176,35 @@ async def test_live_lines_are_sorted_within_the_reorder_window(followed, streams
     assert await followed(0.5 * REORDER_WINDOW_S) == PAST[1:2]  # buffered lines are printed on exit
 
 
-async def test_following_stops_at_until(followed, streams, autojump_clock, monkeypatch):
-    """The buffered lines are printed even though one node has not responded yet."""
-    monkeypatch.setattr(task_output, "FOLLOW_FIRST_RESPONSE_TIMEOUT_S", 60.0)
+async def test_following_stops_at_until_although_a_node_has_not_responded(followed, streams, autojump_clock):
     streams.delay_s[2] = 60.0
     with trio.fail_after(5):
-        assert await followed(60.0, until=lambda now: now + 1.0) == ["web.1@n1 0"]
+        assert await followed(60.0, until=lambda now: now + 1.0) == PAST[:1]
+
+
+def slow_log(times: range, read: list[int]):
+    """Return streams that need a second for each line."""
+
+    async def stream(node: str, call: TaskOutput) -> AsyncIterator[OutputLines]:
+        for time in times:
+            read.append(time)
+            yield _response(call, NOW + time, f"{time}", caught_up=time == times[-1])
+            await trio.sleep(1)
+
+    return stream
+
+
+@pytest.mark.parametrize(("how", "count"), [({"follow": False, "tail": 2}, 2), ({"follow": False}, 30), ({}, 30)])
+async def test_until_loses_no_line_of_a_log_that_takes_long_to_read(followed, streams, autojump_clock, how, count):
+    streams.cluster.stream = slow_log(range(-30, 0), [])
+    assert len(await followed(60.0, until=lambda now: now + 1.0, **how)) == 2 * count
+
+
+async def test_nothing_is_read_beyond_the_first_line_after_until(followed, streams, autojump_clock):
+    read = []
+    streams.cluster.stream = slow_log(range(-30, 0), read)
+    assert len(await followed(60.0, follow=False, until=lambda now: now - 29.5)) == 2
+    assert max(read) == -29
 
 
 @pytest.mark.slow
