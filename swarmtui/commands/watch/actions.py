@@ -5,14 +5,12 @@ from __future__ import annotations
 import os
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
-from functools import partial
 from pathlib import Path
 
 import attrs
 import trio
 
 from swarmtui.commands.framework.command import Arguments, Context
-from swarmtui.commands.framework.concurrently import gather
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.framework.output import Failure, Line, Note
 from swarmtui.commands.images.build import build_and_record, with_default_tag
@@ -77,7 +75,6 @@ async def watch_files(
     if missing := [path for path in paths if not path.exists()]:
         raise CommandFailed(f"cannot watch {missing[0]}: no such file or directory")
     watched_names = sorted(name for name, service_rules in rules.items() if service_rules)
-    context.out.show(Note(f"watching {', '.join(watched_names)}; press Ctrl-C to stop"))
     loops = LoopDetector()
     state = PublishedState(context.cluster.directory)
     known_files = {(name, rule): KnownFiles() for name, service_rules in rules.items() for rule in service_rules}
@@ -115,7 +112,7 @@ async def watch_files(
             for path in loops.record_restart(name, files, trio.current_time()):
                 context.out.show(Note(_loop_warning(name, _describe_files([path], base))))
 
-    async def list_and_sync_all() -> None:
+    async def on_started() -> None:
         """Note the files that each copying rule matches at the start, and copy them if it has `initial_sync`."""
         for (name, rule), files in known_files.items():
             if rule.target:
@@ -123,10 +120,11 @@ async def watch_files(
                 files.add(matches)
                 if rule.initial_sync:
                     await _sync_files(context, name, matches, rule, base)
+        context.out.show(Note(f"watching {', '.join(watched_names)}; press Ctrl-C to stop"))
 
     async with open_unwrapping_nursery() as nursery:
         reports = FailureReports(context, nursery)
-        await gather(partial(_watch_rule_paths, base, rules, file.builds, on_changes), list_and_sync_all)
+        await _watch_rule_paths(base, rules, file.builds, on_changes, on_started)
         nursery.cancel_scope.cancel()
 
 
@@ -135,6 +133,7 @@ async def _watch_rule_paths(
     rules: Mapping[str, Sequence[WatchRule]],
     builds: Mapping[str, Build],
     on_changes: Callable[[list[Path]], Awaitable[None]],
+    on_started: Callable[[], Awaitable[None]],
 ) -> None:
     """Watch the rules' paths, and the ignore files that decide which directories are scanned."""
 
@@ -149,7 +148,8 @@ async def _watch_rule_paths(
         current = read_rules()
         return lambda directory: any(files.may_match_below(directory) for files in current)
 
-    await follow_changes(sorted({path for files in read_rules() for path in files.paths}), on_changes, load_filter)
+    paths = sorted({path for files in read_rules() for path in files.paths})
+    await follow_changes(paths, on_changes, load_filter, on_started)
 
 
 def _loop_warning(name: str, file: str) -> str:

@@ -16,6 +16,7 @@ from contextlib import aclosing
 from pathlib import Path
 from time import monotonic
 
+import trio
 from watchfiles import Change, awatch
 
 from swarmtui.commands.framework.errors import CommandFailed
@@ -41,11 +42,12 @@ async def follow_changes(
     paths: Sequence[Path],
     on_changes: Callable[[list[Path]], Awaitable[None]],
     load_filter: Callable[[], DirectoryFilter] = lambda: lambda _: True,
+    on_started: Callable[[], Awaitable[None]] = trio.lowlevel.checkpoint,
 ) -> None:
     """Call `on_changes` with each batch of changed paths, until cancelled. Raises CommandFailed.
 
     `load_filter` returns a function that says whether to enter a directory; by default, all are entered. It is called
-    before each scan, because the ignore files may have changed.
+    before each scan, because the ignore files may have changed. From `on_started` on, no change is missed.
     """
 
     async def scan() -> WatchedDirectories:
@@ -53,6 +55,8 @@ async def follow_changes(
 
     _check_readable(paths)
     async with aclosing(_change_batches(scan)) as batches:
+        await anext(batches)
+        await on_started()
         async for changed in batches:
             if changed:
                 await on_changes(sorted(changed))
@@ -170,9 +174,11 @@ async def _start_watcher(scan: Callable[[], Awaitable[WatchedDirectories]]) -> t
 
 
 async def _change_batches(scan: Callable[[], Awaitable[WatchedDirectories]]) -> AsyncGenerator[set[Path], None]:
+    """Yield an empty batch as soon as the watcher runs, and then the changes."""
     try:
         watcher, changed = await _start_watcher(scan)
         try:
+            yield set()
             while True:
                 needs_scan = watcher.needs_scan
                 watcher.needs_scan = False

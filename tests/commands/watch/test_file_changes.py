@@ -111,3 +111,19 @@ async def test_a_file_replaced_by_an_older_temporary_one_is_the_only_change(tmp_
             while page not in changed:
                 changed |= await watcher.read()
     assert changed == {page}
+
+
+async def test_an_edit_right_after_the_start_is_reported(tmp_path: Path, monkeypatch):
+    monkeypatch.setattr(file_changes, "QUIET_MS", 5)
+    monkeypatch.setattr(file_changes, "POLL_INTERVAL_MS", 5)
+    file = tmp_path / "app.py"
+
+    async def on_started() -> None:
+        file.write_text("new")
+
+    async def on_changes(changed: list[Path]) -> None:
+        assert changed == [file]
+        following.cancel()
+
+    with trio.fail_after(20), trio.CancelScope() as following:
+        await file_changes.follow_changes([tmp_path], on_changes, on_started=on_started)

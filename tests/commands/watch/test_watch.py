@@ -52,7 +52,7 @@ async def test_a_stopped_service_is_not_reported_as_restarted(
     (tmp_path / "cluster.toml").write_text(FILE)
     (tmp_path / "src").mkdir()
     monkeypatch.setattr(
-        watching, "follow_changes", lambda paths, on_changes, _: on_changes([tmp_path / "src" / "app.py"])
+        watching, "follow_changes", lambda paths, on_changes, *_: on_changes([tmp_path / "src" / "app.py"])
     )
     await run_command("service create -d --name web --replicas 0 -- web")
     await run_command("stop web")
@@ -63,7 +63,7 @@ async def test_a_scheduled_job_does_not_run_when_its_files_change(run_command, c
     (tmp_path / "cluster.toml").write_text(FILE)
     (tmp_path / "src").mkdir()
     monkeypatch.setattr(
-        watching, "follow_changes", lambda paths, on_changes, _: on_changes([tmp_path / "src" / "app.py"])
+        watching, "follow_changes", lambda paths, on_changes, *_: on_changes([tmp_path / "src" / "app.py"])
     )
     await run_command("service create -d --name web --schedule @daily -- web")
     assert Line("web waits for its next run: src/app.py changed") in (await run_command("watch web")).items
@@ -79,7 +79,7 @@ async def test_the_new_tasks_get_the_current_secrets_and_configs(
 
     (tmp_path / "cluster.toml").write_text(FILE)
     (tmp_path / "src").mkdir()
-    monkeypatch.setattr(watching, "follow_changes", lambda paths, on_changes, _: on_changes([tmp_path / "src" / "a"]))
+    monkeypatch.setattr(watching, "follow_changes", lambda paths, on_changes, *_: on_changes([tmp_path / "src" / "a"]))
     monkeypatch.setattr(restart, "spec_for_restart", with_current_files)
     await run_command(f"service create -d --name web {'--schedule @daily' * is_scheduled} -- web")
     await run_command("watch web")
@@ -336,7 +336,8 @@ async def test_the_files_of_a_moved_directory_are_synced_as_deleted(
         has_synced.set()
         return 1
 
-    async def follow_changes(paths, on_changes, _) -> None:
+    async def follow_changes(paths, on_changes, _, on_started) -> None:
+        await on_started()
         await has_synced.wait()
         (source / "gen").rename(tmp_path / "moved")
         if is_replaced:
@@ -361,7 +362,8 @@ async def test_a_stopped_container_is_not_reused_after_a_synced_file_is_deleted(
     cluster.directory.mkdir(exist_ok=True)
     await run_command("stack deploy -d")
 
-    async def follow_changes(paths, on_changes, _) -> None:
+    async def follow_changes(paths, on_changes, _, on_started) -> None:
+        await on_started()
         for change in (file.touch, file.touch, file.unlink):
             change()
             await on_changes([file])

@@ -9,6 +9,7 @@ from pathlib import Path
 import trio
 
 from swarmtui.commands.watch import file_changes
+from swarmtui.commands.watch.watched_directories import DirectoryFilter
 from swarmtui.commands.watch.watched_files import WatchedFiles
 from swarmtui.project.compose.watch import WatchRule
 from tests.support.waiting import until
@@ -30,12 +31,15 @@ async def watching(base: Path, path: str) -> AsyncIterator[Callable[[str], Await
 
     async with trio.open_nursery() as nursery:
         paths = WatchedFiles(rule, base).paths
-        nursery.start_soon(
-            file_changes.follow_changes, paths, on_changes, lambda: WatchedFiles(rule, base).may_match_below
-        )
-        with trio.fail_after(20):
-            while not seen:  # the watcher may not have started yet
-                write(base / path, f"ready{trio.current_time()}")
-                await trio.sleep(3 * file_changes.QUIET_MS / 1000)
+        has_started = trio.Event()
+
+        async def on_started() -> None:
+            has_started.set()
+
+        def load_filter() -> DirectoryFilter:
+            return WatchedFiles(rule, base).may_match_below
+
+        nursery.start_soon(file_changes.follow_changes, paths, on_changes, load_filter, on_started)
+        await has_started.wait()
         yield lambda name: until(lambda: base / name in seen, f"a change of {name}")
         nursery.cancel_scope.cancel()
