@@ -94,8 +94,10 @@ async def test_a_restart_holds_connections_even_after_a_kill(web: PublishedServi
     await assert_held_until_a_task_runs(web, nursery)
 
 
-async def test_a_service_that_is_scaled_to_zero_listens_again(web: PublishedService) -> None:
+async def test_a_service_that_is_scaled_to_zero_and_back_listens_again(web: PublishedService) -> None:
     web.kill(1)
     await until_closed(web)
     web.publish("web", web.port, replicas=0)
+    await until(lambda: not web.ports.report(), "the port is given up")
+    web.publish("web", web.port)
     await web.listening()

@@ -17,6 +17,7 @@ from swarmtui.objects.manifest import NodeEntry
 from swarmtui.objects.records import AnyRecord, Cluster, Service, Task, TaskStatus
 from swarmtui.objects.specs import ContainerSpec, PortConfig, ServiceSpec, TaskSpec
 from swarmtui.objects.states import NodeRole, TaskState
+from swarmtui.platforms.ports import bind_error
 from swarmtui.wire.host_calls import PublishedPort
 from swarmtui.wire.node_calls import RecordsChanged
 from tests.host.published import PublishedService, named, published_service, silent
@@ -190,12 +191,11 @@ async def test_a_task_that_does_not_listen_is_reported_once(monkeypatch: pytest.
         assert [one.trouble for one in web.ports.report()] == [""]
 
 
-async def test_connections_to_a_service_scaled_to_zero_are_closed() -> None:
+async def test_a_service_that_is_scaled_to_zero_frees_its_port() -> None:
     async with published_service() as web:
-        web.publish("web", web.port, replicas=0)
         await web.listening()
-        with trio.fail_after(PATIENCE_S):
-            assert await web.get() == b""
+        web.publish("web", web.port, replicas=0)
+        await until(lambda: not bind_error("127.0.0.1", web.port), "the port is free")
 
 
 # ---------------------------------------------------------------------------------------------------------- connections
