@@ -28,7 +28,12 @@ from swarmtui.version import __version__
 if TYPE_CHECKING:
     from swarmtui.commands.framework.command import Arguments, Command
 
-SYNONYMS = {"backup": "raft snapshot save FILE", "restore": "up --restore FILE", "init": "up"}  # only suggested
+SYNONYMS = {  # only suggested
+    "backup": "raft snapshot save FILE",
+    "restore": "up --restore FILE",
+    "init": "up",
+    "kv set": "kv put KEY VALUE",
+}
 SUGGESTIONS_MAX = 2
 COMPOSE_PROGRAMS = ("compose", "docker-compose")
 DOCKER_COMMANDS = (
@@ -255,9 +260,9 @@ def subcommands(prefix: tuple[str, ...]) -> tuple[str, ...]:
 
 def _suggest_command(prefix: tuple[str, ...], word: str, choices: Sequence[str], line: _Line) -> str:
     """Return advice to append to the error for an unknown command, or ""."""
-    if line.is_local and not prefix and word in SYNONYMS:
-        return f"; use: {PROGRAM} {SYNONYMS[word]}"
     words = " ".join((*prefix, word))
+    if line.is_local and words in SYNONYMS:
+        return f"; use: {PROGRAM} {SYNONYMS[words]}"
     if words in DOCKER_COMMANDS or (words in SWARM_ONLY_COMMANDS and not line.is_local):
         return f"; {line.refer_to_docker(words)}"
     if not prefix and word in COMPOSE_PROGRAMS:

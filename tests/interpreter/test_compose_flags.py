@@ -80,10 +80,13 @@ def test_short_options_can_be_combined_before_the_program(options):
     assert (values["user"], values["target"], values["command"]) == ("root", "web", ("id", "-u"))
 
 
-@pytest.mark.parametrize(("word", "line"), [("backup", "raft snapshot save FILE"), ("restore", "up --restore FILE")])
-def test_backup_and_restore_name_their_commands(word, line):
+@pytest.mark.parametrize(
+    ("word", "line"),
+    [("backup", "raft snapshot save FILE"), ("restore", "up --restore FILE"), ("kv set", "kv put KEY VALUE")],
+)
+def test_a_word_of_another_tool_names_our_command(word, line):
     with pytest.raises(UsageProblem, match=f"use: swarmtui {line}"):
-        parse([word])
+        parse(word.split())
     parse(line.split())
 
 
