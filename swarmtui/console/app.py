@@ -20,6 +20,7 @@ from textual.widgets import Input
 from swarmtui.client.recording_file import RecordingError
 from swarmtui.console.actions import view_keys
 from swarmtui.console.actions.change_keys import ChangeKeys
+from swarmtui.console.actions.colour_keys import ColourKeys
 from swarmtui.console.actions.command_sequence import CommandSequence
 from swarmtui.console.actions.console_commands import run_console_command
 from swarmtui.console.actions.context import KeyContext
@@ -68,7 +69,7 @@ MAIN_SCREEN_ACTIONS = frozenset(
         "dev_key", "custom_key", "submit", "pace", "partition", "show_pane", "show_details", "toggle_hold", "filter",
         "show_output", "show_all", "command", "escape", "step_to_event", "to_landmark", "go_to_time", "set_marker",
         "record", "sort", "text_key", "help", "leave", "theme", "explain", "election", "replay_election",
-        "replay_change", "turn_story",
+        "replay_change", "turn_story", "write_colour",
     }
 )  # fmt: skip
 
@@ -144,7 +145,8 @@ class ConsoleApp(ShareableApp):
         self._history_keys = HistoryKeys(context, self._input_line.open_with_prompt)
         self._text_keys = TextKeys(context, self._input_line.open_with_prompt)
         self._page_keys = PageKeys(context)
-        self._change_keys = ChangeKeys(context, self.dispatcher)
+        self._colour_keys = ColourKeys(context, self.dispatcher)
+        self._change_keys = ChangeKeys(context, self.dispatcher, self._colour_keys, opens_messages=not self.IS_LESSON)
         self.developer_keys = DeveloperKeys(
             context,
             self.dispatcher,
@@ -306,6 +308,9 @@ class ConsoleApp(ShareableApp):
     def action_pace(self, slower_steps: int) -> None:
         self._change_keys.change_slow_motion(slower_steps)
 
+    def action_write_colour(self) -> None:
+        self._colour_keys.write()
+
     def action_partition(self) -> None:
         self._change_keys.open_partition_dialog()
 
@@ -358,6 +363,14 @@ class ConsoleApp(ShareableApp):
     def action_save(self, name: str = "") -> None:
         view_keys.save_screenshot(self._key_context, name)
 
+    def before_hiding(self) -> None:
+        super().before_hiding()
+        self.main_screen.command_line.keep_history_apart()
+
+    def before_showing(self) -> None:
+        super().before_showing()
+        self.main_screen.command_line.forget_hidden_lines()
+
     def action_theme(self) -> None:
         self.theme_switcher.switch_to_next()
 
@@ -368,6 +381,7 @@ class ConsoleApp(ShareableApp):
             lesson=self.IS_LESSON,
             capabilities=self.state.model.capabilities,
             shows_raft=self.main_screen.facts.shows_raft,
+            shows_raft_layout=self.main_screen.facts.shows_raft_layout,
             custom_keys=self.custom_keys,
         )
         self.push_screen(TextPage("Keys and symbols", lines, ascii_only=self.state.ascii_only))
@@ -405,7 +419,7 @@ class ConsoleApp(ShareableApp):
             self.notify(self.how_to_quit)
 
     def action_escape(self) -> None:
-        view_keys.handle_escape(self._key_context)
+        view_keys.handle_escape(self._key_context, keeps_chips=self.IS_LESSON)
 
     # ------------------------------------------------------------------------------------------------------- history
 
@@ -466,7 +480,10 @@ class ConsoleApp(ShareableApp):
         from swarmtui.interpreter.typed_line import split_commands
 
         try:
-            self.run_typed_line(split_commands(message.text))
+            commands = split_commands(message.text)
+            for command in commands:
+                self.dispatcher.note_typed(command.words)
+            self.run_typed_line(commands)
         except UsageProblem as problem:
             self.notify(f"{message.text}: {problem}", severity="error")
 

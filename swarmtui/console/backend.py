@@ -34,11 +34,14 @@ class Backend(Protocol):
         With `restart`, tasks that are already followed send their earlier output again.
         """
 
+    def follow_messages(self, managers: frozenset[str]) -> None:
+        """Report the Raft messages of exactly these managers. This may be repeated every frame."""
+
     async def run(self, words: Sequence[str]) -> Answer:
         """Run a swarmtui command and return its captured output."""
 
     async def follow_key(self, key: str) -> None:
-        """Report each manager's value of this key from now on. Wait, for a bounded time, for the present ones."""
+        """Report each manager's value of this key from now on, or of none for "". Wait briefly for the present ones."""
 
     async def catch_up(self) -> None:
         """Wait, for a bounded time, until the sink has the faults, voters and records that the cluster has now."""
@@ -83,6 +86,10 @@ class LazyBackend:
     def follow_output(self, tasks: Sequence[tuple[str, str]], *, restart: bool = True) -> None:
         if self._backend is not None:
             self._backend.follow_output(tasks, restart=restart)
+
+    def follow_messages(self, managers: frozenset[str]) -> None:
+        if self._backend is not None:
+            self._backend.follow_messages(managers)
 
     async def run(self, words: Sequence[str]) -> Answer:
         if self._backend is None:

@@ -19,6 +19,7 @@ from textual.app import ComposeResult
 from textual.binding import Binding, BindingType
 from textual.containers import Container
 from textual.content import Content
+from textual.geometry import Size
 from textual.message import Message
 from textual.screen import Screen
 from textual.widgets import Input
@@ -37,7 +38,9 @@ from swarmtui.console.navigation import (
     focused,
     initial_navigation,
     left_output,
+    next_full_screen_of_nodes,
     opened,
+    opened_messages,
     switched_layout,
     toggled_full_screen,
 )
@@ -54,7 +57,7 @@ from swarmtui.console.panes.base.list_pane import ListPane
 from swarmtui.console.panes.event_stream import EventStream
 from swarmtui.console.panes.happened.what_happened import WhatHappenedPane
 from swarmtui.console.panes.nodes.node_cards import has_fresh_election
-from swarmtui.console.panes.nodes.node_strip import NodeStrip, full_strip_height, strip_heights
+from swarmtui.console.panes.nodes.node_strip import NodeStrip, can_show_messages, full_strip_height, strip_heights
 from swarmtui.console.panes.output.output_view import OutputView
 from swarmtui.console.panes.raft_log.log_grid import LogGrid
 from swarmtui.console.panes.services.program_list import program_list_width
@@ -196,12 +199,19 @@ class ClusterScreen(Screen[None]):
         has_several_managers = len(view.snapshot.managers) > 1
         shows_raft = self.navigation.layout is not ScreenLayout.SERVICES or has_several_managers or self.is_swarm
         service = self.service_list.chosen()
+        navigation = self.navigation
+        has_lifelines = can_show_messages(view.snapshot, self._panes_size.width)
+        wants_messages = navigation.is_full and navigation.shows_messages and self.current_pane is self.nodes
         self.facts = ScreenFacts(
             current_pane=self.current_pane.NUMBER,
             selected_service="" if service is None else service.name,
             shows_raft=shows_raft,
             header_shows_trouble=not shows_raft and trouble_badge(view, self.size.width) is not None,
             is_list_beside_output=self._is_list_beside_output,
+            is_full=navigation.is_full,
+            shows_raft_layout=navigation.layout is ScreenLayout.RAFT,
+            can_show_messages=has_lifelines,
+            shows_messages=has_lifelines and wants_messages,
             key_hint=self._key_hint,
         )
         for widget in (self.status, *self._focusable.values(), self.key_bar):
@@ -215,12 +225,17 @@ class ClusterScreen(Screen[None]):
         current_pane = self.current_pane if next_focus is None else next_focus
         self.arranger.place_panes(self._pane_needs(self._view, current_pane))
 
+    @property
+    def _panes_size(self) -> Size:
+        screen = self.app.size
+        width, height = self._body.size if self._body.size else (screen.width, screen.height - HEADER_AND_KEY_ROWS)
+        return Size(max(width, PANES_WIDTH_MIN), height)  # a narrower window hides the panes, but they are still drawn
+
     def _pane_needs(self, view: View, current_pane: FocusablePane) -> PaneNeeds:
         snapshot = view.snapshot
         navigation = self.navigation
         screen = self.app.size
-        width, height = self._body.size if self._body.size else (screen.width, screen.height - HEADER_AND_KEY_ROWS)
-        width = max(width, PANES_WIDTH_MIN)  # a narrower window hides the panes, but they are still drawn
+        width, height = self._panes_size
         has_notice = navigation.layout is not ScreenLayout.RAFT or snapshot.has_warnings
         node_heights, task_rows = strip_heights(snapshot, width, screen.height)
         return PaneNeeds(
@@ -388,6 +403,19 @@ class ClusterScreen(Screen[None]):
             self.show_again()
         else:
             self.show_pane(self.navigation.latest_list)
+
+    def next_full_screen(self) -> None:
+        """Toggle the full screen. The nodes have two: one with their messages, and one with all tasks."""
+        if self.current_pane is self.nodes and self.facts.can_show_messages:
+            self.navigation = next_full_screen_of_nodes(self.navigation)
+            self.show_again()
+        else:
+            self.toggle_full_screen()
+
+    def open_messages(self) -> None:
+        self.show_pane(NODES)
+        self.navigation = opened_messages(self.navigation)
+        self.show_again()
 
     def _enter_what_happened(self) -> None:
         if self.what_happened.display and self.what_happened.banners:

@@ -46,7 +46,9 @@ def list_subjects(screen: ClusterScreen, view: View) -> list[Subject]:
 
 def _copy_in(log: NodeLog, index: int) -> Copy:
     line = log.reported_line(index)
-    return Copy(*log.lines[index], *log.commits.get(index, NO_COMMIT), line.without_effect, line.no_effects)
+    commit = log.commits.get(index, NO_COMMIT)
+    has_condition = log.lines[index].contents.has_condition
+    return Copy(line.term, line.kind, line.text, *commit, line.without_effect, line.no_effects, has_condition)
 
 
 def explain_subject(subject: Subject, view: View) -> Explanation:

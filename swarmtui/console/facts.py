@@ -25,6 +25,10 @@ class ScreenFacts:
     shows_raft: bool = True  # false for a project on one manager, in the services layout
     header_shows_trouble: bool = False  # whether the header already says why a service fails
     is_list_beside_output: bool = False  # whether the keys that page through the list of services scroll its output
+    is_full: bool = False  # whether the current pane fills the screen
+    shows_raft_layout: bool = False
+    can_show_messages: bool = False  # whether several managers have cards, below which their messages can be drawn
+    shows_messages: bool = False
     key_hint: KeyHints = DEFAULT_HINTS
 
 

@@ -18,6 +18,7 @@ from swarmtui.console.keys.table import (
     TEXT_KEYS,
     TIME_KEYS,
     VIEW_KEYS,
+    WRITE_KEY,
     Key,
 )
 from swarmtui.console.keys.user_keys import CustomKey, key_hints, shown_key
@@ -33,6 +34,10 @@ LEGEND = (
     "  ╭╌╮ ✗ KILLED  ■ STOPPED  ‖ PAUSED  ? silent (may still be running)",
     "  ╳   a partition",
     "  ▐ red ▌ its value of the key that you used last; red? was seen earlier",
+    "",
+    "MESSAGES below the cards (f), as their senders and receivers report them",
+    "  ●──▶ has arrived    ●┄┄✗ was lost    ●╌╌▷ is not known to have arrived",
+    "  a name on a coloured background is still on its way",
     "",
     "REPLICATED LOG: a row per manager, a box per entry, a colour per term",
     "  [3] committed, from term 3     (3) stored, not yet known committed",
@@ -95,6 +100,7 @@ def help_lines(
     lesson: bool = False,
     capabilities: Capabilities = LOCAL_CLUSTER,
     shows_raft: bool = True,
+    shows_raft_layout: bool = True,
     custom_keys: Sequence[CustomKey] = (),
 ) -> list[str]:
     """Return the help page. `replay` and `lesson` adapt it to those applications; `shows_raft` adds Raft's legend."""
@@ -146,6 +152,8 @@ def help_lines(
         add_section(
             "CHANGE the selection in the pane with the highlighted title", key_help_rows((*CHANGE_KEYS, ROLE_KEY))
         )
+        if shows_raft_layout:
+            add_section("WRITE", key_help_rows([WRITE_KEY]))
         add_section("HEAL", key_help_rows(HEAL_KEYS))
         add_section("SLOW MOTION", key_help_rows(PACE_KEYS))
     add_section("SERVICES AND THEIR OUTPUT", key_help_rows((*SERVICE_KEYS, *OUTPUT_KEYS)))

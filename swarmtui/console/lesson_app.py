@@ -5,8 +5,6 @@ from __future__ import annotations
 import asyncio
 import enum
 import signal
-import sys
-import termios
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from functools import partial
@@ -49,13 +47,16 @@ from swarmtui.console.live.trio_host import TrioStopped
 from swarmtui.console.modals.text import TextPage
 from swarmtui.console.panes.teaching.lesson_panel import ClientPicture, LessonPanel
 from swarmtui.console.panes.teaching.message_pane import MessagePane
+from swarmtui.console.share.app import HIDE_KEY_BYTE
+from swarmtui.console.share.private_commands import PrivateCommands
 from swarmtui.console.terminal.running import run_on_terminal
+from swarmtui.console.terminal.typed_ahead import take_typed_keys
 from swarmtui.console.view import View
 from swarmtui.interpreter.answer import Answer
 from swarmtui.interpreter.captured_run import run_captured
 from swarmtui.interpreter.typed_line import TypedCommand
 from swarmtui.lessons.course import Course, Page, Turn
-from swarmtui.lessons.lesson import PANES, Lesson, LessonStep, split_client
+from swarmtui.lessons.lesson import LIVE_PANE, PANES, Lesson, LessonStep, split_client
 from swarmtui.lessons.progress import mark_finished
 from swarmtui.objects.manifest import Manifest
 
@@ -88,6 +89,10 @@ class LessonLink(ClusterLink):
         self.referee = Referee(player)
         self._player = player
         self._connected = asyncio.Event()
+        self._private_commands = PrivateCommands()
+
+    def keep_from_panel(self, commands: PrivateCommands) -> None:
+        self._private_commands = commands
 
     async def play(self, step: LessonStep) -> None:
         with suppress(TimeoutError):
@@ -110,6 +115,8 @@ class LessonLink(ClusterLink):
 
     async def _run_command(self, cluster: Cluster, words: Sequence[str]) -> Answer:
         client, command = split_client(list(words))
+        if command in self._private_commands:  # the lesson's panel lists the requests
+            return await run_captured(cluster, command)
         return await run_captured(cluster, command, request_log=attrs.evolve(self._player.request_log, client=client))
 
 
@@ -152,6 +159,7 @@ class LessonApp(ConsoleApp):
         self._pictures: dict[int, PagePicture] = {}  # as each page was when it was turned, by its index
         self._pane = RAFT  # the pane that the lesson selected last
         self._is_filtered = False
+        self._is_live = False  # whether the last page opened the messages in flight
         if not lesson.cluster.services:  # a single manager would otherwise open on the empty list of services
             self.main_screen.hide_services()
         self._player = player
@@ -161,7 +169,7 @@ class LessonApp(ConsoleApp):
     @classmethod
     def for_cluster(cls, directory: Path, lesson: Lesson, player: Player, **options: Any) -> Self:
         link = LessonLink(directory, player)
-        return cls(
+        app = cls(
             read_manifest(directory),
             link,
             lesson,
@@ -171,6 +179,8 @@ class LessonApp(ConsoleApp):
             directory=directory,
             **options,
         )
+        link.keep_from_panel(app.state.private_commands)
+        return app
 
     def make_dispatcher(self, context: KeyContext) -> LessonDispatcher:
         # A question such as "Quorum will be lost" would give an exercise's answer away.
@@ -399,13 +409,16 @@ class LessonApp(ConsoleApp):
 
     @property
     def _page_pane(self) -> int:
-        return PANES.index(self.course.pane)
+        return NODES if self.course.pane == LIVE_PANE else PANES.index(self.course.pane)
 
     def _show_page(self) -> None:
         self._hide_distractions()
         page = self.course.page
         if self._is_filtered:
             self.main_screen.panes[self._pane].set_filter("")
+        if self._is_live and self.course.pane != LIVE_PANE:
+            self.main_screen.show_pane(NODES)  # which ends the full screen
+        self._is_live = self.course.pane == LIVE_PANE
         pane = self._page_pane
         if pane == NODES:
             pane = RAFT  # it stays below the nodes if there is room
@@ -414,6 +427,8 @@ class LessonApp(ConsoleApp):
         if page.pane or page.messages or pane != self._pane:
             self._pane = pane
             self.main_screen.show_pane(self._pane, focus=False)
+        if self._is_live:
+            self.main_screen.open_messages()
         self._is_filtered = bool(page.filter)
         if self._is_filtered:
             self.main_screen.panes[self._pane].set_filter(page.filter)
@@ -430,8 +445,9 @@ class LessonApp(ConsoleApp):
 
 def show_lesson(app: LessonApp, share: Share | None) -> int:
     """Run the application and return its exit code."""
-    with suppress(termios.error):  # keys that were pressed while the cluster started must not turn its first pages
-        termios.tcflush(sys.stdin, termios.TCIFLUSH)
+    typed = take_typed_keys()  # keys that were pressed while the cluster started must not turn its first pages
+    if share is not None and HIDE_KEY_BYTE in typed:
+        share.hide()  # it never shows the lesson, because without a screen the presenter cannot see the state
     app.share = share
     run_on_terminal(app)
     signal.alarm(0)  # cancel the forced exit, because the cluster must still be deleted

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import copy
+
 import attrs
 from msgspec.structs import replace
 from textual.geometry import Region
@@ -127,6 +129,7 @@ def as_earlier_page(view: View) -> View:
     return attrs.evolve(
         view,
         log=view.log.copy(),
+        messages=copy.deepcopy(view.messages),
         events=tuple(view.events),
         output=view.output.copy(),
         held_at=view.now,

@@ -16,6 +16,7 @@ class Navigation:
     layout: ScreenLayout
     open_order: tuple[int, ...]  # the list panes, the latest first; of two that share a place, the later one is shown
     is_full: bool = False  # whether the current pane fills the screen
+    shows_messages: bool = True  # whether the nodes have their messages below them when they fill it, or all tasks
     last_pane: int = NODES  # the pane that had the focus last; keys act on it while the input line has the focus
     before_what_happened: int = NODES  # where Esc leads from "What happened"
     before_output: Navigation | None = None  # where Esc leads from the output
@@ -48,7 +49,18 @@ def switched_layout(navigation: Navigation, layout: ScreenLayout) -> Navigation:
 
 
 def toggled_full_screen(navigation: Navigation) -> Navigation:
-    return attrs.evolve(navigation, is_full=not navigation.is_full)
+    return attrs.evolve(navigation, is_full=not navigation.is_full, shows_messages=True)
+
+
+def next_full_screen_of_nodes(navigation: Navigation) -> Navigation:
+    """Go from the usual screen to the messages, then to the cards with all tasks, and then back."""
+    if navigation.is_full and navigation.shows_messages:
+        return attrs.evolve(navigation, shows_messages=False)
+    return toggled_full_screen(navigation)
+
+
+def opened_messages(navigation: Navigation) -> Navigation:
+    return attrs.evolve(navigation, is_full=True, shows_messages=True)
 
 
 def opened(navigation: Navigation, pane: int) -> Navigation:

@@ -1,7 +1,8 @@
 """Repaints the main screen on the ticks of a timer: only what may have changed, and less often under a flood.
 
 While the cluster is steady, most ticks change nothing. The screen then changes only with each full second, because ages
-are shown in seconds. The exceptions are the election timers and the logs, whose panes are redrawn on their own.
+are shown in seconds. The exceptions are the election timers, the messages and the logs, whose panes are redrawn on
+their own.
 """
 
 from __future__ import annotations
@@ -95,10 +96,15 @@ class Painter:
         self._state.output_follower.update(view.snapshot)
         self._screen.show(view)
         self._request_shown_entries()
+        self._follow_messages()
         if view.story is not None and view.story.progress < 1 and self._frame_timer is not None:
             self._frame_timer.resume()
         if view.held_at is None and is_steady(view.snapshot):
             self._painted_time_key = time_key
+
+    def _follow_messages(self) -> None:
+        nodes = self._state.model.nodes.values() if self._screen.nodes.shows_messages else ()
+        self._state.backend.follow_messages(frozenset(node.name for node in nodes if node.is_manager))
 
     def _paint_story(self) -> None:
         """Draw the next frame of a moving message. Once it has arrived, the usual ticks are enough."""
@@ -141,12 +147,14 @@ class Painter:
         return int(now), [node.condition(now) for node in self._state.model.nodes.values()]
 
     def _paint_raft_panes(self) -> None:
-        """Repaint only the election timers and the log, if they have changed."""
+        """Repaint only the election timers, the messages and the log, if they have changed."""
         dirty = self._state.dirty
         log_grid = self._screen.log_grid
         panes: list[LineWidget] = []
-        if self._screen.nodes.shows_timers and self._are_timers_moving():
-            panes.append(self._screen.nodes)
+        nodes = self._screen.nodes
+        are_messages_moving = nodes.shows_messages and self._state.now() < self._state.model.messages.changes_until
+        if are_messages_moving or (nodes.shows_timers and self._are_timers_moving()):
+            panes.append(nodes)
         # The pane cannot show a new entry before it has been fetched, so it waits for the answer.
         is_log_changed = log_grid.display and (
             dirty.log_entries or (dirty.log_positions and not log_grid.missing_ranges())

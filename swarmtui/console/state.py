@@ -17,6 +17,7 @@ from swarmtui.console.model.dirty_flags import DirtyFlags
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.observations import LogSeen, Observation
 from swarmtui.console.output_follower import OutputFollower
+from swarmtui.console.share.private_commands import PrivateCommands
 from swarmtui.console.stories.own_changes import OwnChanges
 from swarmtui.console.story_player import StoryPlayer
 from swarmtui.console.view import HeldView, View, output_until
@@ -55,6 +56,7 @@ class ConsoleState:
         self.travel = Travel(self.model, self.now, utc=utc)
         self.story_player = StoryPlayer(self.now)
         self.own_changes = OwnChanges()
+        self.private_commands = PrivateCommands()
         self.recorder = Recorder(self.model)
         self.pending_commands: set[Invocation] = set()  # commands that are running or awaiting confirmation
         self.running_lines: list[str] = []  # the command lines of those that are running, the newest last
@@ -71,6 +73,7 @@ class ConsoleState:
 
     def observe(self, observation: Observation) -> None:
         """Buffer an observation until the next tick. This is the backend's sink."""
+        observation = self.private_commands.masked(observation)
         self.buffer.put(observation, self.now())
         if self.held_view is not None and isinstance(observation, LogSeen):
             self.held_view.add_log_entries(observation.node, observation.lines)
@@ -121,6 +124,7 @@ class ConsoleState:
             utc=self.utc,
             echo=echo,
             echo_ink=ink,
+            messages=(self.model if held is None else held.model).messages,
             story=self.story_player.frame,
             own_change=self.own_changes.made_by(snapshot.now),
         )

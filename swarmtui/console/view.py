@@ -10,6 +10,7 @@ import attrs
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
 from swarmtui.console.model.fold import Model
 from swarmtui.console.model.log_cache import LogCache
+from swarmtui.console.model.messages.live_messages import LiveMessages
 from swarmtui.console.model.output_buffer import OutputBuffer
 from swarmtui.console.stories.own_changes import OwnChange
 from swarmtui.console.stories.story import StoryFrame
@@ -63,6 +64,7 @@ class View:
     utc: bool = False
     echo: str = ""
     echo_ink: str = "echo"
+    messages: LiveMessages = attrs.field(factory=LiveMessages)
     story: StoryFrame | None = None  # set while a story plays
     own_change: OwnChange | None = None  # the last change or fault that was made in this console
     is_earlier_page: bool = False  # whether this is the picture of a lesson's page that has been turned

@@ -8,7 +8,7 @@ from swarmtui.client.errors import ClientError
 
 KEY = "ticker"
 PERIOD_S = 0.5
-ATTEMPT_S = 1.0  # timeout of one attempt; a retry may use another manager
+ATTEMPT_S = 1.0  # timeout of one attempt at full speed; a retry may use another manager
 RETRY_S = 0.02
 
 
@@ -19,7 +19,7 @@ async def main() -> None:
         due = trio.current_time()
         while True:
             try:
-                with trio.fail_after(ATTEMPT_S):
+                with trio.fail_after(ATTEMPT_S * cluster.clock.factor):
                     if version < 0:  # at startup, or when the last write's outcome is unknown
                         record = await cluster.kv.get(KEY)
                         count, version = (int(record.value), record.version) if record else (0, 0)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from swarmtui.objects import older_wording
 from swarmtui.objects.no_effect import NoEffect, NoEffectCause
 
 CAUSE_TEXTS: dict[str, str] = {
@@ -13,13 +12,13 @@ CAUSE_TEXTS: dict[str, str] = {
 }
 
 
-def why_nothing_changed(reason: NoEffect | None, entry_text: str) -> str:
+def why_nothing_changed(reason: NoEffect | None, *, has_condition: bool) -> str:
     """Return a clause that gives the reason. Without one, as in an older recording, it names what is possible."""
     if reason is not None and reason.cause == NoEffectCause.CONDITION:
         found = f"was {reason.value}, at version {reason.version}" if reason.version else "did not exist"
         return f"its condition did not hold, as {reason.key} {found}"
     if reason is not None and reason.cause in CAUSE_TEXTS:
         return CAUSE_TEXTS[reason.cause]
-    if older_wording.has_condition(entry_text):
+    if has_condition:
         return "it was a duplicate, or its condition did not hold"
     return "it was a duplicate, or it was rejected"

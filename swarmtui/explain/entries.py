@@ -14,7 +14,6 @@ from swarmtui.explain.facts import Facts, ReportedRaftState
 from swarmtui.objects.events import Event
 from swarmtui.objects.events.data import RecordChange, Truncation
 from swarmtui.objects.no_effect import NoEffect
-from swarmtui.objects.older_wording import changed_nothing
 
 CHANGES_SHOWN = 5
 
@@ -37,6 +36,7 @@ class Copy:
     counted_term: int = 0
     without_effect: bool = False
     no_effects: tuple[NoEffect, ...] = ()
+    has_condition: bool = False
 
 
 def is_truncation(event: Event) -> bool:
@@ -157,8 +157,10 @@ def _describe_changes(index: int, entry: Copy, facts: Facts) -> str:
     """Describe what a committed entry changed, or return "" if no event about it is known."""
     if entry.kind == "noop":
         return "It is empty and changed nothing."
-    if entry.without_effect or changed_nothing(entry.text):
-        reasons = [why_nothing_changed(reason, entry.text) for reason in entry.no_effects or [None]]
+    if entry.without_effect:
+        reasons = [
+            why_nothing_changed(reason, has_condition=entry.has_condition) for reason in entry.no_effects or [None]
+        ]
         return f"It changed nothing: {'; '.join(dict.fromkeys(reasons))}."
     at_index = (event for event in facts.events if event.index == index)
     texts = [event.text for event in at_index if _reports_change(event)]

@@ -8,6 +8,7 @@ from __future__ import annotations
 import msgspec
 
 from swarmtui.objects import older_wording
+from swarmtui.objects.entry_contents import LoggedEntry
 from swarmtui.objects.events import Event, EventKind
 from swarmtui.objects.events.data import (
     EventName,
@@ -18,6 +19,7 @@ from swarmtui.objects.events.data import (
     Reason,
     RecordChange,
     Replacement,
+    Truncation,
     Win,
     event_name,
     new_role,
@@ -145,3 +147,10 @@ def partition_sides(partition: HostFault, text: str) -> list[set[str]]:
 def cut_directions(cut: HostFault, text: str) -> list[tuple[str, str]]:
     """Return each (source, target) between which a cut of two nodes drops messages. `text` is that of its event."""
     return older_wording.cut_directions(text) if cut.blocks is None else cut.blocks
+
+
+def discarded_entries(truncation: Truncation) -> dict[int, LoggedEntry]:
+    """Return the first few entries that a follower has discarded, by index."""
+    contents = truncation.contents or [older_wording.entry_contents(text) for _, _, text in truncation.entries]
+    pairs = zip(truncation.entries, contents, strict=False)
+    return {index: LoggedEntry(term, "", text, fields) for (index, term, text), fields in pairs}

@@ -11,6 +11,7 @@ from swarmtui.lessons.variables import NONE, LessonCondition, Variables, fill_pl
 from swarmtui.project.cluster_file import ClusterFile
 
 PANES = ("nodes", "raft", "services", "tasks", "output", "events")  # in the console's order, numbered from 0
+LIVE_PANE = "live"  # the nodes on the full screen, with their messages in flight
 DEFAULT_PANE = "raft"
 WITHIN_S = 30.0
 
@@ -158,6 +159,12 @@ class Lesson:
     next_command: str = ""  # the command that continues the course
     noun: str = "lesson"  # what messages call this lesson, such as "tour"
     is_variant: bool = False  # whether it is one of several cases, which the student has to tell apart
+
+    @property
+    def uses_versions(self) -> bool:
+        """Whether a step has a compare-and-swap, whose version the student must be able to see."""
+        commands = (split_client(command.split())[1] for step in self.steps for command in step.commands)
+        return any(words[:2] == ["kv", "cas"] for words in commands)
 
     @property
     def is_exercise(self) -> bool:

@@ -12,6 +12,7 @@ import attrs
 import tomli_w
 
 from swarmtui.lessons.lesson import (
+    LIVE_PANE,
     PANES,
     WITHIN_S,
     Case,
@@ -378,6 +379,7 @@ def _parse_timeout_s(value: Any) -> float:
 
 def _parse_pane(value: Any) -> str:
     name = as_text(value).lower()
-    if name not in PANES:
-        raise ValueError(f"unknown pane {value!r}; {typo_hint(name, PANES)}")
+    names = (*PANES, LIVE_PANE)
+    if name not in names:
+        raise ValueError(f"unknown pane {value!r}; {typo_hint(name, names)}")
     return name

@@ -275,6 +275,8 @@ class ManagerSide:
 
     def receive(self, messages: Sequence[AnyMessage]) -> None:
         """Feed a batch of Raft messages from one peer to the core."""
+        if self._peers.reporter.is_watched:
+            self._peers.reporter.receive(messages)
         self.consensus.feed_and_step(*[Received(message) for message in messages])
 
     def on_peer_connected(self, node_id: str) -> None:

@@ -11,6 +11,7 @@ from collections.abc import Sequence
 from swarmtui.objects.comparing.spec_changes import changed_settings
 from swarmtui.objects.encoding import codec
 from swarmtui.objects.encoding.transactions import decode_transactions
+from swarmtui.objects.entry_contents import KeyChange
 from swarmtui.objects.line_text import TRANSACTIONS_SHOWN, describe_value, printable_line
 from swarmtui.objects.lock_keys import as_lock_key
 from swarmtui.objects.operations import Advance, Create, Operation, Put, Remove, Require, Transaction, Update
@@ -24,11 +25,16 @@ OPERATIONS_SHOWN = 3
 ID_SHOWN = 12  # characters, as in Docker's short IDs
 
 
-def describe_entry(data: bytes, store: Store | None = None, without_effect: Sequence[int] = ()) -> str:
-    """Describe the data of a TRANSACTIONS entry, and mark the transactions at the positions `without_effect`."""
+def describe_entry(
+    data: bytes, store: Store | None = None, without_effect: Sequence[int] = (), *, as_proposed: bool = False
+) -> str:
+    """Describe the data of a TRANSACTIONS entry, and mark the transactions at the positions `without_effect`.
+
+    `as_proposed` words the conditions as a replay does.
+    """
     try:
         _, encoded = decode_transactions(data)
-        lines = [describe_encoded(transaction, store) for transaction in encoded[:TRANSACTIONS_SHOWN]]
+        lines = [describe_encoded(part, store, as_proposed=as_proposed) for part in encoded[:TRANSACTIONS_SHOWN]]
     except Exception as error:
         return printable_line(f"unreadable: {error}")
     marked = [position for position in without_effect if position < len(lines)]
@@ -41,15 +47,17 @@ def describe_entry(data: bytes, store: Store | None = None, without_effect: Sequ
     return printable_line("; ".join(lines)) if lines else "no transactions"
 
 
-def describe_encoded(encoded: bytes, store: Store | None = None) -> str:
+def describe_encoded(encoded: bytes, store: Store | None = None, *, as_proposed: bool = False) -> str:
     try:
         transaction, omitted_count = codec.decode_first_writes(encoded, OPERATIONS_SHOWN)
-        return describe(transaction, store, omitted_count)
+        return describe(transaction, store, omitted_count, as_proposed=as_proposed)
     except Exception as error:
         return printable_line(f"unreadable: {error}")
 
 
-def describe(transaction: Transaction, store: Store | None = None, omitted_operations: int = 0) -> str:
+def describe(
+    transaction: Transaction, store: Store | None = None, omitted_operations: int = 0, *, as_proposed: bool = False
+) -> str:
     """Describe a transaction's writes and its conditions on keys. If it writes nothing, describe all its conditions.
 
     `omitted_operations` is the number of further operations that the caller did not decode.
@@ -59,7 +67,7 @@ def describe(transaction: Transaction, store: Store | None = None, omitted_opera
     try:
         if lock_step := _describe_lock_step(transaction.operations, store):
             return printable_line(lock_step)
-        phrases = [_describe_operation(operation, store) for operation in shown[:OPERATIONS_SHOWN]]
+        phrases = [_describe_operation(operation, store, as_proposed) for operation in shown[:OPERATIONS_SHOWN]]
     except Exception as error:
         return printable_line(f"cannot be described: {error}")
     if len(shown) + omitted_operations > OPERATIONS_SHOWN:
@@ -110,9 +118,21 @@ def _describe_key_conditions(transaction: Transaction) -> str:
     return f" (if {', '.join(shown)})" if shown else ""
 
 
-def _describe_operation(operation: Operation, store: Store | None) -> str:
-    if isinstance(operation, Put):
-        return _describe_put(operation)
+def key_change(operation: Operation) -> KeyChange | None:
+    """Return what the operation does to a key, or None if it writes none."""
+    match operation:
+        case Put():
+            return KeyChange(operation.key, describe_value(operation.value), operation.expected)
+        case Remove(KeyValue.TABLE):
+            return KeyChange(operation.id, None, operation.version)
+        case Create(KeyValue() as record) | Update(KeyValue() as record):
+            return KeyChange(record.id, describe_value(record.value))
+    return None
+
+
+def _describe_operation(operation: Operation, store: Store | None, as_proposed: bool) -> str:
+    if change := key_change(operation):
+        return change.proposed if as_proposed else change.logged
     if isinstance(operation, Advance):
         return _describe_advance(operation, store)
     if isinstance(operation, Create):
@@ -120,21 +140,9 @@ def _describe_operation(operation: Operation, store: Store | None) -> str:
     if isinstance(operation, Update):
         return _describe_update(operation.record, store)
     if isinstance(operation, Remove):
-        return _describe_remove(operation, store)
+        return f"remove {_display_name_by_id(operation.table, operation.id, store)}"
+    assert isinstance(operation, Require)
     return f"require {_display_name_by_id(operation.table, operation.id, store)}"
-
-
-def _describe_put(put: Put) -> str:
-    if put.expected is None:
-        return f"put {put.key} = {describe_value(put.value)}"
-    return f"put {put.key} = {describe_value(put.value)} if version {put.expected}"
-
-
-def _describe_remove(remove: Remove, store: Store | None) -> str:
-    text = f"remove {_display_name_by_id(remove.table, remove.id, store)}"
-    if remove.table == KeyValue.TABLE and remove.version is not None:
-        return f"{text} if version {remove.version}"
-    return text
 
 
 def _describe_create(record: Record, store: Store | None) -> str:
@@ -143,8 +151,6 @@ def _describe_create(record: Record, store: Store | None) -> str:
     if isinstance(record, Task):
         where = f" on {_node_name(record.node_id, store)}" if record.node_id else ""
         return f"create task {_task_name(record, store)}{where}"
-    if isinstance(record, KeyValue):
-        return f"put {record.id} = {describe_value(record.value)}"
     if isinstance(record, Secret | Config) and record.generation > 1:
         return f"new value of {_title(record)}"
     return f"create {_title(record)}"

@@ -293,8 +293,8 @@ class Connection:
                         self._end(FRAMES_LOST)
                         await trio.aclose_forcefully(self._stream)  # type: ignore[arg-type]
                     return
-                elif (due := self._outgoing.next_frame_due_at) is not None:
-                    with NODE_CLOCK.links.move_on_at(due):
+                elif (due := self._outgoing.next_frame_due) is not None:
+                    with NODE_CLOCK.links.move_on_at(due.on_links), trio.move_on_at(due.real):
                         await self._writer_wakeup.park()
                 else:
                     await self._writer_wakeup.park()
@@ -391,6 +391,11 @@ class Connection:
             self._on_refused(refusal)
 
     # ---- status ----
+
+    @property
+    def last_delay_s(self) -> float | None:
+        """The real seconds for which the last queued message is delayed, or None if a fault has dropped it."""
+        return self._outgoing.last_delay_s
 
     def statistics(self) -> Statistics:
         return self._outgoing.statistics()

@@ -12,6 +12,7 @@ from msgspec import Struct
 
 from swarmtui.objects.encoding.codec import encode
 from swarmtui.objects.encoding.transactions import Bundle
+from swarmtui.objects.entry_contents import EntryContents
 from swarmtui.objects.faults.slow_motion import Stretch
 from swarmtui.objects.no_effect import NoEffect
 from swarmtui.objects.operations import Result, Transaction
@@ -205,6 +206,7 @@ class LogLine:
     writes: int = 1  # how many transactions share the entry
     with_effect: bool = False  # whether it is known to have changed something
     no_effects: tuple[NoEffect, ...] = ()  # why its transactions changed nothing, for the first few that did not
+    contents: EntryContents | None = None  # None before 0.20
 
 
 @attrs.frozen

@@ -1,12 +1,17 @@
 """Queues a connection's outgoing frames and applies link faults to them, without any I/O.
 
 Delay and loss are applied when a frame is queued. A cut also drops the frames that are already queued.
+
+A faster pace shortens the delay of a frame that is on its way, so that it does not hold up the heartbeats behind it. A
+slower pace does not lengthen it, because clients renew their locks in real time.
 """
 
 from __future__ import annotations
 
 from collections import deque
+from typing import NamedTuple
 
+import trio
 from msgspec.structs import replace
 
 from swarmtui.stretched_clock import NODE_CLOCK
@@ -20,6 +25,22 @@ SEND_BYTES_MAX = 128 * 1024  # per write, which bounds the delay of a higher-pri
 RETRANSMIT_S = 0.2  # on a reliable channel, loss becomes this delay, like a TCP retransmission
 
 
+class Due(NamedTuple):
+    """When a delayed frame is sent: at `on_links` on the links' clock, or at `real` on trio's, whichever is first."""
+
+    on_links: float
+    real: float
+
+    @property
+    def left_s(self) -> float:
+        """The real seconds until then, at the present pace."""
+        return min(NODE_CLOCK.links.real(self.on_links), self.real) - trio.current_time()
+
+    @property
+    def has_come(self) -> bool:
+        return self.on_links <= NODE_CLOCK.links.now() or self.real <= trio.current_time()
+
+
 class OutgoingFrames:
     """The sending state of a connection. `lost_frames` is set if it must close because a fault dropped a frame."""
 
@@ -27,10 +48,11 @@ class OutgoingFrames:
         self.queues = make_queues(client_budget)
         self.counters = Statistics()
         self.lost_frames = False
+        self.last_delay_s: float | None = 0.0  # of the last frame, in real seconds; None if it was dropped
         self._faults = faults
         self._peer = peer
         self._ready_count = 0  # frames in the queues, not counting delayed ones
-        self._delayed: deque[tuple[float, Queue, bytes]] = deque()  # (due time, queue, frame)
+        self._delayed: deque[tuple[Due, Queue, bytes]] = deque()
 
     @property
     def is_cut(self) -> bool:
@@ -41,8 +63,8 @@ class OutgoingFrames:
         return fault is not None and fault.cut_out
 
     @property
-    def next_frame_due_at(self) -> float | None:
-        """When the first delayed frame is due, on the node's clock."""
+    def next_frame_due(self) -> Due | None:
+        """When the first delayed frame is due."""
         return self._delayed[0][0] if self._delayed else None
 
     def put(self, queue: Queue, frame: bytes) -> bool:
@@ -57,18 +79,25 @@ class OutgoingFrames:
                     delay_s = RETRANSMIT_S
                 if delay_s is None:
                     self.record_loss(queue.channel)
+                    self.last_delay_s = None
                     return True
                 total_delay_s += delay_s * NODE_CLOCK.beat_share
-        due = NODE_CLOCK.links.now() + total_delay_s if total_delay_s else 0.0
         queue.count_added(len(frame))
-        if due or self._delayed:
-            if self._delayed:  # a frame never overtakes a delayed one
-                due = max(due, self._delayed[-1][0])
-            self._delayed.append((due, queue, frame))
+        if total_delay_s or self._delayed:
+            self._delay(queue, frame, total_delay_s * NODE_CLOCK.links.factor)
             return True
+        self.last_delay_s = 0.0
         self._ready_count += 1
         queue.frames.append(frame)
         return False
+
+    def _delay(self, queue: Queue, frame: bytes, delay_s: float) -> None:
+        """Hold a frame back for this many real seconds."""
+        if self._delayed:  # a frame never overtakes a delayed one
+            delay_s = max(delay_s, self._delayed[-1][0].left_s)
+        due = Due(NODE_CLOCK.links.now() + delay_s / NODE_CLOCK.links.factor, trio.current_time() + delay_s)
+        self._delayed.append((due, queue, frame))
+        self.last_delay_s = delay_s
 
     def record_loss(self, channel: int) -> None:
         """Record that a fault dropped a frame.
@@ -80,12 +109,10 @@ class OutgoingFrames:
 
     def take(self) -> list[bytes]:
         """Remove and return the frames that are due, by priority, up to SEND_BYTES_MAX or one larger frame."""
-        if self._delayed:
-            now = NODE_CLOCK.links.now()
-            while self._delayed and self._delayed[0][0] <= now:
-                _, queue, frame = self._delayed.popleft()
-                self._ready_count += 1
-                queue.frames.append(frame)
+        while self._delayed and self._delayed[0][0].has_come:
+            _, queue, frame = self._delayed.popleft()
+            self._ready_count += 1
+            queue.frames.append(frame)
         frames: list[bytes] = []
         if not self._ready_count:
             return frames

@@ -99,8 +99,9 @@ def test_a_recording_shows_no_unknown_entries_for_healthy_followers(observed):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("fails", [False, True])
-def test_a_leader_that_is_cut_off_gets_a_write_while_the_timers_stand_still(ui, fails):
+def test_a_leader_that_is_cut_off_gets_a_write_and_no_other_command_runs(ui, fails):
     async def scene(app, cluster, pilot):
+        cluster.values = {}
         if fails:
             cluster.answers["partition n1"] = Answer(1, error="no host")
         assert "send n1 a write" in await press(app, pilot, "X")
@@ -108,8 +109,8 @@ def test_a_leader_that_is_cut_off_gets_a_write_while_the_timers_stand_still(ui, 
         assert not cluster.ran
         await pilot.press("left", "space", "right", "space", "w")
         await settle(app, pilot)
-        offer = [] if fails else ["offer n1 stray-write 1"]
-        assert [" ".join(words) for words in cluster.ran] == ["pace stop", "partition n1", *offer, "pace 1"]
+        offer = [] if fails else ["offer n1 colour red"]
+        assert [" ".join(words) for words in cluster.ran] == ["partition n1", *offer]
 
     ui(scene)
 

@@ -25,6 +25,7 @@ from swarmtui.demo import default_cluster_file, flaky, ticker
 from swarmtui.objects.records import KeyValue
 from swarmtui.objects.specs import GlobalMode, ReplicatedMode
 from swarmtui.project.cluster_file import parse_cluster_file
+from swarmtui.stretched_clock import StretchedClock
 from tests.support.ports import free_port
 from tests.support.waiting import PATIENCE_S
 from tests.system.virtual.world import World, simulated
@@ -177,6 +178,7 @@ class FakeKv:
 class FakeKvClient:
     def __init__(self) -> None:
         self.kv = FakeKv()
+        self.clock = StretchedClock()
 
     async def __aenter__(self) -> FakeKvClient:
         return self

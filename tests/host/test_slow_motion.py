@@ -15,7 +15,7 @@ from swarmtui.host.pacing import Pacing
 from swarmtui.node.reporting import refusals
 from swarmtui.objects.events.data import Reason
 from swarmtui.objects.faults.fault_kinds import FaultKind
-from swarmtui.objects.faults.slow_motion import PACE_MAX, PACE_STEPS, TRANSIT_MAX_S, Stretch, step_pace
+from swarmtui.objects.faults.slow_motion import PACE_MAX, PACE_STEPS, STOPPED_TRANSIT_MAX_S, Stretch, step_pace
 from swarmtui.raft.reasons import Why
 from swarmtui.stretched_clock import NodeClock, StretchedClock
 
@@ -52,7 +52,7 @@ async def test_a_stopped_clock_lets_no_wait_end_but_messages_still_travel(autoju
         assert clock.now() == 1
         clock.stretch(Stretch(), election_timeout_s=1)
         await trio.sleep_forever()
-    assert trio.current_time() == pytest.approx(4 + TRANSIT_MAX_S + year_s, abs=1e-3)
+    assert trio.current_time() == pytest.approx(4 + STOPPED_TRANSIT_MAX_S + year_s, abs=1e-3)
 
 
 @pytest.mark.parametrize(

@@ -87,3 +87,17 @@ def test_a_refusal_no_longer_says_no_quorum_once_the_quorum_is_back(error, reaso
         raise error
     (row,) = client_rows(list(log.requests), 80, is_tall=True, has_recovered=True)
     assert "".join(text for text, _ in row).endswith(reason)
+
+
+def test_a_lesson_with_a_compare_and_swap_shows_the_versions():
+    log = RequestLog()
+    with log.track("get", "a") as read:
+        read.value_read = "100"
+        read.version_read = 7
+    with log.track("cas", "a", b"110") as swap:
+        swap.version_expected = 7
+    rows = client_rows(list(log.requests), 80, is_tall=True, shows_versions=True)
+    get, cas = ("".join(text for text, _ in row) for row in rows)
+    assert "get a: 100, version 7" in get
+    assert "cas a=110 if version 7: acknowledged" in cas
+    assert "100, version" not in shown(log, is_tall=True)

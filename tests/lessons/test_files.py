@@ -32,10 +32,15 @@ def test_each_lesson_has_notes_a_reset_and_one_number_to_read():
         assert lesson.reset.run
 
 
-def test_no_packaged_lesson_relies_on_slow_motion_which_would_end():
+def test_no_packaged_step_relies_on_the_slow_motion_of_an_earlier_one():
     lessons = [load_tour(check_command), *(find_lesson(name, Path()) for name in packaged_lessons())]
-    commands = {command for lesson in lessons for step in (*lesson.setup, *lesson.steps) for command in step.run}
-    assert {command for command in commands if command.startswith("pace")} == {"pace stop", "pace 1"}
+    for lesson in lessons:
+        is_slow = False
+        for step in (*lesson.setup, *lesson.steps):
+            paces = [command for command in step.run if command.startswith("pace")]
+            assert not is_slow or step.run[0] in paces, step.text  # a presenter may talk for longer than it lasts
+            is_slow = bool(paces) and paces[-1] not in ("pace stop", "pace 1")
+        assert not is_slow
 
 
 def test_the_examples_in_the_manual_are_valid():

@@ -7,8 +7,10 @@ import trio
 import trio.testing
 
 from swarmtui.objects.dispatch import Beat
+from swarmtui.objects.faults.slow_motion import Stretch
 from swarmtui.raft.messages import ReadReply
 from swarmtui.raft.reasons import Why
+from swarmtui.stretched_clock import NodeClock
 from swarmtui.wire.calls import PeerRole
 from swarmtui.wire.channels import Channel
 from swarmtui.wire.connection import FRAMES_LOST
@@ -240,3 +242,22 @@ async def test_a_connection_that_lost_frames_closes_even_if_the_other_end_is_hea
         with trio.fail_after(PATIENCE_S):
             assert await receive(right) == []
         assert right.ended is not None
+
+
+@pytest.mark.parametrize(("later_pace", "arrives_after_s"), [(20, 0.8), (100, 0.8), (1, 0.4 + 0.4 / 20)])
+async def test_a_faster_pace_shortens_the_transit_of_a_message_and_a_slower_one_does_not_lengthen_it(
+    autojump_clock, monkeypatch, later_pace, arrives_after_s
+):
+    clock = NodeClock()
+    for module in ("connection", "outgoing"):
+        monkeypatch.setattr(f"swarmtui.wire.{module}.NODE_CLOCK", clock)
+    clock.stretch(Stretch(20, 20), election_timeout_s=0.5)
+    left, right = memory_pair(MANAGER_1, MANAGER_2)
+    async with left, right:
+        started = trio.current_time()
+        left.send_soon(Channel.RAFT, raft_message(N1, N2, "0"))
+        assert left.last_delay_s == pytest.approx(0.8)
+        await trio.sleep(0.4)
+        clock.stretch(Stretch(later_pace, later_pace), election_timeout_s=0.5)
+        await receive(right)
+        assert trio.current_time() - started == pytest.approx(arrives_after_s)

@@ -132,7 +132,7 @@ PASSWORD = "hunter2"
 def test_an_observer_may_make_no_call_that_changes_anything() -> None:
     harmless = {
         "GetStatus", "ListRecords", "GetKey", "GetKeys", "Attest", "LogRange", "Observe", "WatchRecords", "TaskOutput",
-        "GetHost", "ReadJournal", "WatchConnections",
+        "GetHost", "ReadJournal", "WatchConnections", "WatchMessages",
     }  # fmt: skip
     assert {call.__name__ for call in ALLOWED[PeerRole.OBSERVER]} == harmless
 

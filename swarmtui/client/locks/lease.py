@@ -148,7 +148,9 @@ class LockLease:
     async def _renew_until_lost(self) -> None:
         await self._created.wait()
         while True:
-            await trio.sleep(renewal_interval_s(self._ttl_s))
+            # The interval begins with the last request, because in slow motion its answer takes seconds.
+            requested_at = self._valid_until - self._ttl_s
+            await trio.sleep_until(requested_at + renewal_interval_s(self._ttl_s))
             self._renewal_began_at = trio.current_time()
             if not await self._renew():
                 self.mark_lost(REVOKED_REASON)

@@ -39,6 +39,8 @@ class LoggedRequest(Struct):
     reason: str = ""  # why it was refused, or why its outcome is unknown
     value_read: str = ""
     value_written: str = ""
+    version_read: int = 0
+    version_expected: int | None = None  # by a compare-and-swap
     lacked_leader: bool = False  # whether it was refused because the managers had no leader or no quorum
 
     @property

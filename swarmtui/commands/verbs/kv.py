@@ -129,6 +129,7 @@ async def run_get(context: Context, arguments: Arguments) -> None:
     with context.request_log.track(read_request_label(arguments), key) as request:
         record = await context.cluster.kv.get(key, consistency=requested_consistency(arguments))
         request.value_read = value_text(record)
+        request.version_read = record.version if record else 0
     if record is None:
         raise CommandFailed(f"no such key: {key}")
     context.out.show(Document(key_json(record), data=record.value))
@@ -152,7 +153,8 @@ async def run_put(context: Context, arguments: Arguments) -> None:
 async def run_cas(context: Context, arguments: Arguments) -> None:
     key = arguments.value(KEY)
     value = _read_value(context, arguments.value(VALUE))
-    with context.request_log.track("cas", key, value), _writing(context, key):
+    with context.request_log.track("cas", key, value) as request, _writing(context, key):
+        request.version_expected = arguments.value(VERSION)
         _show_version(context, key, await context.cluster.kv.cas(key, arguments.value(VERSION), value))
 
 

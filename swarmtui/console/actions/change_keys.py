@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
+from swarmtui.console.actions.colour_keys import ColourKeys
 from swarmtui.console.actions.context import KeyContext
 from swarmtui.console.actions.dispatch import CommandDispatcher
 from swarmtui.console.keys.commands import Invocation, KeyTarget, NotApplicable, invocation_for
@@ -15,7 +16,13 @@ REPORT_DELAY_S = 2.0  # how long the host may still report the old speed after a
 
 
 class ChangeKeys:
-    def __init__(self, context: KeyContext, dispatcher: CommandDispatcher) -> None:
+    """With `opens_messages`, the first slow motion opens the diagram of the messages."""
+
+    def __init__(
+        self, context: KeyContext, dispatcher: CommandDispatcher, colour_keys: ColourKeys, *, opens_messages: bool
+    ) -> None:
+        self._colour_keys = colour_keys
+        self._opens_messages = opens_messages
         self._app = context.app
         self._screen = context.screen
         self._state = context.state
@@ -54,33 +61,17 @@ class ChangeKeys:
     def _submit_split(self, split: Split | None) -> None:
         if split is None:
             return
-        if split.offer is None:
-            self._dispatcher.submit(split.partition)
+        if split.leader_to_write_to:
+            self._colour_keys.partition_and_write(split.partition, split.leader_to_write_to)
         else:
-            work = self._partition_and_offer(split.partition, split.offer)
-            self._app.run_worker(work, group="commands", exit_on_error=False)
-
-    async def _partition_and_offer(self, partition: Invocation, offer: Invocation) -> None:
-        """Partition the network, and then offer a write to the leader that is cut off.
-
-        That leader would step down within an election timeout, and then refuse the write. So the timers are stopped
-        until both commands have run. If the console ends meanwhile, the host starts them again.
-        """
-        run = self._dispatcher.run_and_wait
-        before = self._state.model.assessment(self._state.now())
-        if before.timers_run and not await run(Invocation(("pace", "stop"))):
-            return
-        if await run(partition):
-            await run(offer)
-        if before.timers_run:  # not through the dispatcher, which would clear the result from the screen
-            answer = await self._state.backend.run(("pace", f"{before.pace:g}"))
-            if answer.exit_code:
-                self._app.notify(answer.error, severity="error")
+            self._dispatcher.submit(split.partition)
 
     def change_slow_motion(self, steps: int) -> None:
         """Slow down by `steps`, or speed up if negative. Presses add up even before the host reports the new speed."""
         if self._dispatcher.refuse_if_read_only("pace"):
             return
+        if steps > 0:
+            self._open_messages_once()
         if not self._is_sending and self._state.now() - self._answered_at > REPORT_DELAY_S:
             self._wanted_pace = slow_motion_factor(self._state.model.host.report)
         before = self._wanted_pace
@@ -93,6 +84,13 @@ class ChangeKeys:
         elif not self._is_sending:
             self._is_sending = True
             self._app.run_worker(self._send_pace_commands(), group="commands", exit_on_error=False)
+
+    def _open_messages_once(self) -> None:
+        facts = self._screen.facts
+        if self._opens_messages and facts.shows_raft_layout and facts.can_show_messages:
+            self._opens_messages = False
+            self._state.story_player.close()
+            self._screen.open_messages()
 
     async def _send_pace_commands(self) -> None:
         """Run one `pace` command at a time, because concurrent ones can overtake each other."""

@@ -55,6 +55,8 @@ class CommandSequence:
         outputs = [result.lines for result in results]
         if len(results) == 1:
             self._dispatcher.show_result(results[0], typed=True)
+        elif any(self._dispatcher.must_conceal(result.invocation) for result in results):
+            self._dispatcher.show_concealed_outcome(has_failed=any(result.answer.exit_code for result in results))
         elif any(result.problem for result in results) or any(len(output) > 1 for output in outputs):
             rows = []
             for result, output in zip(results, outputs, strict=True):

@@ -80,7 +80,7 @@ class DeveloperKeys:
             "wrap": self.toggle_wrap,
             "raw": self.toggle_json,
             "follow": self.toggle_follow,
-            "full_screen": self._screen.toggle_full_screen,
+            "full_screen": self._screen.next_full_screen,
             "layout": self.switch_layout,
         }
 

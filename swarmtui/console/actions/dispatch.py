@@ -8,6 +8,7 @@ from contextlib import contextmanager
 from functools import partial
 from typing import NamedTuple
 
+import attrs
 from textual.notifications import SeverityLevel
 
 from swarmtui.console.actions.command_order import CommandOrder
@@ -30,6 +31,7 @@ DEPLOYMENTS = tuple(("service", verb) for verb in ("create", "update", "rollback
 # Commands that start with one of these words need a leader, unless they are read-only.
 THROUGH_LEADER = ("kv", "service", "secret", "config", "stack", "node", "swarm", "drain", "activate")
 RECOVERY = ("swarm", "init")  # needs no leader, and says at length what it keeps and loses
+PRIVATE_LINE = "a hidden command"
 WAITING_SECONDS = 3600.0  # a "waiting" notification must stay until the result replaces it
 ERROR_SECONDS = 10.0
 NOTIFICATION_PADDING = 3  # cells of border and padding around a notification
@@ -96,8 +98,29 @@ class CommandDispatcher:
             self._state.pending_commands.add(invocation)
             self._app.run_worker(self.run_and_wait(invocation, typed=typed), group="commands", exit_on_error=False)
 
+    def note_typed(self, words: Sequence[str]) -> None:
+        """Note whether the viewers have seen this command. It may run only after the screen is shown again."""
+        from swarmtui.console.actions.used_key import writes_of  # keeps start-up fast
+
+        command = self._parse_typed(words).words
+        if self._app.is_hidden_from_viewers:
+            self._state.private_commands.add(command, writes_of(command))
+        elif self._state.private_commands:
+            self._state.private_commands.discard(command, writes_of(command))
+
     def typed_invocation(self, words: Sequence[str]) -> Invocation:
+        invocation = self._parse_typed(words)
+        return attrs.evolve(invocation, is_private=invocation.words in self._state.private_commands)
+
+    def _parse_typed(self, words: Sequence[str]) -> Invocation:
         return Invocation(expand_short_form(words))
+
+    def must_conceal(self, invocation: Invocation) -> bool:
+        """Whether the command was typed while the screen was hidden, and the viewers see it again."""
+        return invocation.is_private and not self._app.is_hidden_from_viewers
+
+    def _echo(self, invocation: Invocation, ink: str) -> None:
+        self._context.echo(_public_line(invocation), ink)
 
     async def run_and_wait(self, invocation: Invocation, *, typed: bool = False) -> bool:
         """Run the command, show its result and return whether it succeeded. The caller must be a Textual worker."""
@@ -110,7 +133,7 @@ class CommandDispatcher:
     async def run_in_sequence(self, invocation: Invocation) -> CommandResult | None:
         """Run one of several typed commands. Only a failure is shown, as it matters for the next one's question."""
         result = await self._run_as_pending(invocation, typed=True)
-        if result is not None and result.answer.exit_code:
+        if result is not None and result.answer.exit_code and not self.must_conceal(invocation):
             self._notify(result.invocation, result.problem, "error")
         return result
 
@@ -125,7 +148,7 @@ class CommandDispatcher:
         finally:
             self._state.pending_commands.discard(invocation)
         if result is not None:
-            self._context.echo(result.invocation.line, "bad" if result.answer.exit_code else "good")
+            self._echo(result.invocation, "bad" if result.answer.exit_code else "good")
         return result
 
     def _with_up_arguments(self, invocation: Invocation) -> Invocation:
@@ -133,7 +156,7 @@ class CommandDispatcher:
             return invocation
         from swarmtui.console.actions.up_arguments import with_up_arguments  # keeps start-up fast
 
-        return Invocation(with_up_arguments(invocation.words, self.up_arguments), invocation.shown)
+        return attrs.evolve(invocation, words=with_up_arguments(invocation.words, self.up_arguments))
 
     async def _confirm_and_run(self, invocation: Invocation, typed: bool) -> CommandResult | None:
         """Return the command's result, or None if the user declines it or the console is read-only."""
@@ -148,11 +171,11 @@ class CommandDispatcher:
             if not await self._confirm(invocation, typed):
                 return None
             self._app.clear_notifications()
-            self._context.echo(invocation.line, "echo")
+            self._echo(invocation, "echo")
             began = self._state.now()
             will_wait = self._would_wait_for_leader(invocation)
             if will_wait:
-                self._app.notify("waiting for a leader…", title=invocation.line, timeout=WAITING_SECONDS)
+                self._app.notify("waiting for a leader…", title=_public_line(invocation), timeout=WAITING_SECONDS)
             with self._running(invocation):
                 if typed:
                     await self._follow_used_key(invocation)
@@ -168,11 +191,11 @@ class CommandDispatcher:
     def _running(self, invocation: Invocation) -> Iterator[None]:
         """Count the command as running, which it is not while it waits for its turn or for confirmation."""
         self._order.limit_turn()
-        self._state.running_lines.append(invocation.line)
+        self._state.running_lines.append(_public_line(invocation))
         try:
             yield
         finally:
-            self._state.running_lines.remove(invocation.line)
+            self._state.running_lines.remove(_public_line(invocation))
 
     async def catch_up_for(self, invocation: Invocation) -> None:
         """Learn what the earlier commands have just done, if that can decide whether this one needs confirmation."""
@@ -197,8 +220,7 @@ class CommandDispatcher:
         """Show the values of the command's key on the cards, unless the presenter is hiding it from the viewers."""
         from swarmtui.console.actions.used_key import key_used_by  # keeps start-up fast
 
-        is_hidden = self._app.share is not None and self._app.share.is_hidden
-        if not is_hidden and (key := key_used_by(invocation.words)):
+        if not invocation.is_private and (key := key_used_by(invocation.words)):
             await self._state.backend.follow_key(key)
 
     async def _run_as_own_change(self, invocation: Invocation, typed: bool) -> Answer:
@@ -206,7 +228,8 @@ class CommandDispatcher:
         from swarmtui.console.actions.risk import own_command  # keeps start-up fast
 
         state = self._state
-        command = own_command(invocation, state.model, state.now()) if state.model.capabilities.shows_raft else None
+        is_replayable = state.model.capabilities.shows_raft and not invocation.is_private
+        command = own_command(invocation, state.model, state.now()) if is_replayable else None
         if command is None:
             return await self._run(invocation, typed)
         state.own_changes.begin(command)
@@ -256,6 +279,9 @@ class CommandDispatcher:
             question = self._question(invocation, typed)
             if question is None or question == answered:
                 break
+            if self.must_conceal(invocation):
+                self._app.notify(f"{PRIVATE_LINE} was not run, because it needs a confirmation", severity="warning")
+                return False
             current_question = partial(self._question, invocation, typed, is_open=True)
             dialog = Confirm(question, current_question, is_repeated=answered is not None)
             if not await self._app.push_screen_wait(dialog):
@@ -292,6 +318,9 @@ class CommandDispatcher:
         Success is usually not announced for a key, or if a banner has appeared since the command began.
         """
         invocation, answer, began = result
+        if self.must_conceal(invocation):
+            self.show_concealed_outcome(has_failed=answer.exit_code != 0)
+            return
         if invocation.words[:2] == RECOVERY and "\n" in answer.error:
             rows = self.wrap([*answer.error.splitlines(), *answer.lines])
             self._app.push_screen(TextPage(invocation.line, rows, ascii_only=self._state.ascii_only))
@@ -313,6 +342,12 @@ class CommandDispatcher:
             if is_deployment or banner is None or banner.since < began:  # a new banner already shows the result
                 self._notify(invocation, " · ".join(lines), "information")
 
+    def show_concealed_outcome(self, *, has_failed: bool) -> None:
+        if has_failed:
+            self._app.notify(f"{PRIVATE_LINE} has failed; hide the screen and repeat it to see why", severity="error")
+        else:
+            self._app.notify(f"{PRIVATE_LINE} has succeeded")
+
     def wrap(self, lines: Sequence[str]) -> list[str]:
         """Wrap the lines to the width of a page."""
         from swarmtui.console.modals.why import FRAME  # keeps start-up fast
@@ -329,6 +364,11 @@ class CommandDispatcher:
         title = invocation.line if len(text) + NOTIFICATION_PADDING <= self._app.size.width else ""
         timeout = None if severity == "information" else ERROR_SECONDS
         self._app.notify(text, severity=severity, title=title, timeout=timeout)
+
+
+def _public_line(invocation: Invocation) -> str:
+    """Return the command's text for a place that can outlast the hiding of the screen."""
+    return f"({PRIVATE_LINE})" if invocation.is_private else invocation.line
 
 
 def merge_one_word_lines(command: Sequence[str], lines: Sequence[str]) -> list[str]:

@@ -26,11 +26,11 @@ ARROWS = ("→", "->", ">")
 class LessonDispatcher(CommandDispatcher):
     """Accepts a client's name before a command, as in `A: kv get balance`, and passes it on to the lesson's link."""
 
-    def typed_invocation(self, words: Sequence[str]) -> Invocation:
+    def _parse_typed(self, words: Sequence[str]) -> Invocation:
         client, command = split_client(list(words))
         if not command:
-            return super().typed_invocation(words)
-        return attrs.evolve(super().typed_invocation(command), client=client)
+            return super()._parse_typed(words)
+        return attrs.evolve(super()._parse_typed(command), client=client)
 
     async def _run(self, invocation: Invocation, typed: bool) -> Answer:
         if invocation.client:

@@ -16,6 +16,7 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.logs.sources import with_stacks_expanded
 from swarmtui.commands.query.target_effects import predict_effect
 from swarmtui.commands.query.targets import resolve
+from swarmtui.console.actions.used_key import writes_of
 from swarmtui.console.keys.commands import Invocation, KeyTarget
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot, NodeRow
 from swarmtui.console.model.fold import Model
@@ -84,22 +85,18 @@ def own_command(invocation: Invocation, model: Model, now: float) -> OwnCommand 
     if parsed.command is None or parsed.help is not None or parsed.command.risk is Risk.READ:
         return None
     log_ends = {name: log.last for name, log in model.log.nodes.items()}
-    if parsed.name == ("kv", "delete"):
-        key = parsed.arguments.get_texts("keys")[0]
-        return OwnCommand("delete", f"delete {key}", now, log_ends, key)
-    if parsed.name in (("kv", "put"), ("kv", "cas"), ("offer",)):
-        key = parsed.arguments.get_text("key")
-        value = parsed.arguments.get_text("value")
-        condition = f" if version {parsed.arguments.by_name('version')}" if parsed.name == ("kv", "cas") else ""
-        return OwnCommand("write", f"put {key} = {value}{condition}", now, log_ends, key, value)
     text = " ".join(invocation.words)
-    if parsed.name == ("kv", "write"):  # one of its changes is enough to find the entry
-        pairs = parsed.arguments.get_texts("pairs")
-        if len(pairs) >= 2:
-            return OwnCommand("write", text, now, log_ends, key=pairs[0], value=pairs[1])
-        if deleted_keys := parsed.arguments.get_texts("delete"):
-            return OwnCommand("write", text, now, log_ends, key=deleted_keys[0])
-    return OwnCommand(parsed.name[-1], text, now, log_ends)
+    writes = writes_of(invocation.words)
+    if not writes:
+        return OwnCommand(parsed.name[-1], text, now, log_ends)
+    write = writes[0]  # one of its changes is enough to find the entry
+    if parsed.name == ("kv", "delete"):
+        return OwnCommand("delete", f"delete {write.key}", now, log_ends, write.key)
+    if parsed.name == ("kv", "write"):
+        return OwnCommand("write", text, now, log_ends, write.key, write.value)
+    if parsed.name == ("kv", "cas"):
+        write = attrs.evolve(write, expected=parsed.arguments.by_name("version"))
+    return OwnCommand("write", write.logged, now, log_ends, write.key, write.value, write)
 
 
 def resolve_log_targets(words: Sequence[str], model: Model, snapshot: ClusterSnapshot) -> list[KeyTarget]:

@@ -6,6 +6,7 @@ import os
 from pathlib import Path
 
 from swarmtui.console.actions.context import KeyContext
+from swarmtui.console.model.key_values import KeyUsed
 from swarmtui.console.terminal.screen_files import save_screen, unused_paths
 
 
@@ -31,8 +32,8 @@ def save_screenshot(context: KeyContext, name: str) -> None:
         context.app.notify(f"saved {' and '.join(path.name for path in paths)} in {paths[0].absolute().parent}")
 
 
-def handle_escape(context: KeyContext) -> None:
-    """Close the first of: notification, story, selection, search, filter, output, full screen, pane, banner."""
+def handle_escape(context: KeyContext, *, keeps_chips: bool) -> None:
+    """Close the first of: notification, story, selection, search, filter, output, full screen, pane, chips, notice."""
     pane = context.screen.current_list
     screen = context.screen
     if context.app.has_notification:
@@ -53,6 +54,9 @@ def handle_escape(context: KeyContext) -> None:
         screen.toggle_full_screen()
     elif screen.is_log_replaced and screen.current_pane is screen.nodes:  # Esc never changes what K would kill
         screen.use_layout(screen.navigation.layout)
+    elif context.state.live_snapshot().key_values is not None and not keeps_chips:
+        context.state.observe(KeyUsed(""))
+        context.app.run_worker(context.state.backend.follow_key(""), exit_on_error=False)
     else:
         screen.what_happened.dismiss()
     context.paint()

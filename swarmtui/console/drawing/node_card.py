@@ -75,6 +75,8 @@ class Card:
 def node_card(card: Card, width: int, task_rows: int = 0, chip_height: int = 0) -> Sequence[Line]:
     """Draw the card as `CARD_ROWS + chip_height + task_rows` lines of `width` cells."""
     strokes, ink, role_ink = card.standing.value
+    if card.standing is CardStyle.DEAD and chip_height:  # beside chips, a red background must always be a value
+        role_ink = ink
     room = text_width(width)
     margin = " " * ((width - FRAME_CELLS - room) // 2)
     role = card.role if len(card.role) <= room else card.role.split(" ", 1)[-1]

@@ -20,27 +20,35 @@ LANE_WIDTH_MAX = 14
 LANES_SHARE = 3  # within those limits, the lanes together take a third of the width
 TEXT_OFFSET = 3  # columns from the last lifeline to a row's text
 LABEL_OFFSET = 2  # columns from a lifeline to a label beside it
+BROKEN_SHAFT_MIN = 2  # cells that a label leaves of a dashed or dotted shaft, whose look says that it has not arrived
 
 STROKES = {Delivery.ARRIVED: "─▸◂", Delivery.UNKNOWN: "╌▹◃", Delivery.LOST: "┄✗✗"}  # the shaft and the two heads
 LARGE_ENDS = str.maketrans("▸◂▹◃├┼┤", "▶◀▷◁●●●")  # for lanes, where an audience must see who sent what
+HEADS = frozenset("▶◀▷◁✗")
 MEANINGS = {Delivery.UNKNOWN: "╌▹ sent, but not known to have arrived", Delivery.LOST: "┄✗ dropped by a fault"}
 SECOND_ROW_LABELS = {Delivery.UNKNOWN: ("(sent)", "quiet"), Delivery.LOST: ("(lost)", "error")}
-MOVING_INKS = {"good": "good-fill", "bad": "bad-fill", "error": "bad-fill", "quiet": "quiet-fill"}
+MOVING_INKS = {"good": "good-fill", "bad": "bad-fill", "error": "bad-fill", "warn": "warn-fill", "quiet": "quiet-fill"}
 
 
 @attrs.frozen
 class Lifelines:
-    """The column of each node's lifeline, in a diagram of this `width`. Those of the `silent` nodes are dashed."""
+    """The column of each node's lifeline, in a diagram of this `width`. Those of the `silent` nodes are dashed.
+
+    `walls` are the columns between the sides of a partition. A lost message ends at the first one.
+    """
 
     columns: Mapping[str, int]
     width: int
     silent: Collection[str] = ()
+    walls: Collection[int] = ()
 
     def cells(self) -> list[Span]:
         cells = [(" ", "frame")] * self.width
         for name, x in self.columns.items():
             if x < self.width:
                 cells[x] = ("╎", "faint") if name in self.silent else ("│", "frame")
+        for x in self.walls:
+            cells[x] = "╳", "faint"
         return cells
 
     def line(self) -> Line:
@@ -111,6 +119,17 @@ def lane_rows(exchange: Exchange, lifelines: Lifelines, progress: float = 1.0) -
     return [merge_spans(row) for row in rows]
 
 
+def single_lane_row(exchange: Exchange, lifelines: Lifelines) -> Line:
+    """Draw messages of any fate on exactly one line. A label that does not fit on it is reduced to its detail."""
+    exchange = attrs.evolve(exchange, arrows=tuple(_drawable(exchange.arrows, lifelines)))
+    if not exchange.arrows:
+        return lifelines.line()
+    rows = _labelled_arrows(exchange, lifelines, 1.0)
+    if len(rows) > 1 and exchange.detail:
+        rows = _labelled_arrows(attrs.evolve(exchange, text=""), lifelines, 1.0)
+    return merge_spans(rows[-1])
+
+
 def _label(exchange: Exchange) -> str:
     return one_line(f"{exchange.text} {exchange.detail}").strip()
 
@@ -120,7 +139,7 @@ def _labelled_event(exchange: Exchange, lifelines: Lifelines) -> list[Span]:
     label = _label(exchange)
     columns = sorted(lifelines.columns[name] for name in exchange.nodes if name in lifelines.columns)
     if not columns:
-        _write_centred(cells, lifelines.width // 2, f" {label} " if label else "", exchange.ink)
+        _write(cells, *_centred(lifelines.width // 2, f" {label} " if label else "", lifelines.width), exchange.ink)
     for x in columns:
         right_room = lifelines.width - x - LABEL_OFFSET
         if cell_len(label) <= right_room or right_room > x:
@@ -138,27 +157,37 @@ def _labelled_arrows(exchange: Exchange, lifelines: Lifelines, progress: float) 
     """Draw arrows with their name: at their heads while they move, and then on a shaft, beside them or above them."""
     cells = [(mark.translate(LARGE_ENDS), ink) for mark, ink in _marked_cells(exchange, lifelines, progress)]
     label = _label(exchange)
-    ends = sorted(lifelines.columns[name] for name in exchange.participants)
-    place = _place_for_label(label, ends, lifelines.width)
+    ends = sorted({_end_column(arrow, lifelines) for arrow in exchange.arrows})
+    ends = sorted({*ends, *(lifelines.columns[arrow.source] for arrow in exchange.arrows)})
+    is_solid = exchange.deliveries == {Delivery.ARRIVED}
+    place = _place_for_label(label, ends, cells, 0 if is_solid else BROKEN_SHAFT_MIN)
     rows = [cells] if place else [lifelines.cells(), cells]
-    if progress < 1:
+    if progress < 1 or any(arrow.progress < 1 for arrow in exchange.arrows):
         _write_moving_names(cells, exchange, lifelines, progress)
-    elif place:
-        _write(cells, *place, exchange.ink)
-    else:
-        _write_centred(rows[0], (ends[0] + ends[-1]) // 2, f" {label} ", exchange.ink)
+        return rows
+    start, text = place or _centred((ends[0] + ends[-1]) // 2, f" {label} ", lifelines.width)
+    _write(rows[0], start, text, exchange.ink)
+    if exchange.name_ink:
+        name = one_line(exchange.text)
+        _write(rows[0], start + text.index(name), name, exchange.name_ink)
     return rows
 
 
-def _place_for_label(label: str, ends: Sequence[int], width: int) -> tuple[int, str] | None:
-    """Return the column and the text of a label in the row of the arrows that have these ends, if it fits."""
+def _place_for_label(label: str, ends: Sequence[int], cells: Sequence[Span], shaft_min: int) -> tuple[int, str] | None:
+    """Return the column and the text of a label in the row of the arrows that have these ends, if it fits.
+
+    It covers no head, and leaves `shaft_min` cells of the shaft.
+    """
     if not label:
         return 0, ""
     length = cell_len(label)
     for left, right in sorted(pairwise(ends), key=lambda pair: pair[1] - pair[0]):  # a short one crosses no lifeline
-        if length + len("├─  ─▶") <= right - left:
-            return (left + right - length + 1) // 2 - 1, f" {label} "
-    if ends[-1] + LABEL_OFFSET + length <= width:
+        first = left + 2 if cells[left + 1][0] in HEADS else left + 1
+        last = right - 2 if cells[right - 1][0] in HEADS else right - 1
+        if first + length + 1 + shaft_min <= last:  # with a space on each side
+            centred = (left + right - length + 1) // 2 - 1
+            return max(first, min(centred, last - length - 1)), f" {label} "
+    if ends[-1] + LABEL_OFFSET + length <= len(cells):
         return ends[-1] + LABEL_OFFSET, label
     if length < ends[0]:
         return ends[0] - 1 - length, label
@@ -170,20 +199,49 @@ def _write_moving_names(cells: list[Span], exchange: Exchange, lifelines: Lifeli
     name = one_line(exchange.text)
     if not name:
         return
+    ink = exchange.name_ink or MOVING_INKS.get(exchange.ink, "title-focus")
+    moving = [arrow for arrow in exchange.arrows if min(progress, arrow.progress) < 1]
+    for arrow in moving:
+        if arrow.progress < 1:
+            _mark_as_under_way(cells, arrow, lifelines, ink)
+    # In a live diagram, the dots are all that says who has answered, so no name may cover another's.
+    columns = {lifelines.columns[arrow.source] for arrow in exchange.arrows if progress == 1}
     taken: set[int] = set()
-    for arrow in exchange.arrows:
+    for arrow in moving:
         source, head = _extent(arrow, lifelines, progress)
         text = f" {name} ▶" if source < head else f"◀ {name} "
         start = head + 1 - cell_len(text) if source < head else head
+        if arrow.progress < 1:
+            start = _between_lifelines(start, cell_len(text), arrow, lifelines)
         start = max(0, min(start, len(cells) - cell_len(text)))
-        if taken.isdisjoint(range(start - 1, start + cell_len(text) + 1)):
+        other_senders = columns - {source}
+        covers_sender = not other_senders.isdisjoint(range(start, start + cell_len(text)))
+        if not covers_sender and taken.isdisjoint(range(start - 1, start + cell_len(text) + 1)):
             taken.update(range(start, start + cell_len(text)))
-            _write(cells, start, text, MOVING_INKS.get(exchange.ink, "title-focus"))
+            _write(cells, start, text, ink)
 
 
-def _write_centred(cells: list[Span], middle: int, text: str, ink: str) -> None:
-    start = min(middle - cell_len(text) // 2, len(cells) - cell_len(text))
-    _write(cells, max(0, start), text, ink)
+def _mark_as_under_way(cells: list[Span], arrow: Arrow, lifelines: Lifelines, ink: str) -> None:
+    """Fill the head of a live message, so that it never looks as if it had arrived, and dot the rest of its way."""
+    _, head = _extent(arrow, lifelines, 1.0)
+    cells[head] = cells[head][0], ink
+    for x in range(*sorted((head, lifelines.columns[arrow.target]))):
+        if cells[x][0] == " ":
+            cells[x] = "·", "quiet"
+
+
+def _between_lifelines(start: int, length: int, arrow: Arrow, lifelines: Lifelines) -> int:
+    """Move a live message's name off its sender's lifeline. If it is too long for that, it stops before its target."""
+    source = lifelines.columns[arrow.source]
+    target = lifelines.columns[arrow.target]
+    if source < target:
+        return min(max(start, source + 1), target - length - 1)
+    return max(min(start, source - length), target + 2)
+
+
+def _centred(middle: int, text: str, width: int) -> tuple[int, str]:
+    """Return the first column of a text around `middle`, and the text."""
+    return max(0, min(middle - cell_len(text) // 2, width - cell_len(text))), text
 
 
 def _write(cells: list[Span], start: int, text: str, ink: str) -> None:
@@ -202,11 +260,21 @@ def _drawable(arrows: Iterable[Arrow], lifelines: Lifelines) -> list[Arrow]:
     return [arrow for arrow in arrows if arrow.source in lifelines.columns and arrow.target in lifelines.columns]
 
 
+def _end_column(arrow: Arrow, lifelines: Lifelines) -> int:
+    """Return the column of the target's lifeline, or of the wall that stops a lost message."""
+    source = lifelines.columns[arrow.source]
+    target = lifelines.columns[arrow.target]
+    if arrow.delivery is not Delivery.LOST:
+        return target
+    walls = (x for x in lifelines.walls if min(source, target) < x < max(source, target))
+    return min(walls, key=lambda x: abs(x - source), default=target)
+
+
 def _extent(arrow: Arrow, lifelines: Lifelines, progress: float) -> tuple[int, int]:
     """Return the columns of an arrow's source and of its head, which ends up next to the target's lifeline."""
     source = lifelines.columns[arrow.source]
-    distance = lifelines.columns[arrow.target] - source
-    length = max(1, round(progress * (abs(distance) - 1)))
+    distance = _end_column(arrow, lifelines) - source
+    length = max(1, round(min(progress, arrow.progress) * (abs(distance) - 1)))
     return source, source + length if distance > 0 else source - length
 
 

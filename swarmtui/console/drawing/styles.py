@@ -22,6 +22,7 @@ DIM_STRENGTH = 0.5
 FADED_STRENGTH = 0.8
 GLOBAL_TASK_STRENGTH = 0.7
 DIMMED_STRENGTH = 0.62
+DIM_CHIP_STRENGTH = 0.22
 
 LIGHT_FILL_BRIGHTNESS = 0.45  # from here on, black text is easier to read than white
 
@@ -70,6 +71,8 @@ def _styles_for_value(value: str) -> dict[str, Ink]:
     return {
         value: Ink(value, is_text=False),
         f"{value}-fill": Ink(background=value, bold=True, has_plain_text=True),
+        f"{value}-dim": Ink(value, strength=DIM_CHIP_STRENGTH, is_text=False),
+        f"{value}-dim-fill": Ink("foreground", value, strength=DIM_CHIP_STRENGTH),
     }
 
 

@@ -14,8 +14,10 @@ from typing import Any, Generic, TypeVar, cast
 import attrs
 
 from swarmtui.console.model.observations import EventSeen, MarkSeen
+from swarmtui.objects.entry_contents import EntryContents, KeyChange
 from swarmtui.objects.events import Event
 from swarmtui.objects.records import Service, Task
+from swarmtui.wire.message_calls import MessageReport
 from swarmtui.wire.node_calls import LogLine, Mark
 
 T = TypeVar("T")
@@ -23,7 +25,10 @@ T = TypeVar("T")
 POINTER_BYTES = 8
 SHARED = (Task, Service)  # these classes are not copied, because they are frozen, large and rarely change
 # These classes are pickled as tuples, which is twice as fast.
-TUPLE_GETTERS = {cls: attrgetter(*attrs.fields_dict(cls)) for cls in (Event, Mark, LogLine, MarkSeen)}
+TUPLE_GETTERS = {
+    cls: attrgetter(*attrs.fields_dict(cls))
+    for cls in (Event, Mark, LogLine, MarkSeen, EntryContents, KeyChange, MessageReport)
+}
 
 
 class _Shared:

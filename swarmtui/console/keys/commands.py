@@ -47,6 +47,7 @@ class Invocation:
     words: tuple[str, ...]
     shown: str = ""  # displayed instead of `words` if they are unwieldy
     client: str = ""  # in a lesson, the name of the client that sends it
+    is_private: bool = False  # whether it was typed while the screen was hidden from its viewers
 
     @property
     def line(self) -> str:

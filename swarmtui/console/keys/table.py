@@ -79,6 +79,7 @@ CHANGE_KEYS: tuple[Key, ...] = (
     ),
 )
 ROLE_KEY = Key("node.role", "M", "M", "submit('role')", "promote", "promote a worker or demote a manager", changes=True)
+WRITE_KEY = Key("key.write", "W", "W", "write_colour", "write", "write the next colour to the key colour", changes=True)
 HEAL_KEYS: tuple[Key, ...] = (
     Key("fault.undo", "u", "u", "submit('undo')", "undo", "undo the last fault", changes=True),
     Key("fault.heal", "H", "H", "submit('heal')", "heal all", "heal all faults", changes=True),
@@ -110,7 +111,14 @@ SERVICE_KEYS: tuple[Key, ...] = (
     Key("service.browse", "o", "o", "dev_key('browse')", "open", "open its address in the browser"),
 )
 OUTPUT_KEYS: tuple[Key, ...] = (
-    Key("view.full", "f", "f", "dev_key('full_screen')", "full", "toggle full screen for this pane"),
+    Key(
+        "view.full",
+        "f",
+        "f",
+        "dev_key('full_screen')",
+        "full",
+        "full screen; the nodes show their messages, then all tasks",
+    ),
     Key("output.wrap", "w", "w", "dev_key('wrap')", "wrap", "toggle line wrapping"),
     Key("output.raw", "y", "y", "dev_key('raw')", "raw", "show lines of JSON raw, or formatted again"),
     Key("output.clear", "z", "z", "dev_key('clear')", "clear", "clear the output; swarmtui logs keeps it"),
@@ -185,7 +193,7 @@ OTHER_KEYS: tuple[Key, ...] = (
     Key("habit.restart", "r", "", "dev_key('restart_hint')", "", ""),
     Key("habit.heal", "h", "", "dev_key('heal_hint')", "", ""),
     Key("view.save", "ctrl+s", "ctrl+s", "save", "", "save the screen as SVG and text; :save FILE names the file"),
-    Key("view.back", "escape", "esc", "escape", "", "close a message, selection, search, filter or full screen"),
+    Key("view.back", "escape", "esc", "escape", "", "close a message, selection, filter, full screen or the chips"),
 )
 MOVE_KEYS = (  # (Textual key names, action)
     ("up,k", "move(-1)"),
@@ -208,6 +216,7 @@ MOVES = (
 KEYS: tuple[Key, ...] = (
     *CHANGE_KEYS,
     ROLE_KEY,
+    WRITE_KEY,
     *SERVICE_KEYS,
     *OUTPUT_KEYS,
     *HEAL_KEYS,
@@ -245,6 +254,7 @@ def unavailable_actions(capabilities: Capabilities) -> frozenset[str]:
         ids += ("fault.undo", "fault.heal", "habit.heal", "pace.slower", "pace.faster")
     if not capabilities.shows_raft:
         ids += ("view.why", "view.election", "time.election", "time.change", "pane.raft", "pane.happened")
+        ids += ("key.write",)
     if not capabilities.is_local:
         ids += ("service.deploy", "service.attach", "service.browse")
     return frozenset(KEY_BY_ID[id].action for id in ids)

@@ -8,6 +8,7 @@
     output      a stream for each followed task (`output_streams`)
     usage       CPU and memory of the running tasks, every two seconds while they change (`usage`)
     values      once the user has used a key, each manager's value after it has applied entries (`value_follower`)
+    messages    while their diagram is open, a stream of each manager's Raft messages (`message_follower`)
 
 Failures are reported as observations and retried until `stop` is called.
 """
@@ -28,6 +29,7 @@ from swarmtui.client.journals import FetchedJournal, fetch_journals
 from swarmtui.commands.machine.machine import ThisMachine
 from swarmtui.console.backend import EXIT_UNAVAILABLE, Sink
 from swarmtui.console.live.log_requests import LogRequests
+from swarmtui.console.live.message_follower import MessageFollower
 from swarmtui.console.live.output_streams import OutputStreams
 from swarmtui.console.live.records_follower import RecordsFollower
 from swarmtui.console.live.trio_host import TrioHost, TrioStopped
@@ -91,6 +93,7 @@ class ClusterLink:
         self._log_requests: LogRequests | None = None
         self._outputs: OutputStreams | None = None
         self._values: ValueFollower | None = None
+        self._messages: MessageFollower | None = None
 
     # ---------------------------------------------------------------------------------------------- from the screen
 
@@ -107,6 +110,10 @@ class ClusterLink:
     def follow_output(self, tasks: Sequence[tuple[str, str]], *, restart: bool = True) -> None:
         if self._outputs is not None:
             self._outputs.follow(tasks, restart=restart)
+
+    def follow_messages(self, managers: frozenset[str]) -> None:
+        if self._messages is not None:
+            self._messages.follow(managers)
 
     async def run(self, words: Sequence[str]) -> Answer:
         cluster = self._cluster
@@ -190,6 +197,7 @@ class ClusterLink:
             await self._on_connected(cluster, nursery)
             self._log_requests = LogRequests(cluster, self._emit, nursery)
             self._outputs = OutputStreams(cluster, self._emit, nursery)
+            self._messages = MessageFollower(cluster, self._emit, nursery)
             nursery.start_soon(self._follow_nodes, cluster, nursery)
             nursery.start_soon(self._records_follower.run, cluster)
             nursery.start_soon(self._follow_host, cluster)
@@ -242,6 +250,7 @@ class ClusterLink:
     async def _observe_node(self, cluster: Cluster, node: str) -> None:
         """Stream one node's status updates and events, reconnecting with backoff."""
         assert self._values is not None
+        assert self._messages is not None
         seq = -1
         started_at = 0.0
         pause = RETRY_S
@@ -249,6 +258,7 @@ class ClusterLink:
             try:
                 report = await self._fetch_report(cluster, node)
                 if report is not None:
+                    self._messages.on_node_linked(node)
                     if report.started_at != started_at:  # a restarted node numbers its events from 1 again
                         seq = -1
                         started_at = report.started_at

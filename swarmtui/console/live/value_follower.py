@@ -40,12 +40,14 @@ class ValueFollower:
         self._tag_secret = os.urandom(32)  # without it, a recording's tags would let a hidden value be guessed
 
     async def follow(self, key: str) -> None:
-        """Follow this key from now on. Wait briefly for its values, which a write is about to replace."""
+        """Follow this key from now on, or none for "". Wait briefly for its values, which a write may replace."""
         self._key = key
         self._sink(KeyUsed(key))
         for reader in self._readers.values():
             reader.cancel()
         self._readers.clear()
+        if not key:
+            return
         first_reads = [self._start_reader(node.name) for node in self._cluster.manifest.managers]
         with trio.move_on_after(FIRST_READ_WAIT_S):
             for first_read in first_reads:

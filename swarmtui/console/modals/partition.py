@@ -12,6 +12,7 @@ from textual.widgets import Button, Label
 
 from swarmtui.client.targets import argument_for
 from swarmtui.console.keys.commands import Invocation, KeyTarget, describe_partition_side
+from swarmtui.console.keys.next_colour import COLOUR_KEY
 from swarmtui.console.modals.dialog import Dialog
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
 from swarmtui.health.managers.connectivity import WriteAvailability
@@ -21,17 +22,14 @@ TASK_PARTITION_SENTENCES = [
     "Connections between the sides stop. The tasks keep running.",
     "For one pair, type :cut A B or :link A B delay=100ms.",
 ]
-# The key and value of the write that `w` offers to a leader that is cut off. Healing overwrites that entry.
-STRAY_KEY = "stray-write"
-STRAY_VALUE = "1"
 
 
 @attrs.frozen
 class Split:
-    """The `partition` command, and an optional `offer` of a write to the leader before it notices the partition."""
+    """The `partition` command, and the leader that is to get a write before it notices the partition, if any."""
 
     partition: Invocation
-    offer: Invocation | None = None
+    leader_to_write_to: str = ""
 
 
 class Partition(Dialog[Split | None]):
@@ -110,7 +108,7 @@ class Partition(Dialog[Split | None]):
         offer = self.query_one("#offer", Label)
         offer.display = bool(leader)
         self.query_one("#write", Button).display = bool(leader)
-        offer.update(f"Press w to also send {leader} a write, which healing overwrites.")
+        offer.update(f"Press w to also send {leader} a write of {COLOUR_KEY}, which healing overwrites.")
         invocation = self.invocation
         self.query_one("#same", Label).update(
             f"Same as: {invocation.line}" if invocation else f"both sides need a {self.kind}"
@@ -141,7 +139,7 @@ class Partition(Dialog[Split | None]):
         if self.invocation is None:
             return
         if leader := self._cut_off_leader:
-            self.dismiss(Split(self.invocation, Invocation(("offer", leader, STRAY_KEY, STRAY_VALUE))))
+            self.dismiss(Split(self.invocation, leader))
 
     def action_leave(self) -> None:
         self.dismiss(None)

@@ -92,11 +92,20 @@ class ConnectionState(enum.Enum):
 
 @attrs.frozen
 class CaughtUp:
-    """A manager that was away has the leader's entries again. `steps` say how it got them."""
+    """A manager that was away has the leader's entries again. `steps` say how it got them.
+
+    Its log had ended at `last_before` and was committed up to `commit_before`; both are 0 if that is not known. It now
+    has the entries up to `goal`, of which a `snapshot` brought those up to that index.
+    """
 
     node: str
     time: float
     steps: tuple[str, ...]
+    leader: str = ""
+    commit_before: int = 0
+    last_before: int = 0
+    goal: int = 0
+    snapshot: int = 0
 
 
 @attrs.frozen
@@ -173,11 +182,12 @@ class ClusterSnapshot:
     swarm: SwarmSeen | None  # None unless this is a Docker swarm
     locks: LocksSeen
     used_keys: tuple[KeyValues, ...]  # those that the user has written or read, the last one first
+    are_chips_put_away: bool = False
 
     @property
     def key_values(self) -> KeyValues | None:
-        """The values that the managers' chips show, or None if no key was used."""
-        return self.used_keys[0] if self.used_keys else None
+        """The values that the managers' chips show, or None if they have none."""
+        return self.used_keys[0] if self.used_keys and not self.are_chips_put_away else None
 
     def node(self, name: str) -> NodeRow | None:
         return next((node for node in self.nodes if node.name == name), None)

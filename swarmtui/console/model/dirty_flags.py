@@ -11,6 +11,7 @@ from swarmtui.console.model.observations import (
     HostSeen,
     LogSeen,
     MarkSeen,
+    MessagesSeen,
     Observation,
     SwarmSeen,
     UsageSeen,
@@ -40,6 +41,8 @@ class DirtyFlags:
                 self._add_mark(node, mark)
             case ConnectionsSeen():
                 pass  # these arrive just before the repaint that happens every second anyway
+            case MessagesSeen():
+                pass  # `LiveMessages` knows when its diagram changes
             case LogSeen():
                 self.log_entries = True
             case HostSeen() | UsageSeen():

@@ -19,6 +19,7 @@ class Arrow(NamedTuple):
     source: str
     target: str
     delivery: Delivery = Delivery.ARRIVED
+    progress: float = 1.0  # below 1 while a live message travels
 
 
 @attrs.frozen
@@ -32,6 +33,7 @@ class Exchange:
     nodes: tuple[str, ...] = ()
     glyph: str = "●"  # marks an event on its lifeline
     group: Hashable = None  # exchanges of the same group may be merged
+    name_ink: str = ""  # set if the name has a background of its own, like a chip
 
     @property
     def participants(self) -> set[str]:

@@ -27,6 +27,7 @@ from swarmtui.console.model.key_values import KeyUsed, UsedKeys, ValueSeen
 from swarmtui.console.model.leaderships import Leaderships
 from swarmtui.console.model.locks import LocksSeen
 from swarmtui.console.model.log_cache import LogCache
+from swarmtui.console.model.messages.live_messages import LiveMessages
 from swarmtui.console.model.node_condition import CONDITION_OF_RAFT_ROLE, NodeCondition
 from swarmtui.console.model.node_knowledge import NodeKnowledge
 from swarmtui.console.model.node_rows import node_rows
@@ -38,7 +39,7 @@ from swarmtui.console.model.swarm_assessment import SWARM_PROFILE, SwarmAssessme
 from swarmtui.console.model.task_moves import MoveTracker
 from swarmtui.console.model.traffic_marks import traffic_marks
 from swarmtui.console.model.write_rate import WriteRate
-from swarmtui.explain.event_fields import event_subtype
+from swarmtui.explain.event_fields import discarded_entries, event_subtype
 from swarmtui.explain.facts import Facts
 from swarmtui.health.problems import HealthFacts, find_problems
 from swarmtui.objects import older_wording
@@ -71,6 +72,7 @@ class Model:
         self.host = HostKnowledge()
         self.records = RecordCache()
         self.log = LogCache()
+        self.messages = LiveMessages()
         self.events = EventBuffer()
         self.output = OutputBuffer()
         self.connections = ConnectionHistory()
@@ -110,6 +112,11 @@ class Model:
             case observations.MarkSeen(name, mark):
                 if (node := self._node(name)) is not None:
                     self._apply_mark(node, mark, now)
+            case observations.MessagesSeen(name, batch):
+                dead = [node.name for node in self.nodes.values() if node.condition(now).is_dead]
+                self.messages.add(name, batch, self.names, self.used_keys.last_key, dead)
+            case observations.MessagesUnwatched(refusal):
+                self.messages = LiveMessages(refusal)
             case observations.EventSeen(event):
                 self.events.add(event)
                 self._apply_event(event, now)
@@ -269,7 +276,7 @@ class Model:
             self._expired_leases.append(event.object)
         self.reasons.add_event(event)
         if truncation := Truncation.from_event(event):
-            self.log.record_truncation(event.node, truncation.entries)
+            self.log.record_truncation(event.node, discarded_entries(truncation))
         if event.kind == EventKind.HOST and event_subtype(event) == EventName.SHUTDOWN:
             self.host.record_shutdown()
         role = new_role(event)
@@ -405,6 +412,7 @@ class Model:
             swarm=self.swarm,
             locks=self.locks(now),
             used_keys=self.used_keys.newest_first,
+            are_chips_put_away=self.used_keys.is_put_away,
             faults=active_faults,
             traffic_marks=traffic_marks(self.host.faults, table.tasks),
             host_responds=self.host.report is not None,

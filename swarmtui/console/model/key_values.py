@@ -18,7 +18,7 @@ PERIODS_MAX = 200  # for each key
 
 @attrs.frozen
 class KeyUsed:
-    """The user is about to write or read this key."""
+    """The user is about to write or read this key. "" puts the chips away."""
 
     key: str
 
@@ -90,13 +90,20 @@ class UsedKeys:
 
     def __init__(self) -> None:
         self._by_key: dict[str, KeyValues] = {}  # the last one used comes last
+        self.is_put_away = False  # whether the last key is no longer shown or read
 
     @property
     def newest_first(self) -> tuple[KeyValues, ...]:
         return tuple(reversed(self._by_key.values()))
 
+    @property
+    def last_key(self) -> str:
+        return next(reversed(self._by_key), "")
+
     def use(self, key: str) -> None:
-        if key == next(reversed(self._by_key), None):
+        was_followed = key == self.last_key and not self.is_put_away
+        self.is_put_away = not key
+        if was_followed or not key:
             return
         known = self._by_key.pop(key, KeyValues(key))
         self._by_key[key] = attrs.evolve(known, unsure=frozenset(known.latest))  # it was not read meanwhile
@@ -121,3 +128,5 @@ class UsedKeys:
                 yield ValueSeen(node, known.key, period)
                 if node in known.unsure:
                     yield ValueSeen(node, known.key, None)
+        if self.is_put_away:
+            yield KeyUsed("")

@@ -10,12 +10,13 @@ it is discarded and fetched again when its node's term changes.
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 import attrs
 
+from swarmtui.objects import older_wording
+from swarmtui.objects.entry_contents import LoggedEntry
 from swarmtui.objects.no_effect import NoEffect
-from swarmtui.objects.older_wording import changed_nothing
 from swarmtui.wire.node_calls import LOG_RANGE_MAX, LogLine, LogLines
 
 KEPT_LINES_MAX = 4000  # per node
@@ -32,7 +33,7 @@ NO_COMMIT: Commit = ((), 0, 0)
 
 @attrs.define
 class NodeLog:
-    """The known part of one node's log. `lines` maps each fetched index to (term, kind, text).
+    """The known part of one node's log. `lines` has the fetched entries, by index.
 
     `uncommitted` has the indexes of the lines that were uncommitted when they were fetched.
     """
@@ -41,7 +42,7 @@ class NodeLog:
     last: int = 0
     commit: int = 0
     term: int = 0
-    lines: dict[int, tuple[int, str, str]] = attrs.field(factory=dict)
+    lines: dict[int, LoggedEntry] = attrs.field(factory=dict)
     has_effect: dict[int, bool] = attrs.field(factory=dict)  # whether each entry changed anything, if that is known
     no_effects: dict[int, tuple[NoEffect, ...]] = attrs.field(factory=dict)  # as in a LogLine
     uncommitted: set[int] = attrs.field(factory=set)
@@ -74,9 +75,12 @@ class NodeLog:
 
     def reported_line(self, index: int) -> LogLine:
         """Return a cached entry as its node reported it, except for its size."""
+        entry = self.lines[index]
         return LogLine(
             index,
-            *self.lines[index],
+            entry.term,
+            entry.kind,
+            entry.text,
             0,
             index not in self.uncommitted,
             *self.commits.get(index, NO_COMMIT),
@@ -84,19 +88,20 @@ class NodeLog:
             writes=self.write_counts.get(index, 1),
             with_effect=self.has_effect.get(index, False),
             no_effects=self.no_effects.get(index, ()),
+            contents=entry.contents,
         )
 
     def is_fetched(self, index: int) -> bool:
         """Whether the entry is cached and current. Committing changes its text, which then includes the result."""
         return index in self.lines and not (index in self.uncommitted and index <= self.commit)
 
-    def committed_entry(self, index: int) -> tuple[int, str, str] | None:
+    def committed_entry(self, index: int) -> LoggedEntry | None:
         """Return the cached entry at `index` if it is known to be committed.
 
         An entry fetched before its commit may since have been overwritten, unless it is from the node's current term.
         """
         entry = self.lines.get(index) if index <= self.commit else None
-        return None if entry is None or (index in self.uncommitted and entry[0] != self.term) else entry
+        return None if entry is None or (index in self.uncommitted and entry.term != self.term) else entry
 
 
 @attrs.frozen
@@ -132,6 +137,7 @@ class LogRow:
     note: str = ""
     is_conflict: bool = False  # whether this is an extra row for a different entry at the same index
     is_overwritten: bool = False
+    brief: str = ""  # a shorter `text` of a conflict
 
 
 class LogCache:
@@ -140,8 +146,8 @@ class LogCache:
     def __init__(self) -> None:
         self.nodes: dict[str, NodeLog] = {}
         self.version = 0  # incremented on every change, so that an unchanged log is not redrawn
-        # The text of each entry and the nodes that deleted it, by (index, term).
-        self._overwritten_entries: dict[tuple[int, int], tuple[str, frozenset[str]]] = {}
+        # Each entry and the nodes that deleted it, by (index, term).
+        self._overwritten_entries: dict[tuple[int, int], tuple[LoggedEntry, frozenset[str]]] = {}
         self.term_starts: dict[int, int] = {}  # the index of each term's first committed entry, if known
 
     def copy(self) -> LogCache:
@@ -174,35 +180,35 @@ class LogCache:
             log.forget([index for index in log.lines if index >= first_discarded])
         if term == log.term + 1 and commit == log.commit and not follows:
             # No leader of the new term has written to this log yet, so the previous leader's entries are intact.
-            log.forget([index for index in log.uncommitted if index > commit and log.lines[index][0] != log.term])
+            log.forget([index for index in log.uncommitted if index > commit and log.lines[index].term != log.term])
         elif term != log.term or (follows and not log.follows):
             # A new leader may have overwritten any entry that was not committed.
             log.forget([index for index in log.uncommitted if index > log.commit])
         elif commit > log.commit:  # an earlier leader's entry may have been overwritten before the commit
-            log.forget([index for index in log.uncommitted if index <= commit and log.lines[index][0] != term])
+            log.forget([index for index in log.uncommitted if index <= commit and log.lines[index].term != term])
         log.first = first
         log.last = last
         log.commit = commit
         log.term = term
         log.follows = follows
 
-    def record_truncation(self, node: str, entries: Iterable[tuple[int, int, str]]) -> None:
-        """Remember the entries (index, term, text) that a node deleted because they conflicted with the leader's."""
-        for index, term, text in entries:
-            _, nodes = self._overwritten_entries.get((index, term), ("", frozenset[str]()))
-            self._overwritten_entries[index, term] = text, nodes | {node}
+    def record_truncation(self, node: str, entries: Mapping[int, LoggedEntry]) -> None:
+        """Remember the entries, by index, that a node deleted because they conflicted with the leader's."""
+        for index, entry in entries.items():
+            _, nodes = self._overwritten_entries.get((index, entry.term), (entry, frozenset[str]()))
+            self._overwritten_entries[index, entry.term] = entry, nodes | {node}
         for key in sorted(self._overwritten_entries)[:-DELETED_MAX]:
             del self._overwritten_entries[key]
 
     def add_entries(self, node: str, answer: LogLines) -> None:
         log = self._log_of(node)
         self.version += 1
-        for line in answer.lines:
+        for line in map(_with_contents, answer.lines):
             may_be_overwritten = line.index <= log.commit or line.index > log.last > 0
             if not line.committed and may_be_overwritten and line.term != log.term:
                 continue  # a newer status update shows that this entry may have been overwritten
-            log.lines[line.index] = (line.term, line.kind, line.text)
-            if line.with_effect or line.without_effect or changed_nothing(line.text):
+            log.lines[line.index] = self._shared_entry(line)
+            if line.with_effect or line.without_effect:
                 log.has_effect[line.index] = line.with_effect
             if line.no_effects:
                 log.no_effects[line.index] = line.no_effects
@@ -214,7 +220,7 @@ class LogCache:
             if line.committed:
                 log.uncommitted.discard(line.index)
                 previous = log.lines.get(line.index - 1)
-                if previous is not None and previous[0] < line.term:
+                if previous is not None and previous.term < line.term:
                     self.term_starts[line.term] = line.index
             else:
                 log.uncommitted.add(line.index)
@@ -228,12 +234,22 @@ class LogCache:
             for index in sorted(log.lines)[: len(log.lines) - KEPT_LINES_MAX]:
                 log.drop(index)
 
+    def _shared_entry(self, line: LogLine) -> LoggedEntry:
+        """Return the line's entry. Logs that have the same one share it, to save memory."""
+        assert line.contents is not None
+        entry = LoggedEntry(line.term, line.kind, line.text, line.contents)
+        return next((log.lines[line.index] for log in self.nodes.values() if log.lines.get(line.index) == entry), entry)
+
+    def committed_entry(self, index: int) -> LoggedEntry | None:
+        """Return the entry that is committed at this index, if any manager has reported it."""
+        return next(filter(None, (log.committed_entry(index) for log in self.nodes.values())), None)
+
     def best_line(self, index: int, term: int = 0) -> LogLine | None:
         """Return the report that says most about the outcome of this entry. A `term` of 0 is the committed one's."""
         lines = []
         for log in self.nodes.values():
             entry = log.lines.get(index) if term else log.committed_entry(index)
-            if entry is not None and term in (0, entry[0]):
+            if entry is not None and term in (0, entry.term):
                 lines.append(log.reported_line(index))
         return max(lines, key=_knowledge_of_outcome, default=None)
 
@@ -316,8 +332,7 @@ class LogCache:
             for log in sources:
                 entry = log.committed_entry(index) if is_committed else log.lines.get(index)
                 if entry:
-                    term, _, text = entry
-                    yield index, term, text
+                    yield index, entry.term, entry.text
                     break
 
     @property
@@ -326,32 +341,33 @@ class LogCache:
 
     def conflicts(self, nodes: Sequence[str], leader: str) -> list[LogRow]:
         """Return a row for each conflicting entry, including overwritten ones, in ascending order."""
-        texts = {key: text for key, (text, _) in self._overwritten_entries.items()}
+        entries = {key: entry for key, (entry, _) in self._overwritten_entries.items()}
         for log in (self.nodes[name] for name in nodes if name in self.nodes):
             for index in log.uncommitted:
                 if index > log.commit:
-                    term, _, text = log.lines[index]
-                    texts[index, term] = text
+                    entry = log.lines[index]
+                    entries[index, entry.term] = entry
         order = _leader_first(nodes, leader)
         first = self.first_index
         commit = self._highest_commit
         rows = []
-        for (index, term), text in sorted(texts.items()):
+        for index, term in sorted(entries):
             shown = self._entry_to_show(index, order, committed=index <= commit)
-            differs = shown[0] != term if shown else (index, term) in self._overwritten_entries
+            differs = shown.term != term if shown else (index, term) in self._overwritten_entries
             if differs and index >= first:
-                rows.append(self._conflict_row(index, term, text, nodes))
+                rows.append(self._conflict_row(index, entries[index, term], nodes))
         return rows
 
-    def _conflict_row(self, index: int, term: int, text: str, nodes: Sequence[str]) -> LogRow:
-        _, deleted_by = self._overwritten_entries.get((index, term), ("", ()))
+    def _conflict_row(self, index: int, entry: LoggedEntry, nodes: Sequence[str]) -> LogRow:
+        term = entry.term
+        _, deleted_by = self._overwritten_entries.get((index, term), (entry, ()))
         holders = [name for name in nodes if self._cell(name, index, None).term == term]
         cells = dict.fromkeys(deleted_by, Cell("deleted", term)) | dict.fromkeys(holders, Cell("held", term))
         return LogRow(
             index=index,
             term=term,
             kind="",
-            text=text,
+            text=entry.text,
             cells=tuple(cells.get(name, Cell("absent")) for name in nodes),
             committed=False,
             holders=len(holders),
@@ -359,6 +375,7 @@ class LogCache:
             note=f"only on {' '.join(holders)}" if holders else "overwritten",
             is_conflict=True,
             is_overwritten=not holders,
+            brief=entry.brief,
         )
 
     def _row(
@@ -368,24 +385,23 @@ class LogCache:
         cells = []
         holders = 0
         for name in nodes:
-            cell = self._cell(name, index, shown[0] if shown else None)
+            cell = self._cell(name, index, shown.term if shown else None)
             cells.append(cell)
-            holds_entry = cell.committed or (shown is not None and cell.term == shown[0])
+            holds_entry = cell.committed or (shown is not None and cell.term == shown.term)
             if name in voters and not cell.differs and holds_entry:
                 holders += 1
-        term, kind, text = shown if shown else (None, "", "")
         return LogRow(
             index=index,
-            term=term,
-            kind=kind,
-            text=text,
+            term=shown.term if shown else None,
+            kind=shown.kind if shown else "",
+            text=shown.text if shown else "",
             cells=tuple(cells),
             committed=index <= commit,
             holders=holders,
             voters=len(voters),
         )
 
-    def _entry_to_show(self, index: int, node_order: Sequence[str], *, committed: bool) -> tuple[int, str, str] | None:
+    def _entry_to_show(self, index: int, node_order: Sequence[str], *, committed: bool) -> LoggedEntry | None:
         """Return the entry to show: the committed one if there is one, else the first found in `node_order`."""
         for name in node_order:
             log = self.nodes.get(name)
@@ -406,7 +422,15 @@ class LogCache:
         entry = log.lines.get(index)
         if entry is None:
             return Cell("held", committed=committed)
-        return Cell("held", entry[0], committed, row_term is not None and entry[0] != row_term)
+        return Cell("held", entry.term, committed, row_term is not None and entry.term != row_term)
+
+
+def _with_contents(line: LogLine) -> LogLine:
+    """Add the fields that the line of an older node or recording lacks."""
+    if line.contents is not None:
+        return line
+    without_effect = line.without_effect or older_wording.changed_nothing(line.text)
+    return attrs.evolve(line, contents=older_wording.entry_contents(line.text), without_effect=without_effect)
 
 
 def _knowledge_of_outcome(line: LogLine) -> tuple[bool, bool]:

@@ -15,6 +15,7 @@ from swarmtui.health.managers.split import SwarmSide
 from swarmtui.objects.events import Event
 from swarmtui.objects.manifest import NodeEntry
 from swarmtui.wire.host_calls import ConnectionCounts, HostReport
+from swarmtui.wire.message_calls import MessageReports
 from swarmtui.wire.node_calls import LogLines, Mark, NodeReport, RecordsChanged
 from swarmtui.wire.task_calls import OutputLines
 
@@ -49,6 +50,21 @@ class MarkSeen:
 
     node: str
     mark: Mark
+
+
+@attrs.frozen
+class MessagesSeen:
+    """The Raft messages that a manager has just sent and received."""
+
+    node: str
+    batch: MessageReports
+
+
+@attrs.frozen
+class MessagesUnwatched:
+    """No messages are reported from now on, because the diagram was closed or for the reason in `refusal`."""
+
+    refusal: str = ""
 
 
 @attrs.frozen
@@ -167,6 +183,8 @@ Observation = (
     | NodesSeen
     | NodeLost
     | MarkSeen
+    | MessagesSeen
+    | MessagesUnwatched
     | EventSeen
     | RecordsSeen
     | HostSeen

@@ -9,6 +9,7 @@ from textual import on
 from textual.binding import Binding, BindingType
 from textual.events import Ready
 from textual.filter import LineFilter
+from textual.screen import Screen
 
 from swarmtui.console.drawing.emoji_width import PLAIN_EMOJI
 from swarmtui.console.terminal.sixteen_colours import filters_for_terminal
@@ -18,14 +19,19 @@ if TYPE_CHECKING:
     from swarmtui.console.share.presenter import Share
 
 HIDE_KEY = "ctrl+o"
+HIDE_KEY_BYTE = b"\x0f"
 
 
 class ShareableApp(BaseApp):
     """Set `share` before running the application to show its screen to viewers."""
 
-    BINDINGS: ClassVar[list[BindingType]] = [Binding("ctrl+z", "suspend_process", show=False, priority=True)]
+    BINDINGS: ClassVar[list[BindingType]] = [
+        Binding("ctrl+z", "suspend_process", show=False, priority=True),
+        Binding(HIDE_KEY, "toggle_share", show=False, priority=True),  # it can be pressed before the first frame
+    ]
 
     share: Share | None = None
+    _screens_when_hidden: Sequence[Screen[object]] = ()
 
     def get_line_filters(self) -> Sequence[LineFilter]:
         return [*super().get_line_filters(), *filters_for_terminal(self), PLAIN_EMOJI]
@@ -39,6 +45,26 @@ class ShareableApp(BaseApp):
             rebind(self, HIDE_KEY, "toggle_share")
             await self.screen_stack[0].mount(ShareBar(self.share))
 
+    @property
+    def is_hidden_from_viewers(self) -> bool:
+        return self.share is not None and self.share.is_hidden
+
     def action_toggle_share(self) -> None:
-        if self.share is not None:
-            self.share.toggle_hidden()
+        if self.share is None:
+            return
+        if self.share.is_hidden:
+            self.before_showing()
+            self.call_after_refresh(self.share.show)  # no frame may have what has just been closed
+        else:
+            self.before_hiding()
+            self.share.hide()
+
+    def before_hiding(self) -> None:
+        self._screens_when_hidden = self.screen_stack
+
+    def before_showing(self) -> None:
+        """Close the notifications, pages and dialogs that were opened meanwhile, because they quote commands."""
+        self.clear_notifications()
+        for screen in reversed(self.screen_stack[1:]):
+            if screen not in self._screens_when_hidden:
+                screen.dismiss()

@@ -29,8 +29,11 @@ class Share:
     def viewer_count(self) -> int:
         return self._server.viewers
 
-    def toggle_hidden(self) -> None:
-        self.is_hidden = not self.is_hidden
+    def hide(self) -> None:
+        self.is_hidden = True
+
+    def show(self) -> None:
+        self.is_hidden = False
 
     def publish(self, frame: ScreenFrame) -> None:
         self._token.run_sync_soon(self._server.publish, frame)

@@ -23,6 +23,15 @@ KEEPALIVE_S = 10.0  # an idle stream sends an empty change, so that both ends no
 SEND_BUFFER_BYTES = 32 * 1024  # small, so that a slow viewer skips frames instead of queueing them
 SECRET_BYTES = 10  # short (16 characters), because people type the URL from a projector
 
+REFUSALS = {
+    HTTPStatus.NOT_FOUND: (
+        "This address has a typo, or is from an earlier session. Compare it with the bottom row of the presenter's "
+        "screen.\nAfter the last / come 16 characters: the small letters a to z and the digits 2 to 7, never 0 or 1."
+    ),
+    HTTPStatus.MISDIRECTED_REQUEST: "Use the host name or address that the bottom row of the presenter's screen shows.",
+    HTTPStatus.SERVICE_UNAVAILABLE: f"This screen already has {VIEWERS_MAX} viewers. Try again later.",
+}
+
 PAGE = files(__package__).joinpath("page.html").read_bytes()
 
 
@@ -137,7 +146,7 @@ class _ViewerConnection:
             await self.stream.send_all(b"".join(self._http.send(event) or b"" for event in events))
 
     async def refuse(self, request: h11.Request, status: HTTPStatus) -> None:
-        body = b"" if request.method == b"HEAD" else f"{status.phrase}\n".encode()
+        body = b"" if request.method == b"HEAD" else f"{REFUSALS.get(status, status.phrase)}\n".encode()
         await self.send(_response(status, "text/plain"), h11.Data(body), h11.EndOfMessage())
 
 

@@ -11,12 +11,12 @@ import attrs
 from swarmtui.console.drawing.log_boxes import EntryState
 from swarmtui.console.model.cluster_snapshot import Banner
 from swarmtui.console.model.exchange import Arrow, event_at, messages
+from swarmtui.console.stories.catch_up_steps import catch_up_steps, caught_up_after, with_log_before_catch_up
 from swarmtui.console.stories.election_steps import ElectionSummary, summarise_election
 from swarmtui.console.stories.entry_facts import EntryFacts, entry_facts
-from swarmtui.console.stories.entry_values import followed_key
+from swarmtui.console.stories.entry_values import followed_key, last_used_key
 from swarmtui.console.stories.fault_order import in_order_with_faults
 from swarmtui.console.stories.fault_steps import (
-    catch_up_steps,
     ends_fault,
     fault_step,
     next_command_time,
@@ -51,7 +51,7 @@ from swarmtui.console.stories.update_steps import follow_update
 from swarmtui.console.stories.write_steps import APPEND_ENTRIES, STORED, write_steps
 from swarmtui.explain.causal_order import is_same_event
 from swarmtui.explain.entries import truncations_in
-from swarmtui.explain.event_fields import is_spec_change, new_availability
+from swarmtui.explain.event_fields import discarded_entries, is_spec_change, new_availability
 from swarmtui.explain.explanation import join_names
 from swarmtui.explain.faults import REPORT_DELAY_S, is_fault_or_repair
 from swarmtui.health.managers.quorum import QuorumHealth
@@ -164,7 +164,8 @@ def entry_story(index: int, reports: Reports, term: int = 0, own: OwnChange | No
 
 def _own_part(entry: EntryFacts, own: OwnChange, reports: Reports) -> EntryFacts:
     """Return the facts of a shared entry with the text and the outcome of the user's write."""
-    part = attrs.evolve(entry, text=f"{older_wording.as_proposed(own.text)} (and {entry.write_count - 1} more)")
+    text = own.write.proposed if own.write else own.text
+    part = attrs.evolve(entry, text=f"{text} (and {entry.write_count - 1} more)")
     line = reports.log.best_line(entry.index, entry.term)
     refusal = own.refusal_in(line) if line else None
     if refusal is not None:
@@ -337,7 +338,8 @@ def fault_story(fault: Event, reports: Reports, own_write: EntryKey | None = Non
         if win.time > fault.time:
             break
     task, sequel = after_faults(faults, reports, since=outage.lost_at if outage else 0.0, outage=outage)
-    consequences = list(heapq.merge(catch_up_steps(faults, reports), sequel, key=lambda step: step.moment))
+    caught_up = caught_up_after(faults, reports)
+    consequences = list(heapq.merge(catch_up_steps(caught_up, reports), sequel, key=lambda step: step.moment))
     if outage is None:
         steps = [fault_step(faults, faults[-1].time)]
     else:
@@ -347,8 +349,11 @@ def fault_story(fault: Event, reports: Reports, own_write: EntryKey | None = Non
     if told == steps and (outage is None or outage.recovery is not None):
         told.append(_without_consequence(reports))
     if outage is not None:
-        return _outage_story(outage, steps[0].text, told, task, reports)
-    return _story(Kind.REPAIR if ends_fault(fault) else Kind.FAULT, steps[0].text, told, reports, task)
+        story = _outage_story(outage, steps[0].text, told, task, reports)
+    else:
+        kind = Kind.REPAIR if ends_fault(fault) else Kind.FAULT
+        story = _story(kind, steps[0].text, with_log_before_catch_up(told, caught_up, reports), reports, task)
+    return attrs.evolve(story, key=last_used_key(reports)) if caught_up else story
 
 
 def _outage_story(
@@ -399,7 +404,9 @@ def _first_commit(win: Event, reports: Reports) -> list[Step]:
     sent = messages(APPEND_ENTRIES, (Arrow(win.node, name) for name in entry.counted if name != win.node), "key")
     stored = messages(STORED, (Arrow(arrow.target, win.node) for arrow in sent.arrows), "good")
     states = dict.fromkeys(entry.counted, EntryState.UNCOMMITTED) | {win.node: EntryState.COMMITTED}
-    scene = Scene({win.node: ("", "")}, EntryCopies(entry.index, entry.term, entry.text, states, begins_term=True))
+    scene = Scene(
+        {win.node: ("", "")}, EntryCopies(entry.index, entry.term, entry.text, states, contents=entry.contents)
+    )
     why = f"It is committed like any write. Only the majority that counted is drawn: {join_names(entry.counted)}."
     return [Step(Phase.LEAD, text, commit.time, (sent, stored, committed), why, scene, roles=roles)]
 
@@ -412,17 +419,28 @@ def _repair_story(fault: Event, reports: Reports, own_write: EntryKey | None) ->
     later = [event for event in reports.events if event.time > ends[0].time - REPORT_DELAY_S and event not in ends]
     until = next_command_time(ends, reports.events)
     truncations = truncations_in(event for event in later if event.time < until)
-    discarded = [(index, term) for _, truncation in truncations for index, term, _ in truncation.entries]
+    discarded = {
+        (index, entry.term): entry
+        for _, truncation in truncations
+        for index, entry in discarded_entries(truncation).items()
+    }
     if not discarded:
         return None
-    index, term = own_write if own_write is not None and own_write in discarded else discarded[0]
+    used_keys = [known.key for known in reports.snapshot.used_keys]
+    writes = [place for place, entry in discarded.items() if any(map(entry.contents.changes_key, used_keys))]
+    index, term = own_write if own_write is not None and own_write in discarded else (*writes, *discarded)[0]
     entry = entry_facts(index, reports, term)
     if entry is None:
         return None
     steps = write_steps(entry, reports)
     # Begin with the entry as the fault left it.
     first = next((position for position, step in enumerate(steps) if step.phase is Phase.WAITING), 0)
-    return _story_of_write(Kind.REPAIR, f"{entry.text} is overwritten", steps[first:], entry, reports)
+    key = followed_key(entry, reports) or last_used_key(reports)
+    steps = steps[first:]
+    if key is not None:  # the chips agree only once the later entries have arrived too
+        steps += catch_up_steps(caught_up_after(ends, reports), reports)
+    story = _story_of_write(Kind.REPAIR, f"{entry.text} is overwritten", steps, entry, reports)
+    return attrs.evolve(story, key=key)
 
 
 def _without_consequence(reports: Reports) -> Step:

@@ -17,12 +17,11 @@ from swarmtui.console.stories.entry_marks import NOT_REMEMBERED, entry_marks
 from swarmtui.console.stories.members import Members, members_at
 from swarmtui.console.stories.reports import Reports
 from swarmtui.explain.entries import truncations_in
+from swarmtui.explain.event_fields import discarded_entries
 from swarmtui.explain.explanation import natural_order
-from swarmtui.objects import older_wording
+from swarmtui.objects.entry_contents import EntryContents, LoggedEntry
 from swarmtui.objects.events import Event
 from swarmtui.objects.no_effect import NoEffect
-
-NO_OP = "noop"  # the kind of the entry with which a leader begins its term
 
 
 @attrs.frozen
@@ -32,8 +31,7 @@ class EntryFacts:
     index: int
     term: int
     text: str  # what was proposed, without its outcome
-    logged_text: str  # its line in the log
-    begins_term: bool
+    contents: EntryContents
     write_count: int
     leader: str  # "" if it is not known
     members: Members | None  # at this index, if they are known
@@ -73,39 +71,32 @@ class EntryFacts:
 
 def begins_term(index: int, term: int, reports: Reports) -> bool:
     """Whether the entry at this index and of this term is its leader's first."""
-    lines = (log.lines[index] for log in reports.log.nodes.values() if index in log.lines)
-    if kinds := [kind for line_term, kind, _ in lines if line_term == term]:
-        return kinds[0] == NO_OP
-    return older_wording.begins_term(entries_at(index, reports).get(term, ""))
+    entry = entries_at(index, reports).get(term)
+    return entry is not None and entry.contents.begins_term
 
 
-def entries_at(index: int, reports: Reports) -> dict[int, str]:
-    """Return the text of each entry that is or was at this index, by its term."""
-    texts: dict[int, str] = {}
-    for _, truncation in truncations_in(reports.events):
-        texts |= {term: text for at, term, text in truncation.entries if at == index}
-    for log in reports.log.nodes.values():
-        if index in log.lines:
-            term, _, text = log.lines[index]
-            texts[term] = text
-    return texts
+def entries_at(index: int, reports: Reports) -> dict[int, LoggedEntry]:
+    """Return each entry that is or was at this index, by its term."""
+    entries = [discarded_entries(truncation).get(index) for _, truncation in truncations_in(reports.events)]
+    entries += [log.lines.get(index) for log in reports.log.nodes.values()]
+    return {entry.term: entry for entry in entries if entry is not None}
 
 
 def entry_facts(index: int, reports: Reports, term: int = 0) -> EntryFacts | None:
     """Return the facts, or None if nobody has reported the entry. The default is the committed or the newest one."""
     logs = reports.log.nodes
-    texts = entries_at(index, reports)
-    committed_entries = filter(None, (log.committed_entry(index) for log in logs.values()))
-    committed_term = next((entry[0] for entry in committed_entries), 0)
-    term = term or committed_term or max(texts, default=0)
-    if term not in texts:
+    entries = entries_at(index, reports)
+    committed_entry = reports.log.committed_entry(index)
+    committed_term = committed_entry.term if committed_entry else 0
+    term = term or committed_term or max(entries, default=0)
+    if term not in entries:
         return None
     leader = reports.leader_of(term)
     members = members_at(index, term, reports)
-    holders = {name: log for name, log in logs.items() if index in log.lines and log.lines[index][0] == term}
+    holders = {name: log for name, log in logs.items() if index in log.lines and log.lines[index].term == term}
     discards = _discards(index, term, reports)
     copies = [*holders, *(event.node for event in discards)]
-    rival_holders = {event.node for other in texts.keys() - {term} for event in _discards(index, other, reports)}
+    rival_holders = {event.node for other in entries.keys() - {term} for event in _discards(index, other, reports)}
     without_rival = set(copies) - rival_holders
     dated = entry_marks(index, term, without_rival, reports)
     marks = dated.marks
@@ -137,9 +128,8 @@ def entry_facts(index: int, reports: Reports, term: int = 0) -> EntryFacts | Non
     return EntryFacts(
         index=index,
         term=term,
-        text=older_wording.as_proposed(texts[term]),
-        logged_text=texts[term],
-        begins_term=begins_term(index, term, reports),
+        text=entries[term].proposed,
+        contents=entries[term].contents,
         write_count=max((log.write_counts.get(index, 1) for log in holders.values()), default=1),
         leader=leader,
         members=members,

@@ -17,7 +17,6 @@ from swarmtui.console.model.value_colours import UNSET, Value, ValueColours, ass
 from swarmtui.console.stories.entry_facts import EntryFacts
 from swarmtui.console.stories.reports import Reports
 from swarmtui.console.stories.story import FollowedKey, StoryFrame
-from swarmtui.objects import older_wording
 
 UNREAD_ENTRIES_MAX = 20  # how far a period is extended beyond the reads that it comes from
 
@@ -25,14 +24,24 @@ UNREAD_ENTRIES_MAX = 20  # how far a period is extended beyond the reads that it
 def followed_key(entry: EntryFacts, reports: Reports) -> FollowedKey | None:
     """Return the last key that the user used of those that the entry writes, or tries to write."""
     for known in reports.snapshot.used_keys:
-        if _has_version_of(entry, known) or older_wording.changes_key(entry.text, known.key):
-            periods = tuple(_extended(period, known.key, reports.log) for period in known.periods)
-            return FollowedKey(attrs.evolve(known, periods=periods), entry.index if entry.is_committed else 0)
+        if _has_version_of(entry, known) or entry.contents.changes_key(known.key):
+            return _followed(known, reports.log, entry.index if entry.is_committed else 0)
     return None
 
 
+def last_used_key(reports: Reports) -> FollowedKey | None:
+    """Return the key of the live chips, for a story that is not about one write to it."""
+    known = reports.snapshot.key_values
+    return None if known is None else _followed(known, reports.log, 0)
+
+
+def _followed(known: KeyValues, log: LogCache, committed_index: int) -> FollowedKey:
+    periods = tuple(_extended(period, known.key, log) for period in known.periods)
+    return FollowedKey(attrs.evolve(known, periods=periods), committed_index)
+
+
 def _has_version_of(entry: EntryFacts, known: KeyValues) -> bool:
-    """Whether the key got a value from this entry, whose text may leave that out."""
+    """Whether the key got a value from this entry, whose list of changes may leave that out."""
     versions = {period.first for period in known.periods if period.value != UNSET}
     return entry.is_committed and entry.index in versions
 
@@ -49,8 +58,8 @@ def _extended(period: ValuePeriod, key: str, log: LogCache) -> ValuePeriod:
 
 
 def _leaves_key_alone(index: int, key: str, log: LogCache) -> bool:
-    entries = filter(None, (node_log.committed_entry(index) for node_log in log.nodes.values()))
-    return any(not older_wording.may_change_key(text, key) for _, _, text in entries)
+    entry = log.committed_entry(index)
+    return entry is not None and not entry.contents.may_change_key(key)
 
 
 def values_in_frame(key: FollowedKey, frame: StoryFrame, nodes: Sequence[NodeRow]) -> dict[str, Value]:
@@ -58,7 +67,9 @@ def values_in_frame(key: FollowedKey, frame: StoryFrame, nodes: Sequence[NodeRow
     applied_by = frame.scene.entry.applied_by if frame.scene.entry else frozenset()
     indexes = {}
     for node in nodes:
-        if node.name in applied_by:
+        if node.name in frame.scene.applied:
+            indexes[node.name] = frame.scene.applied[node.name]
+        elif node.name in applied_by:
             indexes[node.name] = key.committed_index
         elif frame.has_history and node.is_manager:
             indexes[node.name] = min(node.applied, key.committed_index - 1) if key.committed_index else node.applied

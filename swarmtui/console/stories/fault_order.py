@@ -47,8 +47,8 @@ def _needed_paths(step: Step) -> Iterator[tuple[str, str]]:
         return
     for exchange in step.exchanges:
         yield from ((name, name) for name in exchange.nodes)
-        for source, target, delivery in exchange.arrows:
-            yield source, target if delivery is Delivery.ARRIVED else source
+        for arrow in exchange.arrows:
+            yield arrow.source, arrow.target if arrow.delivery is Delivery.ARRIVED else arrow.source
 
 
 def _may_precede(fault: Event, steps: Sequence[Step]) -> bool:

@@ -6,12 +6,11 @@ import math
 from collections.abc import Collection, Iterable, Sequence
 
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
-from swarmtui.console.model.exchange import Exchange, event_at
+from swarmtui.console.model.exchange import Exchange
 from swarmtui.console.model.node_condition import NodeCondition
-from swarmtui.console.stories.reports import Reports
 from swarmtui.console.stories.story import Phase, Scene, Step
 from swarmtui.explain.explanation import join_names
-from swarmtui.explain.faults import REPORT_DELAY_S, is_fault_or_repair
+from swarmtui.explain.faults import is_fault_or_repair
 from swarmtui.objects.events import YOU, Event
 from swarmtui.objects.events.data import FaultAction, HostFault, PowerChange
 from swarmtui.objects.faults.fault_kinds import traits_of
@@ -142,22 +141,6 @@ def _healed_power_fault(event: Event) -> HostFault | None:
     if fault is None or not ends_fault(event) or event.node != YOU:
         return None
     return fault if fault.nodes and traits_of(fault.kind).is_power else None
-
-
-def catch_up_steps(faults: Sequence[Event], reports: Reports) -> list[Step]:
-    """Return a step for each manager that has caught up because these faults ended."""
-    if not any(map(ends_fault, faults)):
-        return []
-    since = faults[0].time - REPORT_DELAY_S
-    until = next_command_time(faults, reports.events)
-    banners = filter(None, (*reports.snapshot.earlier_banners, reports.snapshot.banner))
-    managers = {manager for banner in banners if since < banner.since < until for manager in banner.caught_up}
-    why = "The leader sends a manager the entries that it has missed, or a snapshot if it no longer keeps them."
-    steps = []
-    for manager in sorted(managers, key=lambda manager: (manager.time, manager.node)):
-        row = event_at(manager.node, "caught up", "good", glyph="✓")
-        steps.append(Step(Phase.REPAIR, manager.steps[-1], manager.time, (row,), why, is_timed=False))
-    return steps
 
 
 def votes_needed(snapshot: ClusterSnapshot) -> str:

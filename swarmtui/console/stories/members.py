@@ -9,7 +9,9 @@ from __future__ import annotations
 import attrs
 
 from swarmtui.console.stories.reports import Reports
+from swarmtui.explain.event_fields import discarded_entries
 from swarmtui.objects import older_wording
+from swarmtui.objects.entry_contents import LoggedEntry
 from swarmtui.objects.events.data import EventName, RaftNote, Truncation, event_name
 
 CONFIGURATION = "configuration"  # the kind of a log entry
@@ -32,15 +34,16 @@ def member_changes(reports: Reports) -> list[Members]:
     for event in reports.events:
         note = RaftNote.from_event(event) if event_name(event) == EventName.MEMBERS else None
         if note is not None and note.configuration and note.since:
-            changes.setdefault(note.since, _change(event.term, note.since, note.configuration))
+            voters, learners = older_wording.voters_and_learners(note.configuration)
+            changes.setdefault(note.since, Members(event.term, note.since, voters, learners, is_change=True))
         elif truncation := Truncation.from_event(event):
-            for index, _, text in truncation.entries:
-                if index in changes and changes[index] == _change(changes[index].term, index, text):
+            for index, entry in discarded_entries(truncation).items():
+                if index in changes and changes[index] == _change(changes[index].term, index, entry):
                     del changes[index]
     for log in reports.log.nodes.values():
-        for index, (term, kind, text) in log.lines.items():
-            if kind == CONFIGURATION and log.committed_entry(index):
-                changes[index] = _change(term, index, text)
+        for index, entry in log.lines.items():
+            if entry.kind == CONFIGURATION and log.committed_entry(index):
+                changes[index] = _change(entry.term, index, entry)
     return [changes[index] for index in sorted(changes)]
 
 
@@ -62,6 +65,5 @@ def members_at(index: int, term: int, reports: Reports) -> Members | None:
     return before if set(before.voters) == set(after.voters) else None
 
 
-def _change(term: int, index: int, text: str) -> Members:
-    voters, learners = older_wording.voters_and_learners(text)
-    return Members(term, index, voters, learners, is_change=True)
+def _change(term: int, index: int, entry: LoggedEntry) -> Members:
+    return Members(term, index, entry.contents.voters, entry.contents.learners, is_change=True)

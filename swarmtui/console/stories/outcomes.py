@@ -9,7 +9,6 @@ import attrs
 from swarmtui.console.stories.entry_facts import EntryFacts
 from swarmtui.explain.effects import why_nothing_changed
 from swarmtui.explain.explanation import join_names
-from swarmtui.objects import older_wording
 from swarmtui.objects.no_effect import NoEffect, NoEffectCause
 
 
@@ -35,9 +34,9 @@ def outcome_of(entry: EntryFacts, appliers: Sequence[str]) -> Outcome:
         return _failed_condition(entry, reason, who)
     text = f"{who} applied the entry: {entry.text}"
     if entry.has_effect is False:
-        why = f"It changed nothing: {why_nothing_changed(reason, entry.logged_text)}."
+        why = f"It changed nothing: {why_nothing_changed(reason, has_condition=entry.contents.has_condition)}."
         return Outcome(text, why, note="no change", ink="warn", glyph="○")
-    if entry.has_effect and entry.write_count == 1 and older_wording.has_condition(entry.logged_text):
+    if entry.has_effect and entry.write_count == 1 and entry.contents.has_condition:
         why = f"Its condition holds, so every manager carries it out. What it writes has version {entry.index}."
         return Outcome(text, why)
     return Outcome(text, "To apply an entry is to carry it out. Only then does a client get its answer.")

@@ -15,7 +15,7 @@ import attrs
 from swarmtui.console.model.fold import Model
 from swarmtui.explain.event_fields import is_spec_change
 from swarmtui.explain.faults import is_fault_or_repair
-from swarmtui.objects import older_wording
+from swarmtui.objects.entry_contents import KeyChange
 from swarmtui.objects.events import Event, EventKind
 from swarmtui.objects.events.data import EventName, RaftNote, RaftRole, RecordChange, event_name, new_role
 from swarmtui.objects.no_effect import NoEffect
@@ -58,6 +58,7 @@ class OwnChange:
     is_running: bool = False
     has_failed: bool = False
     key: str = ""  # the key that it writes, if any
+    write: KeyChange | None = None  # set if that is all that it does
 
     @property
     def is_found(self) -> bool:
@@ -67,6 +68,9 @@ class OwnChange:
         """Return why this write was refused, among the several that share its entry, if that is known."""
         of_key = (reason for reason in line.no_effects if reason.key == self.key)
         return next(of_key, None) if self.key and self.has_failed else None
+
+    def changed_nothing(self, line: LogLine) -> bool:
+        return line.without_effect or self.refusal_in(line) is not None
 
     def describe(self, line: LogLine | None) -> str:
         """Return the line of its entry, which has the outcome. Of a shared entry, return only its part if possible."""
@@ -81,7 +85,10 @@ class OwnChange:
 
 @attrs.define
 class OwnCommand:
-    """A command that changes the cluster. `key` and `value` are set if it writes to the key-value store."""
+    """A command that changes the cluster. `key` and `value` are set if it writes to the key-value store.
+
+    `value` is as the log shows it, and None for a removal. `write` is set if the command is just one `put`.
+    """
 
     verb: str
     text: str
@@ -89,11 +96,14 @@ class OwnCommand:
     log_ends: Mapping[str, int]  # each manager's last index at that time
     key: str = ""
     value: str | None = None
+    write: KeyChange | None = None
     ended_at: float = math.inf
     has_failed: bool = False
 
     def change(self) -> OwnChange:
-        return OwnChange(self.verb, self.text, self.began_at, has_failed=self.has_failed, key=self.key)
+        return OwnChange(
+            self.verb, self.text, self.began_at, has_failed=self.has_failed, key=self.key, write=self.write
+        )
 
 
 class OwnChanges:
@@ -154,14 +164,15 @@ class OwnChanges:
 
 
 def _find_write(command: OwnCommand, model: Model) -> OwnChange | None:
-    """Find the write by its line in the log, which is all that a node reports about an entry's contents."""
-    pattern = older_wording.key_change_pattern(command.key, command.value)
+    """Find the first new entry that gives the command's key its value."""
     for name, log in model.log.nodes.items():
         if log.follows:  # it may be catching up on an older write of the same value
             continue
-        for index, (term, _, text) in log.lines.items():
-            if index > command.log_ends.get(name, 0) and pattern.search(text):
-                return attrs.evolve(command.change(), index=index, term=term)
+        for index, entry in log.lines.items():
+            if index <= command.log_ends.get(name, 0):
+                continue
+            if any(change.key == command.key and change.value == command.value for change in entry.contents.changes):
+                return attrs.evolve(command.change(), index=index, term=entry.term)
     return None
 
 

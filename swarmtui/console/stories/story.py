@@ -13,6 +13,7 @@ from swarmtui.console.model.exchange import Exchange
 from swarmtui.console.model.key_values import KeyValues
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.health.update_progress import Generation
+from swarmtui.objects.entry_contents import EntryContents
 
 
 class Kind(enum.StrEnum):
@@ -50,6 +51,7 @@ class Phase(enum.StrEnum):
     HEAL = "heal"
     NEW_TERM = "new term"
     REPAIR = "repair"
+    CATCH_UP = "catch up"
     MEMBERS = "members"
     DETECT = "detect"
     SCHEDULE = "schedule"
@@ -71,7 +73,7 @@ class Copy:
     state: EntryState
     term: int
     text: str
-    begins_term: bool = False
+    contents: EntryContents = EntryContents()
 
 
 @attrs.frozen
@@ -83,11 +85,11 @@ class EntryCopies:
     text: str
     states: Mapping[str, EntryState]
     rivals: Mapping[str, Copy] = attrs.field(factory=dict)
-    begins_term: bool = False
+    contents: EntryContents = EntryContents()
     applied_by: frozenset[str] = frozenset()
 
     def copy_on(self, name: str) -> Copy:
-        return self.rivals.get(name) or Copy(self.states[name], self.term, self.text, self.begins_term)
+        return self.rivals.get(name) or Copy(self.states[name], self.term, self.text, self.contents)
 
 
 class TaskStage(enum.Enum):
@@ -134,6 +136,7 @@ class Scene:
     `notes` has a few words for some of the nodes. `conditions` has the nodes that a fault has just halted, and
     `returned` those that have just come back. `tasks` replace the history's, and `generation` is the version of the
     service's other tasks, unless the history has one for them. `died_at` has the time at which each node last died.
+    `applied` has the index whose value a manager's chip shows, where that is not the history's.
     """
 
     notes: Mapping[str, Span] = attrs.field(factory=dict)
@@ -143,6 +146,7 @@ class Scene:
     returned: frozenset[str] = frozenset()
     generation: Generation = Generation.NONE
     died_at: Mapping[str, float] = attrs.field(factory=dict, eq=False)
+    applied: Mapping[str, int] = attrs.field(factory=dict)
 
     def task(self, task_id: str) -> ShownTask | None:
         return next((task for task in self.tasks if task.id == task_id), None)

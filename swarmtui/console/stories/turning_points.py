@@ -32,7 +32,7 @@ TURNING_POINTS: Mapping[Kind, tuple[Phase, ...]] = {
     Kind.FAULT: (Phase.FAULT, *TASKS),
     Kind.TAKEOVER: (*NEW_LEADER, *TASKS),
     Kind.LOST_QUORUM: (*NEW_LEADER, Phase.NO_QUORUM, Phase.QUORUM, *TASKS),
-    Kind.REPAIR: (Phase.FAULT, *COMMIT_STAGES, *OVERWRITE),
+    Kind.REPAIR: (Phase.FAULT, *COMMIT_STAGES, *OVERWRITE, Phase.CATCH_UP),
 }
 
 

@@ -112,10 +112,10 @@ class _Narrator:
                 if self._states.get(name) in WITHOUT_COPY and self._has_rival(name, rival):
                     is_committed = rival.is_known_committed(name, self._moment)
                     state = EntryState.COMMITTED if is_committed else EntryState.UNCOMMITTED
-                    rivals[name] = Copy(state, rival.term, rival.text, rival.begins_term)
+                    rivals[name] = Copy(state, rival.term, rival.text, rival.contents)
         applied_by = frozenset(self._applied_by)
         copies = EntryCopies(
-            entry.index, entry.term, entry.text, dict(self._states), rivals, entry.begins_term, applied_by
+            entry.index, entry.term, entry.text, dict(self._states), rivals, entry.contents, applied_by
         )
         return Scene(dict(self._notes), copies)
 
@@ -395,7 +395,7 @@ class _Narrator:
         self._mark(entry.copies, EntryState.CONFLICTING, "conflicts", "bad")
         leader = winner.leader or "another leader"
         text = f"the majority follows {leader} in term {winner.term}, and has committed a different entry {entry.index}"
-        if winner.begins_term:
+        if winner.contents.begins_term:
             text = f"the majority committed another entry {entry.index}, with which {leader} began its term"
         why = self._why_lost(f"“{entry.text}”")
         why += f" It will be overwritten once {leader} reaches {join_names(entry.copies)}."

@@ -15,6 +15,7 @@ from collections.abc import Awaitable, Callable, Mapping
 import attrs
 import trio
 
+from swarmtui.node.reporting.message_reports import MessageReporter
 from swarmtui.node.wakeup import Wakeup
 from swarmtui.objects.dispatch import AgentMessage
 from swarmtui.objects.membership import node_of
@@ -94,15 +95,25 @@ class Peers:
         self._addresses_to_dial: dict[str, str] = {}
         self._addresses_changed = Wakeup()
         self.outgoing = UnflushedConnections()
+        self.reporter = MessageReporter()
 
     # ---- sending ----
 
     def send_raft(self, message: AnyMessage) -> None:
         """Queue a Raft message until `outgoing` is flushed. Drop it if that fails, since Raft retries."""
+        if self.reporter.is_watched:
+            self.reporter.send(message, self._post_raft)
+        else:
+            self._post_raft(message)
+
+    def _post_raft(self, message: AnyMessage) -> float | None:
+        """Return the real seconds for which the message is delayed, or None if it is dropped."""
         peer = self._peers.get(node_of(message.target))
-        if peer is not None and peer.connection is not None and self.is_manager(peer.node_id):
-            peer.connection.post(Channel.RAFT, message)
-            self.outgoing.add(peer.connection)
+        if peer is None or peer.connection is None or not self.is_manager(peer.node_id):
+            return None
+        is_queued = peer.connection.post(Channel.RAFT, message)
+        self.outgoing.add(peer.connection)
+        return peer.connection.last_delay_s if is_queued else None
 
     def send_agent_message(self, node_id: str, message: AgentMessage) -> bool:
         """Send a message on the AGENT channel without blocking. Return False if it could not be queued."""

@@ -2,13 +2,18 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
 from swarmtui.objects.encoding.codec import MalformedObject
 from swarmtui.objects.encoding.transactions import count_transactions
-from swarmtui.raft.configuration import InvalidConfiguration, decode_configuration
+from swarmtui.objects.entry_contents import EntryContents
+from swarmtui.raft.configuration import InvalidConfiguration, Member, decode_configuration
 from swarmtui.raft.core import RaftCore
 from swarmtui.raft.entries import Entry, EntryKind
 from swarmtui.store import Store
 from swarmtui.store.describe import describe_entry
+from swarmtui.store.entry_contents import transaction_contents
+from swarmtui.util.natural_order import natural_sort_key
 from swarmtui.wire.node_calls import LOG_RANGE_MAX, LogLine, LogLines
 
 
@@ -37,6 +42,7 @@ def log_lines(core: RaftCore, store: Store, first: int, last: int, commit: int) 
             writes=_write_count(entry),
             with_effect=entry.index in known and entry.index not in skipped,
             no_effects=store.no_effects(entry.index),
+            contents=entry_contents(entry, store, is_without_effect=entry.index in without_effect),
         )
         for entry in entries
     )
@@ -74,3 +80,27 @@ def entry_text(entry: Entry, store: Store) -> str:
             return describe_entry(entry.data, store, store.transactions_without_effect(entry.index))
         case EntryKind.FEATURE:
             return f"feature level {entry.data.hex()}"
+
+
+def entry_contents(entry: Entry, store: Store, *, is_without_effect: bool = False) -> EntryContents:
+    match entry.kind:
+        case EntryKind.TRANSACTIONS:
+            has_outcome = is_without_effect or bool(store.transactions_without_effect(entry.index))
+            return transaction_contents(entry.data, store, has_outcome=has_outcome)
+        case EntryKind.CONFIGURATION:
+            return _configuration_contents(entry.data)
+        case _:
+            return EntryContents(is_complete=True, begins_term=entry.kind is EntryKind.NOOP)
+
+
+def _configuration_contents(data: bytes) -> EntryContents:
+    try:
+        configuration = decode_configuration(data)
+    except InvalidConfiguration:
+        return EntryContents(is_complete=True)
+    voters = dict.fromkeys((*_names(configuration.voters), *_names(configuration.outgoing)))
+    return EntryContents(is_complete=True, voters=tuple(voters), learners=_names(configuration.learners))
+
+
+def _names(members: Iterable[Member]) -> tuple[str, ...]:
+    return tuple(sorted((member.name for member in members), key=natural_sort_key))

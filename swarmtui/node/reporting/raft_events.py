@@ -5,7 +5,7 @@ from __future__ import annotations
 from msgspec.structs import replace
 
 from swarmtui.node.reporting.events import Events
-from swarmtui.node.reporting.log_lines import entry_text
+from swarmtui.node.reporting.log_lines import entry_contents, entry_text
 from swarmtui.node.reporting.refusals import ConsensusRefusals, in_real_time, note_data
 from swarmtui.objects.events import EventKind
 from swarmtui.objects.events.data import EventName, Truncation
@@ -40,7 +40,11 @@ class RaftEvents:
         elif effect.entries:  # format now, so that the event buffer does not keep the entries' data alive
             entries = [(entry.index, entry.term, entry_text(entry, self._store)) for entry in effect.entries]
             data = Truncation(
-                what=effect.what, after=effect.operands["after"], last=effect.operands["last"], entries=entries
+                what=effect.what,
+                after=effect.operands["after"],
+                last=effect.operands["last"],
+                entries=entries,
+                contents=[entry_contents(entry, self._store) for entry in effect.entries],
             )
             self._events.emit(kind, str(effect), term=effect.term, index=effect.index, data=data)
         else:

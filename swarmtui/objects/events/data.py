@@ -25,6 +25,7 @@ from typing import Any, ClassVar, Protocol, Self
 import msgspec
 from msgspec import UNSET, Struct, UnsetType
 
+from swarmtui.objects.entry_contents import EntryContents
 from swarmtui.objects.events.event import Event, EventKind
 
 
@@ -214,6 +215,7 @@ class Truncation(EventData):
     after: int
     last: int
     entries: list[tuple[int, int, str]] = []  # the index, term and text of the first few
+    contents: list[EntryContents] = []  # of the same entries; empty before 0.20
 
 
 class NewSnapshot(EventData):

@@ -13,8 +13,11 @@ PACE_MAX = 100
 PACE_STEPS = (1, 2, 5, 10, 20, 50, PACE_MAX)  # the paces that `slower` and `faster` step through
 PACE_LIMIT_S = 600.0  # default duration of slow motion, unless a client keeps renewing it
 HOLD_S = 1.0  # Slow motion that a client renews ends this long after the last renewal.
-TRANSIT_SHARE = 0.02  # a Raft message's assumed latency, as a share of the election timeout
-TRANSIT_MAX_S = 0.25  # cap on the message delay, because clients renew their locks in real time
+TRANSIT_SHARE = 0.1  # a Raft message's assumed latency, as a share of the election timeout
+TRANSIT_MAX_S = 0.8  # clients renew their locks in real time, and two round trips must fit into the 4 s for that
+# While the timers are stopped, lessons and the console wait for the messages to arrive.
+STOPPED_TRANSIT_SHARE = 0.02
+STOPPED_TRANSIT_MAX_S = 0.25
 
 
 @attrs.frozen
@@ -53,6 +56,8 @@ class Stretch:
 
     def transit_s(self, election_timeout_s: float) -> float:
         """Return how many real seconds to delay each Raft message."""
+        if self.is_stopped:
+            return min(STOPPED_TRANSIT_MAX_S, STOPPED_TRANSIT_SHARE * election_timeout_s * (self.beats - 1))
         return min(TRANSIT_MAX_S, TRANSIT_SHARE * election_timeout_s * (self.beats - 1))
 
 

@@ -30,6 +30,15 @@ def lanes(exchange, progress=1.0):
     return ["".join(text for text, _ in line).rstrip() for line in lane_rows(exchange, LANES, progress)]
 
 
+def test_no_label_covers_the_head_of_an_arrow():
+    for length in range(1, 30):
+        for source, target, head in (("n1", "n2", "▶"), ("n2", "n1", "◀"), ("n3", "n2", "◀")):
+            lines = lanes(messages("x" * length, [Arrow(source, target)]))
+            assert head in lines[-1]
+            assert "●" in lines[-1]
+            assert "x" * length in "".join(lines)
+
+
 def test_a_message_moves_along_its_arrow_with_its_name():
     ask = messages("ask", [Arrow("n1", "n3")])
     assert [*lanes(ask, 0.4), *lanes(ask, 0.8), *lanes(ask)] == [

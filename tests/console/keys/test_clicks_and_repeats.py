@@ -55,9 +55,9 @@ def test_every_column_can_be_sorted(ui, number: int) -> None:
 def test_a_click_in_the_key_bar_presses_the_key(ui) -> None:
     async def scene(app, cluster, pilot):
         await pilot.click(offset=(position_of(app, ": command")[0] - 2, 23))  # between the keys
-        await pilot.click(offset=position_of(app, "pause", beside="quit"))
+        await pilot.click(offset=position_of(app, "kill n1", beside="quit"))
         await press(app, pilot, "right")
-        assert cluster.ran == [("pause", "n1")]
+        assert cluster.ran == [("kill", "n1")]
         assert app.main_screen.nodes.chosen == "n2"
         await pilot.click(offset=position_of(app, "?", beside="quit"))
         await pilot.pause()

@@ -24,9 +24,10 @@ def test_clicks_move_nodes_and_apply_or_cancel_a_partition(ui):
 
 def test_a_click_sends_a_write_to_the_leader_that_is_cut_off(ui):
     async def scene(app, cluster, pilot):
+        cluster.values = {}
         await click(app, pilot, "X partition")
         await click(app, pilot, "Apply and write")
-        assert ("offer", "n1", "stray-write", "1") in cluster.ran
+        assert ("offer", "n1", "colour", "red") in cluster.ran
 
     ui(scene)
 

@@ -96,7 +96,7 @@ def test_one_manager_shows_no_raft_in_a_window_that_is_too_small():
 
 
 @pytest.mark.slow
-def test_f_enlarges_the_cards(ui):
+def test_a_second_f_enlarges_the_cards(ui):
     async def scene(app, cluster, pilot):
         for slot in range(6, 16):
             cluster.place("web", slot, "n2", cluster.now - 60)
@@ -104,7 +104,7 @@ def test_f_enlarges_the_cards(ui):
         cluster.emit_records()
         before = await press(app, pilot)
         assert "web.15" not in before
-        screen = await press(app, pilot, "f")
+        screen = await press(app, pilot, "f", "f")
         assert "web.15" in screen
         assert "Replicated log" not in screen
         assert await press(app, pilot, "escape") == before

@@ -103,3 +103,11 @@ def test_share_addresses_are_parsed_and_validated():
     for text in ("", "8000", ":8000", "::1", "host:70000", "http://host"):
         with pytest.raises(ValueError, match="expected HOST or HOST:PORT"):
             parse_share_address(text)
+
+
+def test_an_address_with_a_typo_says_so_without_giving_the_right_one_away(share):
+    with request(f"{share.url[:-1]}0", "GET") as response:
+        text = response.read().decode()
+    assert "typo" in text
+    assert "never 0 or 1" in text
+    assert share.url[-16:-1] not in text

@@ -22,6 +22,7 @@ from swarmtui.console.stories.own_changes import OwnChange
 from swarmtui.console.stories.story import Copy, StoryFrame
 from swarmtui.console.view import View
 from swarmtui.explain.explanation import join_names
+from swarmtui.objects.entry_contents import EntryContents
 from swarmtui.objects.operations import Put, Transaction
 from tests.console.support.story_console import phases, story_console, texts
 from tests.system.virtual.world import World, simulated
@@ -73,7 +74,12 @@ async def test_a_write_without_a_majority_waits_and_is_then_overwritten(world: W
         entry = conflict.scene.entry
         assert conflict.text.endswith(f"another entry {entry.index}, with which {world.leader} began its term")
         term = console.reports.snapshot.leadership.term
-        rival = Copy(EntryState.COMMITTED, term, f"no-op: new leader for term {term}", begins_term=True)
+        rival = Copy(
+            EntryState.COMMITTED,
+            term,
+            f"no-op: new leader for term {term}",
+            EntryContents(is_complete=True, begins_term=True),
+        )
         assert entry.rivals == {"n2": rival, "n3": rival}
         *earlier, election, _ = console.own_story.steps
         assert election.text == f"meanwhile, {world.leader} won term {term} with the votes of n2 and n3"

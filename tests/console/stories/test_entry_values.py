@@ -6,6 +6,7 @@ import attrs
 import pytest
 import trio
 
+from swarmtui.console.model.exchange import Arrow
 from swarmtui.console.panes.teaching.story_pane import story_rows
 from swarmtui.console.stories.catalogue import entry_story
 from swarmtui.console.stories.story import Phase, Story, StoryFrame
@@ -137,3 +138,44 @@ async def test_a_replay_shows_its_own_key_and_no_other(world: World):
         assert changes(console, console.own_story)[-1][1] == "blue blue blue"
         await console.run("kv put colours 3")
         assert console.own_story.key is None
+
+
+@pytest.mark.parametrize("away", ["kill n3", "pause n3"])
+@simulated
+async def test_a_catch_up_has_its_arrows_its_log_and_its_chips(world: World, away):
+    async with story_console(world) as console:
+        await run_typed(console, "kv put colour blue")
+        await console.run(away)
+        await run_typed(console, "kv put colour red")
+        await console.run("heal", then_wait_s=3)
+        story = console.own_story
+        before, after = (screen_of(console, StoryFrame(story, position)) for position in (0, 1))
+        sent, stored, _ = story.steps[1].exchanges
+        assert (sent.text, sent.arrows, stored.arrows) == ("AppendEntries", (Arrow("n1", "n3"),), (Arrow("n3", "n1"),))
+        assert (before.count("put colour = red"), before.count("no entry")) == (2, 1)
+        assert (after.count("put colour = red"), after.count("no entry")) == (3, 0)
+        assert (chips_in(before).rstrip("?"), chips_in(after)) == ("red red blue", "red red red")
+
+
+@simulated
+async def test_the_repair_of_the_classic_scene_ends_with_green_on_every_chip(world: World):
+    async with story_console(world) as console:
+        await run_typed(console, "kv put colour blue")
+        await console.run("partition n1", then_wait_s=0)
+        await run_typed(console, "offer n1 colour red")
+        await trio.sleep(5)
+        await run_typed(console, "kv put colour green")
+        await console.run("heal", then_wait_s=3)
+        shown = [chips for _, chips in changes(console, console.own_story)]
+        assert sorted(shown[-2].split()) == ["blue", "green", "green"]
+        assert shown[-1] == "green green green"
+
+
+@simulated
+async def test_a_value_that_looks_like_a_condition_is_replayed_as_it_was_written(world: World):
+    async with story_console(world) as console:
+        await run_typed(console, "kv put colour 'x if version 2'")
+        story = console.own_story
+        assert story.title == "A write: put colour = x if version 2"
+        screens = "".join(screen_of(console, StoryFrame(story, position)) for position in range(len(story.steps)))
+        assert not re.search("its version is|if v2|condition", screens)

@@ -4,20 +4,19 @@ import pytest
 
 from swarmtui.client.recording_file import RecordingReader
 from swarmtui.console.stories.catalogue import entry_story, fault_story
-from swarmtui.console.stories.entry_facts import NO_OP, entry_facts
+from swarmtui.console.stories.entry_facts import entry_facts
 from swarmtui.console.stories.members import CONFIGURATION, member_changes
 from swarmtui.console.stories.reports import Reports
 from swarmtui.explain.event_fields import is_spec_change, new_update_state
 from swarmtui.explain.faults import is_fault_or_repair
 from swarmtui.objects import older_wording
-from swarmtui.objects.operations import Put, Remove, Transaction
-from swarmtui.objects.records import KeyValue, Service
+from swarmtui.objects.records import Service
 from swarmtui.raft.configuration import Configuration, Member, Promotion
-from swarmtui.store.describe import describe
 from tests.console.support.recordings import RECORDING, loaded_replay
 from tests.console.support.story_console import phases, story_console
 from tests.system.virtual.world import World, simulated
 
+NO_OP = "noop"
 RECORDING_0_15 = RECORDING.with_name("recording-0.15.0.rec")
 
 
@@ -32,25 +31,6 @@ def test_a_configuration_is_read_as_raft_writes_it(instead_of):
     assert older_wording.voters_and_learners(str(learning)) == (("n1", "n2", "n3"), ("n4", "n5"))
     joint = Configuration(voters=members("n1", "n4"), outgoing=members("n1", "n3"))
     assert older_wording.voters_and_learners(str(joint)) == (("n1", "n4", "n3"), ())
-
-
-@pytest.mark.parametrize("value", ["red", "", "a.b*", "x" * 100])
-@pytest.mark.parametrize("expected", [None, 7])
-def test_a_write_is_found_in_the_text_of_its_entry(value, expected):
-    text = describe(Transaction((Put("colour", value.encode(), expected), Put("other", b"1"))))
-    assert older_wording.key_change_pattern("colour", value).search(text)
-    assert not older_wording.key_change_pattern("colo", value).search(text)
-    assert not older_wording.key_change_pattern("colour", "re").search(text)
-
-
-def test_a_removal_is_found_in_the_text_of_its_entry():
-    text = describe(Transaction((Remove(KeyValue.TABLE, "job10"),)))
-    assert older_wording.key_change_pattern("job10", None).search(text)
-    assert not older_wording.key_change_pattern("job1", None).search(text)
-
-
-def test_a_narrow_box_leaves_out_the_verb_of_a_put():
-    assert older_wording.without_put(describe(Transaction((Put("a", b"1"),)))) == "a = 1"
 
 
 @pytest.mark.slow
@@ -70,9 +50,9 @@ async def test_a_running_cluster_writes_what_is_read(world: World):
 
         await console.run("node promote n4", 3)
         lines = console.reports.log.nodes[world.leader].lines.values()
-        assert {NO_OP, CONFIGURATION} <= {kind for _, kind, _ in lines}
-        for _, kind, text in lines:
-            assert older_wording.begins_term(text) == (kind == NO_OP)
+        assert {NO_OP, CONFIGURATION} <= {entry.kind for entry in lines}
+        for entry in lines:
+            assert older_wording.entry_contents(entry.text) == entry.contents
 
 
 def reports_at_end(path) -> Reports:
@@ -86,9 +66,9 @@ def reports_at_end(path) -> Reports:
 def test_the_first_entry_of_a_term_is_recognised_in_an_old_recording(path):
     reports = reports_at_end(path)
     lines = {index: line for log in reports.log.nodes.values() for index, line in log.lines.items()}
-    assert any(kind == NO_OP for _, kind, _ in lines.values())
-    for index, (term, kind, text) in lines.items():
-        assert entry_facts(index, reports, term).begins_term == older_wording.begins_term(text) == (kind == NO_OP)
+    assert any(entry.kind == NO_OP for entry in lines.values())
+    for index, entry in lines.items():
+        assert entry_facts(index, reports, entry.term).contents.begins_term == (entry.kind == NO_OP)
 
 
 @pytest.mark.slow

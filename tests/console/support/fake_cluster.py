@@ -12,7 +12,9 @@ from collections.abc import Sequence
 import attrs
 
 from swarmtui.console.backend import Sink
+from swarmtui.console.model.key_values import KeyUsed, ValuePeriod, ValueSeen
 from swarmtui.console.model.observations import LogSeen, NodeLinked, NodeLost, OutputSeen
+from swarmtui.console.model.value_colours import UNSET, Value
 from swarmtui.interpreter.answer import Answer
 from swarmtui.objects.records import Task
 from swarmtui.objects.states import NodeRole, TaskState
@@ -63,6 +65,9 @@ class ScriptedCluster(ScriptedNodes):
         )
         self.emit(LogSeen(node, LogLines(lines, 1, member.last, member.commit)))
 
+    def follow_messages(self, managers: frozenset[str]) -> None:
+        self.watched_managers = managers
+
     def follow_output(self, tasks: Sequence[tuple[str, str]], *, restart: bool = True) -> None:
         known = () if restart else self.followed
         fresh = [task for task in tasks if task not in known]
@@ -86,7 +91,13 @@ class ScriptedCluster(ScriptedNodes):
         return Answer(0, (f"{' '.join(words)} done",))
 
     async def follow_key(self, key: str) -> None:
-        """Do nothing, because this cluster stores no values."""
+        """Report the values that a test has put into `values`, if there are any."""
+        self.followed_key = key
+        if self.values is not None and key:
+            self.emit(KeyUsed(key))
+            value = Value(self.values[key], self.values[key]) if key in self.values else UNSET
+            for member in self.managers:
+                self.emit(ValueSeen(member.name, key, ValuePeriod(value, 1, member.commit)))
 
     async def catch_up(self) -> None:
         """Do nothing, because a command's effects are emitted at once."""

@@ -103,6 +103,9 @@ class ScriptedNodes:
         self.now = BEGAN
         self.nodes = {node.name: FakeNode(node.name, node.role) for node in self.manifest.nodes}
         self.managers = [member for member in self.nodes.values() if member.role is NodeRole.MANAGER]
+        self.values: dict[str, str] | None = None  # of the key-value store; None if no manager answers a read
+        self.followed_key = ""
+        self.watched_managers: frozenset[str] = frozenset()
         self.ran: list[tuple[str, ...]] = []
         self.answers: dict[str, Answer] = {}
         self.followed: list[tuple[str, str]] = []

@@ -41,6 +41,6 @@ def impossible_actions(story: Story, timeline: Timeline) -> Iterator[str]:
             if node.name in actors(step) and (condition.is_dead or condition is NodeCondition.PAUSED):
                 yield f"{where}: {node.name} is {condition.name}"
         for exchange in step.exchanges:
-            for source, target, delivery in exchange.arrows:
+            for source, target, delivery, _ in exchange.arrows:
                 if delivery is Delivery.ARRIVED and is_dropped(source, target, step.moment, model.events.events):
                     yield f"{where}: {exchange.text} from {source} to {target} crosses a cut"

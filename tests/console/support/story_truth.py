@@ -19,7 +19,7 @@ from swarmtui.raft.core import RaftCore
 from swarmtui.raft.effects import Send
 from swarmtui.raft.inputs import Received
 from swarmtui.raft.leader import Leader
-from swarmtui.raft.messages import Append, AppendReply, VoteReply, VoteRequest
+from swarmtui.raft.messages import Append, AppendReply, SnapshotChunk, VoteReply, VoteRequest
 from tests.system.virtual.tasks import TaskProcess
 from tests.system.virtual.world import World
 
@@ -109,9 +109,23 @@ def acknowledges(message, index: int, term: int) -> bool:
     return isinstance(message, AppendReply) and message.term == term and message.match >= index
 
 
+def is_message_of_catch_up(message, name: str, step: Step) -> bool:
+    last = int(step.exchanges[0].detail.removeprefix("up to "))
+    match name, message:
+        case "AppendEntries", Append():
+            return message.previous_index + len(message.entries) >= last
+        case "InstallSnapshot", SnapshotChunk():
+            return message.mark.index == last
+        case "stored", AppendReply():
+            return message.accepted and message.match >= last
+    return False
+
+
 def is_drawn_message(message, at: float, name: str, arrow: Arrow, step: Step, tap: Wiretap) -> bool:
     """Whether a real message, sent or received at this time, is what the arrow with this name claims."""
     entry = step.scene.entry
+    if step.phase is Phase.CATCH_UP:
+        return at <= step.moment and is_message_of_catch_up(message, name, step)
     match name, message:
         case "AppendEntries", Append() if step.phase is Phase.REPAIR:
             return bool(message.entries) and at <= step.moment and (entry is None or message.term > entry.term)

@@ -1,12 +1,13 @@
 """Record the README's animation on the real demo cluster, in real time: `python -m tests.system.docs.animation`.
 
-It takes about two minutes, and needs port 8080.
+It takes about a minute, and needs port 8080.
 """
 
 from __future__ import annotations
 
 import asyncio
 import io
+import re
 import time
 from collections.abc import Coroutine
 from itertools import pairwise
@@ -14,64 +15,39 @@ from itertools import pairwise
 from PIL import Image
 from textual.strip import Strip
 
-from swarmtui.console.model.cluster_snapshot import ClusterSnapshot
-from swarmtui.console.stories.story import Phase
+from swarmtui.console.terminal.screen_files import screen_text
 from swarmtui.console.terminal.textual_internals import render_screen_strips
 from tests.console.support.live_console import Console
 from tests.system.cluster.real_cluster import RealCluster
-from tests.system.docs.pictures import IMAGES, console_of, demo_files, running
+from tests.system.docs.pictures import IMAGES, console_of, demo_files, press_write, running
 from tests.system.docs.screen_image import image_of
 
 FILE = IMAGES / "demo.gif"
 BYTES_MAX = 1_500_000
 SECONDS_MAX = 25
-SIZE = (100, 30)
+SIZE = (100, 28)
 FRAME_S = 0.06
-STEP_S = 1.7  # a little faster than the replay plays by itself
-CALM_S = 62  # until the chart is full, and no longer shows the start-up
 COLOURS = 255  # one more is needed for the pixels that a frame leaves unchanged
 PALETTE_SAMPLES = 12
 
 Frame = tuple[float, list[Strip]]  # how many seconds it is shown, and its rows
 
 
-async def kill_leader(console: Console) -> None:
-    """Kill the leader, and wait for the election and for its task to move."""
+async def until_shown(console: Console, pattern: str) -> None:
+    await console.until(pattern, lambda _: re.search(pattern, screen_text(console.app)))
+
+
+async def write_and_kill_leader(console: Console) -> None:
+    """Write a colour, kill the leader, and wait until its successor has committed an entry."""
     await asyncio.sleep(1)
-    leader = console.snapshot.leadership.name
-    await console.pilot.press("K")
-    await console.pilot.pause()
+    await press_write(console, "red")
+    await asyncio.sleep(1)
+    console.app.simulate_key("K")
+    await asyncio.sleep(0.3)
     if console.app.screen is not console.app.main_screen:  # the leader runs a service's only task
-        await console.pilot.press("y")
-    await until_moved(console, leader)
-    await asyncio.sleep(1.5)
-
-
-async def open_replay_before_timeout(console: Console) -> None:
-    """Open the replay of the takeover, and skip the steps that the live view has already shown."""
-    await console.pilot.press("i", "pageup")
-    assert console.app.view().story is not None, "the takeover has no replay"
-    while next_phase(console) is not Phase.TIMEOUT:
-        await console.pilot.press("pagedown")
-
-
-async def replay_election(console: Console) -> None:
-    """Play the steps from the timeout until the new leader has committed an entry."""
-    while console.app.view().story.step.phase is not Phase.LEAD:
-        console.app.simulate_key("pagedown")  # the pilot would also wait until the process is idle
-        await asyncio.sleep(STEP_S)
-
-
-def next_phase(console: Console) -> Phase:
-    frame = console.app.view().story
-    return frame.story.steps[frame.position + 1].phase
-
-
-async def until_moved(console: Console, node: str) -> None:
-    def has_moved(picture: ClusterSnapshot) -> bool:
-        return any(move.source == node and move.settled_at for move in picture.moves)
-
-    await console.until(f"a task to leave {node}", has_moved)
+        console.app.simulate_key("y")
+    await until_shown(console, "no-op +committed")
+    await asyncio.sleep(2.5)
 
 
 async def record_scene(console: Console, scene: Coroutine[None, None, None]) -> list[Frame]:
@@ -88,11 +64,10 @@ async def record_scene(console: Console, scene: Coroutine[None, None, None]) -> 
 
 async def record(real: RealCluster) -> list[Frame]:
     async with console_of(real, SIZE) as console:
-        await asyncio.sleep(CALM_S)
-        await console.whole()
-        live = await record_scene(console, kill_leader(console))
-        await open_replay_before_timeout(console)
-        return live + await record_scene(console, replay_election(console))
+        await console.pilot.press(*"---")
+        await until_shown(console, "SLOW 10x")
+        await asyncio.sleep(1)
+        return await record_scene(console, write_and_kill_leader(console))
 
 
 def as_gif(frames: list[Frame]) -> bytes:

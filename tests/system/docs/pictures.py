@@ -88,15 +88,38 @@ async def console_of(real: RealCluster, size: tuple[int, int]) -> AsyncIterator[
         yield console
 
 
-async def write_colour(console: Console, colour: str) -> None:
-    """Run a write, and wait until the chips of a majority show it."""
-
+async def until_majority_shows(console: Console, colour: str) -> None:
     def is_shown(picture: ClusterSnapshot) -> bool:
         periods = picture.key_values.latest.values() if picture.key_values else ()
         return sum(period.value.text == colour for period in periods) >= picture.quorum.needed
 
-    console.app.run_typed_command(["kv", "put", "colour", colour])  # the pilot takes seconds to type it
     await console.until(f"{colour} on the cards", is_shown)
+
+
+async def write_colour(console: Console, colour: str) -> None:
+    console.app.run_typed_command(["kv", "put", "colour", colour])  # the pilot takes seconds to type it
+    await until_majority_shows(console, colour)
+
+
+async def press_write(console: Console, colour: str) -> None:
+    """Press W, which is expected to write this colour."""
+    console.app.simulate_key("W")  # the pilot would also wait until the process is idle
+    await until_majority_shows(console, colour)
+
+
+async def draw_messages(real: RealCluster) -> None:
+    """Press the keys of the README's table, up to the row that mentions the picture."""
+    async with console_of(real, (100, 30)) as console:
+        leader = console.snapshot.leadership.name
+        await console.pilot.press("f")
+        await console.until("the diagram", lambda _: "heartbeats" in screen_text(console.app))
+        await press_write(console, "red")
+        await console.pilot.press("X", "enter")
+        await console.until("a new leader", lambda picture: picture.leadership.name not in ("", leader))
+        await console.pilot.pause(2)
+        await press_write(console, "green")
+        await console.pilot.pause(1.5)
+        screenshot(console.app).save(IMAGES / "messages.png", optimize=True)
 
 
 async def draw_partition(real: RealCluster) -> None:
@@ -189,6 +212,8 @@ def main() -> None:
     with running("demo", demo_files()) as real:
         asyncio.run(draw_replay(real))
         asyncio.run(draw_partition(real))
+    with running("demo", demo_files()) as real:
+        asyncio.run(draw_messages(real))
     with running("shop", shop_files()) as real:
         asyncio.run(draw_crash(real))
 

@@ -6,15 +6,18 @@ It follows the tutorial on the real demo. That takes about a minute, and needs t
 from __future__ import annotations
 
 import asyncio
+import re
 
+from swarmtui.console.terminal.screen_files import screen_text
 from swarmtui.health.managers.quorum import QuorumHealth
 from tests.system.cluster.real_cluster import RealCluster
 from tests.system.docs.labels import labelled
-from tests.system.docs.pictures import IMAGES, Console, console_of, demo_files, running
+from tests.system.docs.pictures import IMAGES, Console, console_of, demo_files, press_write, running
 from tests.system.docs.screen_image import screenshot
 
 TUTORIAL_SIZE = (80, 24)
 LABELLED_SIZE = (96, 32)  # large enough for every part that has a label
+VOTES_UNDER_WAY_S = 0.25
 CHART_S = 10  # how long a state lasts before its picture, so that the chart shows it
 
 
@@ -39,6 +42,19 @@ async def save_labelled(console: Console) -> None:
     await console.pilot.resize_terminal(*TUTORIAL_SIZE)
 
 
+async def save_votes_in_flight(console: Console, real: RealCluster) -> None:
+    await console.pilot.press(*"----")
+    await console.until("slow motion", lambda _: "SLOW 20x" in screen_text(console.app))
+    await press_write(console, "red")
+    await asyncio.to_thread(real.run, "kill", "--yes", "leader")
+    await console.until("the votes", lambda _: re.search("◀ yes|yes ▶", screen_text(console.app)))
+    await asyncio.sleep(VOTES_UNDER_WAY_S)
+    screenshot(console.app).save(IMAGES / "tutorial-votes.png", optimize=True)
+    await asyncio.to_thread(real.run, "heal")
+    await console.whole()
+    await console.pilot.press("escape", "escape")  # closes the diagram, and puts the chips away
+
+
 async def follow_tutorial(real: RealCluster) -> None:
     async with console_of(real, TUTORIAL_SIZE) as console:
         await asyncio.sleep(CHART_S)
@@ -52,6 +68,7 @@ async def follow_tutorial(real: RealCluster) -> None:
 
         await asyncio.to_thread(real.run, "heal")
         await console.whole()
+        await save_votes_in_flight(console, real)
         await asyncio.sleep(CHART_S)
         await asyncio.to_thread(real.run, "kill", "--yes", "n1", "n2", "n3")
         await console.until("the lost quorum", lambda snapshot: snapshot.quorum.health is QuorumHealth.NO_QUORUM)

@@ -7,9 +7,9 @@ import attrs
 from swarmtui.console.model.cluster_assessment import ClusterAssessment
 from swarmtui.console.model.cluster_snapshot import CaughtUp
 from swarmtui.console.model.happened.task_places import first_few
+from swarmtui.explain.event_fields import discarded_entries
 from swarmtui.objects.events import Event
 from swarmtui.objects.events.data import EventName, RaftNote, Truncation
-from swarmtui.objects.older_wording import without_condition
 
 EVENT_LAG_S = 0.2  # a node sends its new state just before the events that say how it got there
 
@@ -22,7 +22,9 @@ class ManagerCatchUp:
     """
 
     commit_before: int
+    last_before: int = 0  # the end of its log while it was away
     goal: int = 0
+    leader: str = ""  # the one that it has followed to its goal
     snapshot: int = 0  # the last index of the snapshot that it was sent
     overwritten: tuple[str, ...] = ()  # the texts of its entries that the leader's entries replaced
     reached_at: float | None = None  # when it was first seen at the goal
@@ -77,7 +79,7 @@ class CatchUps:
         elif truncation := Truncation.from_event(event):
             catch_up = self._unfinished(event.node)
             if catch_up is not None:
-                catch_up.overwritten += tuple(without_condition(text) for _, _, text in truncation.entries)
+                catch_up.overwritten += tuple(entry.brief for entry in discarded_entries(truncation).values())
 
     def update(self, assessment: ClusterAssessment) -> None:
         """Note which managers are away, and how far those that have returned have come."""
@@ -86,6 +88,7 @@ class CatchUps:
             mark = assessment.nodes[name].mark
             self.expect(name, mark.commit if mark else 0)
             self._latest[name].goal = 0
+            self._latest[name].last_before = mark.last if mark else 0
         leader = assessment.leader
         if leader is None or leader.mark is None:
             return
@@ -96,6 +99,8 @@ class CatchUps:
                 del self._latest[name]
             elif node.mark is not None and name in assessment.responding_nodes:
                 catch_up.goal = catch_up.goal or leader.mark.commit
+                if catch_up.reached_at is None:
+                    catch_up.leader = leader.name
                 if node.mark.commit >= catch_up.goal:
                     catch_up.record_arrival(assessment.now)
 
@@ -109,7 +114,18 @@ class CatchUps:
         ended = []
         for name, catch_up in sorted(self._latest.items()):
             if catch_up.done_at is not None and catch_up.done_at >= moment and (steps := catch_up.steps(name)):
-                ended.append(CaughtUp(name, catch_up.done_at, tuple(steps)))
+                ended.append(
+                    CaughtUp(
+                        name,
+                        catch_up.done_at,
+                        tuple(steps),
+                        catch_up.leader,
+                        catch_up.commit_before,
+                        catch_up.last_before,
+                        catch_up.goal,
+                        catch_up.snapshot,
+                    )
+                )
         return tuple(ended)
 
 

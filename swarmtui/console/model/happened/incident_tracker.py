@@ -241,6 +241,9 @@ class IncidentTracker:
 
     def _keep_last_row(self) -> None:
         """Leave the last measured row in the history, by writing the next one under a new key."""
+        if isinstance(self.current, Recovery) and not self.current.closed and self._measured_row is not None:
+            self._measured_row = self.current.as_cut_short(self._measured_row)
+            self._write_current_row()
         self._current_key += 1
 
     def _remove_last_row(self) -> None:

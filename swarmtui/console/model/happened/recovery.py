@@ -177,6 +177,14 @@ class Recovery:
             caught_up=caught_up,
         )
 
+    def as_cut_short(self, row: Banner) -> Banner:
+        """Return the row without what it is still waiting for, because nothing will ever update it."""
+        if row.parts[0] != f"{self._heading()} → {self._waiting_text()}":
+            return row
+        first_step, *steps = row.parts[1:] or [""]
+        heading = f"{self._heading()} → {first_step}" if first_step else self._heading()
+        return attrs.evolve(row, parts=(heading, *steps))
+
     def _heading(self) -> str:
         parts = list(self.healed)
         for verb in ("started", "resumed"):
@@ -201,11 +209,16 @@ class Recovery:
             return f"{names[0]} is still cut off and believes it leads term {term}"
         return f"{names[0]} is still cut off"
 
-    def _describe_returned_nodes(self) -> str:
+    def _waiting_text(self) -> str:
+        """Say which nodes or connections are not back yet, or return ""."""
         if not self.nodes:
-            after_s = self.reconnected_after_s
-            return "reconnecting" if after_s is None else f"reconnected after {format_duration(after_s)}"
+            return "reconnecting" if self.reconnected_after_s is None else ""
         waiting = [node for node in self.nodes if node not in self.back_after_s]
-        if waiting:
-            return f"waiting for {' '.join(waiting)}"
+        return f"waiting for {' '.join(waiting)}" if waiting else ""
+
+    def _describe_returned_nodes(self) -> str:
+        if waiting := self._waiting_text():
+            return waiting
+        if not self.nodes:
+            return f"reconnected after {format_duration(self.reconnected_after_s or 0.0)}"
         return f"back after {format_duration(max(self.back_after_s.values()))}"

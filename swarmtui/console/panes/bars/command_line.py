@@ -70,6 +70,7 @@ class CommandLine(Horizontal):
         self.sign = ":"
         self.history: list[str] = []
         self._history_position = 0
+        self._public_history: list[str] = []  # as it was when the screen was hidden from its viewers
 
     def compose(self) -> ComposeResult:
         yield Label(":", id="sign")
@@ -94,6 +95,15 @@ class CommandLine(Horizontal):
     def close(self, *, done: bool = False) -> None:
         self.display = False
         self.post_message(self.Left(self.sign, done))
+
+    def keep_history_apart(self) -> None:
+        self._public_history = list(self.history)
+
+    def forget_hidden_lines(self) -> None:
+        """Forget what was typed since `keep_history_apart`, including a line that is still open."""
+        self.history = self._public_history
+        if self.display:
+            self.action_leave()
 
     def on_input_changed(self, event: Input.Changed) -> None:
         event.stop()

@@ -6,12 +6,13 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from textual import events
 
+from swarmtui.console.arrangement import NODES
 from swarmtui.console.drawing.bars import KeyHint, clicked_key, key_row
 from swarmtui.console.drawing.ink import Line, one_line, shorten
 from swarmtui.console.facts import BarMode, SelectionFacts
 from swarmtui.console.keys.commands import KeyTarget
 from swarmtui.console.keys.remedies import COMMAND, remedies
-from swarmtui.console.keys.table import KEY_BY_ID, KEYS, Key
+from swarmtui.console.keys.table import KEY_BY_ID, KEYS, WRITE_KEY, Key
 from swarmtui.console.keys.user_keys import CustomKey, shown_key
 from swarmtui.console.model.cluster_snapshot import ConnectionState
 from swarmtui.console.panes.bars.key_labels import key_label
@@ -25,6 +26,8 @@ SELECT: KeyHint = (ARROWS, "select")
 BACK: KeyHint = ("esc", "back")
 GO_TO_NODES: KeyHint = ("0", "nodes")
 NAME_WIDTH_MAX = 14
+HINTS_BEFORE_RAFT_KEYS = 2
+MESSAGES_LABEL_WIDTH = 84  # a narrower bar needs a shorter label, to offer that key at all
 FRESH_CHANGE_S = 60.0  # for this long, the key that replays a change comes before those for the selection
 
 
@@ -60,6 +63,7 @@ ALWAYS = _keys_with_ids("app.command", "app.help", "app.leave")
 EXPLAIN = KEY_BY_ID["view.why"]
 REPLAY = KEY_BY_ID["time.election"]
 REPLAY_CHANGE = KEY_BY_ID["time.change"]
+FULL_SCREEN = KEY_BY_ID["view.full"]
 DRAIN = KEY_BY_ID["node.drain"]
 DEPLOY = KEY_BY_ID["service.deploy"]
 
@@ -111,7 +115,9 @@ class KeyBar(LineWidget):
                 hints = self._pane_hints(OUTPUT_PANE_KEYS, view)
             case BarMode.NO_TARGET:
                 hints = self._pane_hints(LIST_PANE_KEYS, view)
-        fresh_change = [self._own_change_hint(view)] if _has_fresh_change(view) else []
+        # The diagram of the messages has just shown what a replay would.
+        suggests_replay = _has_fresh_change(view) and not self.facts.shows_messages
+        fresh_change = [self._own_change_hint(view)] if suggests_replay else []
         custom_hints = [(custom.shown, custom.label) for custom in self._custom_keys if custom.built_in is None]
         return [*fresh_change, *custom_hints, *hints]
 
@@ -129,7 +135,21 @@ class KeyBar(LineWidget):
             own_hints = _naming_target(own_hints, target)
         elif common_hints:
             common_hints = _naming_target(common_hints, target)
-        return [*own_hints, *self._replay_hints(view), *common_hints]
+        raft_hints = self._raft_hints(view) if target.kind == "node" else []
+        hints = [*own_hints, *_offered(self._replay_hints(view))]
+        position = 1 if self.facts.shows_messages else HINTS_BEFORE_RAFT_KEYS
+        return [*hints[:position], *raft_hints, *hints[position:], *common_hints]
+
+    def _raft_hints(self, view: View) -> list[KeyHint]:
+        """Return the keys that write a colour and that show the messages, where the Raft layout is shown."""
+        if not self.facts.shows_raft_layout:
+            return []
+        label = ""
+        if self.facts.shows_messages:
+            label = "tasks"
+        elif self.facts.can_show_messages and not self.facts.is_full and self.facts.current_pane == NODES:
+            label = "messages" if self.size.width >= MESSAGES_LABEL_WIDTH else "flow"
+        return [self._hint(WRITE_KEY, WRITE_KEY.bar, view), self._hint(FULL_SCREEN, label, view)]
 
     def _pane_hints(self, keys: Sequence[Key], view: View) -> list[KeyHint]:
         """Return the keys for a pane as a whole, after those that lead to something to act on."""

@@ -87,20 +87,26 @@ class WhatHappenedPane(FramedPane, can_focus=True):
         return banner if banner is not None and self._is_shown(banner, view) else None
 
     def _is_shown(self, banner: Banner, view: View) -> bool:
-        """Whether the banner has not been dismissed with Esc. A view of the past also shows dismissed ones."""
-        return banner.since > self._dismissed_since or (view.time is not None and view.time.is_past)
+        """Whether the banner has not been dismissed with Esc."""
+        return banner.since > self._dismissed_since or self._shows_dismissed(view)
+
+    def _shows_dismissed(self, view: View) -> bool:
+        return self.facts.shows_raft_layout or (view.time is not None and view.time.is_past)
 
     def _locks(self, view: View) -> LocksSeen:
         """Return the locks, without the free ones that have been dismissed."""
         locks = view.snapshot.locks
-        if view.time is not None and view.time.is_past:
+        if self._shows_dismissed(view):
             return locks
         rows = tuple(row for row in locks.rows if row.is_in_use or row.changed_at > self._locks_dismissed_at)
         return LocksSeen(rows, locks.omitted)
 
     def dismiss(self) -> None:
-        """Hide the current banner, all earlier ones, and the locks that are free."""
-        if self.view is None:
+        """Hide the current banner, all earlier ones, and the locks that are free.
+
+        This gives a notice's rows back to the other panes. In the Raft layout, the pane is a record, and stays.
+        """
+        if self.view is None or self.facts.shows_raft_layout:
             return
         self._locks_dismissed_at = self.view.now
         if (banner := self.view.snapshot.banner) is not None:

@@ -6,6 +6,7 @@ Neither depends on where the tasks are now, so that nothing on the screen jumps 
 from __future__ import annotations
 
 import math
+from collections.abc import Sequence
 from typing import NamedTuple
 
 from swarmtui.console.drawing.cluster import NO_CHIPS, ChipBand, place_cards
@@ -42,11 +43,21 @@ def nodes_with_cards(snapshot: ClusterSnapshot, width: int, screen_height: int) 
         width_min = max(WORKER_CARD_WIDTH_MIN, *(len(node.name) + TITLE_EDGES for node in snapshot.nodes))
         fits = screen_height >= TALL and place_cards([len(snapshot.nodes)], width)[0] >= width_min
         return [list(snapshot.nodes)] if fits else []
-    for nodes, width_min in ((snapshot.nodes, WORKER_CARD_WIDTH_MIN), (snapshot.managers, CARD_WIDTH_MIN)):
-        if place_cards([len(nodes)], width)[0] >= width_min:  # as if unpartitioned, to keep the layout stable
-            sides = ([node for node in nodes if node.name in side] for side in snapshot.sides)
-            return [side for side in sides if side]
-    return []
+    return _on_sides(snapshot.nodes, snapshot, width, WORKER_CARD_WIDTH_MIN) or managers_with_cards(snapshot, width)
+
+
+def managers_with_cards(snapshot: ClusterSnapshot, width: int) -> list[list[NodeRow]]:
+    """Return the managers, grouped by partition side, or none if their cards do not fit."""
+    if len(snapshot.managers) > CARDS_MAX:
+        return []
+    return _on_sides(snapshot.managers, snapshot, width, CARD_WIDTH_MIN)
+
+
+def _on_sides(nodes: Sequence[NodeRow], snapshot: ClusterSnapshot, width: int, width_min: int) -> list[list[NodeRow]]:
+    if place_cards([len(nodes)], width)[0] < width_min:  # as if unpartitioned, to keep the layout stable
+        return []
+    sides = ([node for node in nodes if node.name in side] for side in snapshot.sides)
+    return [side for side in sides if side]
 
 
 def chips_on_cards(snapshot: ClusterSnapshot, card_count: int, width: int) -> ChipBand:

@@ -18,21 +18,26 @@ from swarmtui.console.drawing.node_card import CARD_ROWS
 from swarmtui.console.drawing.task_boxes import boxes_on_line, line_of
 from swarmtui.console.drawing.value_chip import TALL_CHIP_ROWS
 from swarmtui.console.keys.commands import KeyTarget
+from swarmtui.console.layouts import TALL
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot, NodeRow
 from swarmtui.console.panes.base.framed_pane import FramedPane
 from swarmtui.console.panes.nodes.broken_nodes import broken_counts, broken_first, changed_nodes
 from swarmtui.console.panes.nodes.card_layout import (
     TALL_CHIP_EXTRA_ROWS,
     TASK_ROWS_MIN,
+    StripRows,
     chips_on_cards,
     divide_rows,
     has_tall_chips,
+    managers_with_cards,
     nodes_with_cards,
     rows_for_all_tasks,
     rows_for_tall_chips,
     wanted_rows,
 )
 from swarmtui.console.panes.nodes.drawn_strip import INLINE_TASKS_WIDTH_MIN, NOT_DRAWN, DrawnStrip, TaskArea
+from swarmtui.console.panes.nodes.message_counts import with_received_votes
+from swarmtui.console.panes.nodes.message_diagram import lifelines_below, message_diagram
 from swarmtui.console.panes.nodes.node_chips import INLINE_CHIP_WIDTH_MAX, key_rows, node_chips, short_key
 from swarmtui.console.panes.nodes.node_selection import (
     NO_NODE,
@@ -92,6 +97,8 @@ class NodeStrip(FramedPane, can_focus=True):
         most_lack_a_card = 2 * sum(map(len, sides)) < len(snapshot.nodes)
         if height == 1:
             self._drawn = self._draw_line(snapshot, width)
+        elif self.facts.shows_messages and (manager_sides := managers_with_cards(snapshot, width)):
+            self._drawn = self._draw_messages(view, manager_sides, width, height)
         elif not sides or (self.placement.is_full and most_lack_a_card):
             self._drawn = self._draw_table(snapshot, width, height)
         else:
@@ -125,6 +132,22 @@ class NodeStrip(FramedPane, can_focus=True):
         tasks = self._node_tasks.get(snapshot, cursor.highlighted_task)
         waiting = self._waiting_rows.rows(snapshot, cursor.highlighted_task, width, rows.above)
         return draw_cards(snapshot, sides, tasks, waiting, cursor, width, rows, band)
+
+    def _draw_messages(self, view: View, sides: Sides, width: int, height: int) -> DrawnStrip:
+        """Draw low cards for the managers, and their messages below them."""
+        snapshot = view.snapshot
+        sides = [[with_received_votes(node, view.messages.counts) for node in side] for side in sides]
+        names = [node.name for side in sides for node in side]
+        band = chips_on_cards(snapshot, len(names), width)
+        cursor = self._shown_cursor()
+        tasks = self._node_tasks.get(snapshot, cursor.highlighted_task)
+        rows = StripRows(above=0, tasks=TASK_ROWS_MIN if height >= TALL and snapshot.services else 0)
+        drawn = draw_cards(snapshot, sides, tasks, (), cursor, width, rows, band)
+        cards = {name: drawn.regions[name] for name in names}
+        lines = drawn.lines[: cards[names[0]].bottom]
+        lines += message_diagram(view, lifelines_below(sides, cards, width), height - len(lines), self.facts.key_hint)
+        task_areas = {name: area for name, area in drawn.task_areas.items() if name in cards}
+        return DrawnStrip(lines, names, cards, task_areas, has_timers=drawn.has_timers)
 
     def _draw_table(self, snapshot: ClusterSnapshot, width: int, height: int) -> DrawnStrip:
         cursor = self._shown_cursor()
@@ -166,6 +189,10 @@ class NodeStrip(FramedPane, can_focus=True):
     def shows_timers(self) -> bool:
         """Whether cards with election timers are on the screen."""
         return self._drawn.has_timers and self.display
+
+    @property
+    def shows_messages(self) -> bool:
+        return self.facts.shows_messages
 
     @property
     def drawn_tasks(self) -> set[str]:
@@ -244,6 +271,11 @@ class NodeStrip(FramedPane, can_focus=True):
             self.choose(task.node, task.id)
         else:
             self.choose(self._drawn.node_at(event.x, event.y))
+
+
+def can_show_messages(snapshot: ClusterSnapshot, width: int) -> bool:
+    has_messages = snapshot.capabilities.shows_raft and len(snapshot.managers) > 1
+    return has_messages and bool(managers_with_cards(snapshot, width))
 
 
 def strip_heights(snapshot: ClusterSnapshot, width: int, screen_height: int) -> tuple[range, int]:

@@ -30,7 +30,6 @@ from swarmtui.console.model.log_cache import Cell, LogCache, LogRow
 from swarmtui.console.model.node_condition import LOOKS, NodeCondition
 from swarmtui.console.stories.own_changes import OwnChange
 from swarmtui.console.view import View
-from swarmtui.objects.older_wording import changed_nothing, without_condition
 
 NAME_WIDTH_MAX = 10
 GLYPH_WIDTH = len("◆ ")  # before a node's name
@@ -134,8 +133,9 @@ def _describe_own(own: OwnChange | None, columns: Sequence[list[Box]], log_cache
     """Describe the user's last change, if one of its boxes is drawn."""
     if own is None or not any(box.is_own for column in columns for box in column):
         return ()
-    text = own.describe(log_cache.best_line(own.index, own.term))
-    return (f"{CHANGE_MARK}{own.index} ", CHANGED), (one_line(text), "warn" if changed_nothing(text) else "strong")
+    line = log_cache.best_line(own.index, own.term)
+    ink = "warn" if line is not None and own.changed_nothing(line) else "strong"
+    return (f"{CHANGE_MARK}{own.index} ", CHANGED), (one_line(own.describe(line)), ink)
 
 
 def _text_width(width: int) -> int:
@@ -292,7 +292,7 @@ def _describe_conflicts(log_cache: LogCache, snapshot: ClusterSnapshot, width: i
     lines = []
     for row in rows:
         pen = Pen(width).write(f"{last_digits(row.index, digits)} ", "bad")
-        lines.append(pen.write(one_line(without_condition(row.text))).line())
+        lines.append(pen.write(one_line(row.brief)).line())
     return [(("conflicting entries, to be overwritten", "bad"),), *lines]
 
 

@@ -25,18 +25,19 @@ def client_rows(
     is_tall: bool,
     old: Sequence[LoggedRequest] = (),
     has_recovered: bool = False,
+    shows_versions: bool = False,
 ) -> list[Line]:
     """Draw the client. On a tall screen each request has its own row, with the reason for a failure.
 
     The requests in `old` had ended before the lesson's latest step, and are dim. Nothing is drawn until a key is used.
-    `has_recovered` means that every running manager can write now.
+    `has_recovered` means that every running manager can write now. With `shows_versions`, a read has its version.
     """
     if latest_for_a_key(requests) is None:
         return []
     old_ids = {id(request) for request in old}  # a repeated request equals the earlier one
     lines = []
     for position, request in enumerate(requests):
-        line = _request_line(request, requests[:position])
+        line = _request_line(request, requests[:position], shows_versions)
         if id(request) in old_ids:
             line = tuple((text, "quiet") for text, _ in line)
         lines.append(line)
@@ -55,12 +56,15 @@ def _tall_rows(requests: Sequence[LoggedRequest], lines: Sequence[Line], width: 
     return rows
 
 
-def _request_line(request: LoggedRequest, earlier: Sequence[LoggedRequest]) -> Line:
+def _request_line(request: LoggedRequest, earlier: Sequence[LoggedRequest], shows_versions: bool) -> Line:
     """Draw a request and its outcome. A successful read is not green, because the value may still be wrong."""
     outcome = one_line(request.outcome), "strong" if request.value_read else STATE_INKS[request.state]
     if _is_stale(request, earlier):
         outcome = f"{outcome[0]}, stale", "bad"
-    return (f"{one_line(request.text)}: ", ""), outcome
+    if shows_versions and request.version_read:
+        outcome = f"{outcome[0]}, version {request.version_read}", outcome[1]
+    condition = "" if request.version_expected is None else f" if version {request.version_expected}"
+    return (f"{one_line(request.text)}{condition}: ", ""), outcome
 
 
 def _is_stale(read: LoggedRequest, earlier: Sequence[LoggedRequest]) -> bool:

@@ -160,7 +160,14 @@ class LessonPanel(Vertical):
         if width := self.size.width:
             is_tall = self.app.size.height >= TALL
             has_recovered = view.snapshot.quorum.health.takes_writes and not view.snapshot.connectivity.has_cuts
-            client = client_rows(picture.requests, width, is_tall=is_tall, old=picture.old, has_recovered=has_recovered)
+            client = client_rows(
+                picture.requests,
+                width,
+                is_tall=is_tall,
+                old=picture.old,
+                has_recovered=has_recovered,
+                shows_versions=self._course.lesson.uses_versions,
+            )
             caption = self._caption(width)
             self.styles.height = len(caption)
             last_text_row = len(caption) - 2  # the one above the frame's bottom edge

@@ -39,7 +39,7 @@ from swarmtui.console.stories.story import (
     TaskStage,
 )
 from swarmtui.health.update_progress import Generation
-from swarmtui.objects.older_wording import with_brief_condition, without_key, without_put
+from swarmtui.objects.entry_contents import KeyChange
 from swarmtui.objects.states import TaskState
 
 FRAMED_ENTRY_ROWS = 3
@@ -254,13 +254,23 @@ def _first_that_fits(texts: Sequence[str], room: int) -> str:
 
 
 def _entry_text(copy: Copy, room: int, key: str) -> str:
-    text = one_line(copy.text)
-    forms = [text, without_put(text), with_brief_condition(without_put(text))]
-    if key and without_key(text, key) != text:
-        forms.append(with_brief_condition(without_key(text, key)))
-    if copy.begins_term:
+    forms = [copy.text]
+    if copy.contents.begins_term:
         forms = [f"start of term {copy.term}", "term start"]
-    return fit_to_width(_first_that_fits(forms, room).center(room), room)
+    elif change := copy.contents.only_change:
+        forms += _shorter_forms(change, key)
+    return fit_to_width(_first_that_fits(list(map(one_line, forms)), room).center(room), room)
+
+
+def _shorter_forms(change: KeyChange, named_key: str) -> list[str]:
+    """Return ever shorter texts of a write. The last one leaves out its key, if that is named beside the chips."""
+    condition = {None: "", 0: " if new"}.get(change.expected, f" if v{change.expected}")
+    if change.value is None:
+        return [change.without_condition + condition]
+    forms = [change.proposed.removeprefix("put "), f"{change.key} = {change.value}{condition}"]
+    if change.key == named_key:
+        forms.append(f"put {change.value}{condition}")
+    return forms
 
 
 def _brief_entry(index: int, copy: Copy, width: int) -> list[Line]:

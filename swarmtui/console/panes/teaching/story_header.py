@@ -45,4 +45,5 @@ def told_state(frame: StoryFrame, snapshot: ClusterSnapshot) -> ToldState | None
 
 def _is_ahead_of_counts(frame: StoryFrame) -> bool:
     """Whether the step shows a win, a new task or a restored contact, whose effects follow a moment later."""
-    return bool(frame.scene.tasks or frame.scene.returned) or frame.step.phase in (Phase.WIN, Phase.HEAL, Phase.REPAIR)
+    phases = Phase.WIN, Phase.HEAL, Phase.REPAIR, Phase.CATCH_UP
+    return bool(frame.scene.tasks or frame.scene.returned) or frame.step.phase in phases

@@ -115,7 +115,8 @@ def _task_and_entry_rows(story: Story, height: int) -> tuple[int, int]:
     elif story.task:
         task_rows = UPDATE_TASK_ROWS if story.task.is_update else 1
     has_room_for_frame = is_roomy or (not story.task and height >= FRAMED_ENTRY_HEIGHT)
-    return task_rows, FRAMED_ENTRY_ROWS if has_room_for_frame and story.leader else 1
+    begins_with_entry = bool(story.leader) or story.steps[0].scene.entry is not None
+    return task_rows, FRAMED_ENTRY_ROWS if has_room_for_frame and begins_with_entry else 1
 
 
 def _chip_band(story: Story, card_count: int, width: int, height: int) -> ChipBand:

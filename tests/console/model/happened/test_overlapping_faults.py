@@ -6,6 +6,7 @@ import itertools
 import re
 
 import attrs
+import pytest
 
 from swarmtui.console.panes.happened.what_happened import WhatHappenedPane
 from swarmtui.console.panes.write_pane import graph_seconds
@@ -109,3 +110,19 @@ def test_the_notice_says_why_a_replacement_waits_for_a_volume(observed):
     assert wait.strip() == f"◐ db {reason}"
     narrow = WhatHappenedPane().draw(view, 80, WhatHappenedPane().notice_height(view, 80))
     assert "swarmtui kill n3" in "".join(text for row in narrow for text, _ in row)
+
+
+@pytest.mark.parametrize("next_command", [("partition", "n3"), ("kill", "n4")])
+def test_a_healed_network_is_not_left_reconnecting_by_the_next_row(observed, next_command):
+    cluster = observed.cluster
+    cluster.apply_command("partition", "n5")
+    cluster.step(2)
+    cluster.silent.add("n5")  # it is slow to reconnect
+    cluster.step(3)
+    cluster.apply_command("undo")
+    cluster.step(1)
+    assert observed.snapshot().banner.parts[0] == "network healed → reconnecting"
+    cluster.apply_command(*next_command)
+    cluster.silent.clear()
+    cluster.step(2)
+    assert observed.snapshot().earlier_banners[-1].parts == ("network healed",)

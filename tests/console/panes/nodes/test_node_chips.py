@@ -8,6 +8,7 @@ import pytest
 
 from swarmtui.console.model.key_values import KeyUsed, ValuePeriod, ValueSeen
 from swarmtui.console.model.value_colours import Value
+from swarmtui.console.panes.bars.command_line import CommandLine
 from tests.console.support.driver import lines_after, on_cluster, press, resize, settle
 
 pytestmark = pytest.mark.slow
@@ -98,7 +99,7 @@ def test_a_typed_key_is_followed_unless_the_screen_is_hidden_from_the_viewers(ui
         app.share = SimpleNamespace(is_hidden=False)
         for is_hidden, line in ((False, "kv get colour"), (True, "kv get password"), (False, "node ls")):
             app.share.is_hidden = is_hidden
-            app.run_typed_command(line.split())
+            app.on_command_line_entered(CommandLine.Entered(line))
             await settle(app, pilot)
         cluster.follow_key.assert_awaited_once_with("colour")
 

@@ -10,8 +10,13 @@ from swarmtui.console.model.observations import LogSeen, MarkSeen
 from swarmtui.console.panes.raft_log.log_figure import log_figure
 from swarmtui.console.terminal.screen_files import screen_text
 from swarmtui.console.view import View
+from swarmtui.objects.entry_contents import LoggedEntry
 from swarmtui.wire.node_calls import LogLine, LogLines
 from tests.console.support.logs import NODES, diverged, lines
+
+
+def discarded(*indexes):
+    return {index: LoggedEntry(5, "", f"put k{index}") for index in indexes}
 
 
 def conflicts(book: LogCache) -> list[tuple[int, int | None, str]]:
@@ -21,18 +26,18 @@ def conflicts(book: LogCache) -> list[tuple[int, int | None, str]]:
 def test_a_conflicting_entry_is_overwritten_once_no_node_holds_it():
     book = diverged()
     assert conflicts(book) == [(9, 5, "only on n1")]
-    book.record_truncation("n3", [(9, 5, "put k9")])
+    book.record_truncation("n3", discarded(9))
     assert conflicts(book) == [(9, 5, "only on n1")]
     before = book.copy()
     book.update_bounds("n1", term=6, first=1, last=9, commit=9, truncated_from=9)
-    book.record_truncation("n1", [(9, 5, "put k9"), (10, 5, "put k10")])
+    book.record_truncation("n1", discarded(9, 10))
     assert conflicts(book) == [(9, 5, "overwritten"), (10, 5, "overwritten")]
     assert conflicts(before) == [(9, 5, "only on n1")]
 
 
 def test_an_entry_that_one_node_deleted_and_a_later_leader_committed_is_not_struck_out():
     book = diverged()
-    book.record_truncation("n3", [(8, 5, "put k8")])
+    book.record_truncation("n3", discarded(8))
     assert [index for index, _, _ in conflicts(book)] == [9]
 
 

@@ -21,7 +21,7 @@ def arrows(console: VirtualConsole, messages: Messages, room: int = 20) -> dict[
     _, rows = page_exchanges(messages, Reports(console.snapshot, model.log, model.events.events), room)
     drawn = {}
     for row in rows:
-        for source, target, delivery in row.arrows:
+        for source, target, delivery, _ in row.arrows:
             drawn.setdefault(row.text if delivery is Delivery.ARRIVED else f"{row.text}?", set()).add((source, target))
     return drawn
 
