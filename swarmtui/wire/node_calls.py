@@ -293,7 +293,7 @@ class Done:
     refused: str = ""
     summary: str = ""  # from the host: `refused` without its advice, or the `text` of a heal without its failures
     fault_id: int = 0  # from the host: the network fault that the call began
-    failures: tuple[str, ...] | None = None  # from the host, for a heal: why each node did not start
+    failures: tuple[str, ...] = ()  # from the host, for a heal: why each node did not start
 
 
 class TransferLeadership(Struct, frozen=True):

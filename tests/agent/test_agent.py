@@ -166,7 +166,7 @@ async def test_an_exit_is_reported_with_its_state_code_and_error(
         w.executor.workloads["t1"].end(ended)
         status = await w.session.until_state("t1", state)
         assert status.error == error
-        assert (status.cause, status.detail) == older_wording.task_cause(status.message, error), "for older clients"
+        assert (status.cause, status.detail) == older_wording.task_cause(status.message, error)
         assert status.exit_code == (None if ended.lost else ended.code)
         assert w.agent.pids() == {}
 

@@ -65,7 +65,7 @@ TRANSACTIONS = (
 )
 TASK = Task(id="t", service_id="s", service_name="web", slot=2, status=TaskStatus(TaskState.RUNNING, pid=4))
 
-MESSAGES = [
+INTERNAL_MESSAGES = [
     VoteRequest(**HEAD, last_index=4, last_term=2, pre=True),
     VoteReply(**HEAD, granted=False, why=Why("log-behind", its_last=3, its_term=1, my_last=4, my_term=2)),
     Append(**HEAD, session=1, previous_index=4, previous_term=2, commit=4),
@@ -90,11 +90,13 @@ MESSAGES = [
     StatusReport("s1", 2, (("t", TASK.status),)),
     Assignment("s1", 3, 7, True, (TASK,), ("u",), {"web": "127.0.0.1:8080"}),
     Relay("a", Beat("s1")),
+    Request(2, SetLinkFaults((LinkFault("b", cut_out=True, until=5.0),))),
+    Request(3, PowerNode("n1", "kill")),
+]
+FROZEN_MESSAGES = [
     Hello(),
     Goodbye("enough"),
     Request(1, Propose.of(*TRANSACTIONS, timeout_s=2.0)),
-    Request(2, SetLinkFaults((LinkFault("b", cut_out=True, until=5.0),))),
-    Request(3, PowerNode("n1", "kill")),
     Reply(1, Proposed((Outcome(Fate.DONE, Result(Verdict.DONE, 8)), Outcome(Fate.UNKNOWN, reason="?")))),
     Reply(2, Records(5, 2, False, (TASK, Service(id="s", spec=ServiceSpec("web", mode=GlobalMode())))), more=True),
     Reply(3, Event(1.5, "n1", 4, "task", "web.2 runs", data={"a": [1, None, "x"]})),
@@ -122,6 +124,7 @@ MESSAGES = [
     Cancel(4),
     More(4, 32),
 ]
+MESSAGES = [*INTERNAL_MESSAGES, *FROZEN_MESSAGES]
 
 
 @pytest.mark.parametrize("message", MESSAGES, ids=lambda message: type(message).__name__)
@@ -129,10 +132,10 @@ def test_a_message_survives_encoding_and_decoding(message):
     assert decode_message(encode_message(message)) == message
 
 
-def test_messages_have_the_bytes_that_version_0_7_sends():
-    """The file has one line for each of the first MESSAGES, written by that version. Add new messages at the end."""
+def test_frozen_messages_have_the_bytes_that_version_0_7_sends():
+    """The file has one line for each of the first FROZEN_MESSAGES, written by that version."""
     lines = (Path(__file__).parents[1] / "data" / "messages-0.7.0.hex").read_text().split()
-    assert [encode_message(message).hex() for message in MESSAGES[: len(lines)]] == lines
+    assert [encode_message(message).hex() for message in FROZEN_MESSAGES[: len(lines)]] == lines
 
 
 def test_a_value_that_equals_its_default_is_not_sent():

@@ -7,6 +7,7 @@ from pathlib import Path
 
 import attrs
 
+from swarmtui.client.compatibility import runs_other_release
 from swarmtui.commands.apply.orphans import remove_orphans
 from swarmtui.commands.down.plan import DownFacts, DownOptions
 from swarmtui.commands.framework.command import Context
@@ -55,7 +56,8 @@ async def stop_with_options(context: Context, directory: Path, facts: DownFacts,
                 if options.remove_orphans:
                     context.out.show(Note(f"{facts.name} is already stopping, so no orphans are removed"))
                 return
-            if options.timeout_s is not None:
+            # Another release's services cannot be changed, but `kill_overdue_tasks` applies the timeout there too.
+            if options.timeout_s is not None and not runs_other_release(directory):
                 await _stop_services(connected, options.timeout_s)
             if options.remove_orphans:
                 file = _read_cluster_project(context, directory, options)

@@ -306,7 +306,7 @@ class ClusterLink:
             pause = min(HOST_POLL_MAX_S, pause * BACKOFF_FACTOR)
 
     async def _follow_connections(self, cluster: Cluster) -> None:
-        """Stream the host's counts of connections. An older host has none, but `up` may replace it."""
+        """Stream the host's counts of connections."""
         while True:
             with contextlib.suppress(*Failure):
                 async for counts in cluster.host.observe(WatchConnections()):

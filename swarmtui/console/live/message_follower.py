@@ -5,7 +5,7 @@ from __future__ import annotations
 import trio
 
 from swarmtui.client.cluster import Cluster
-from swarmtui.client.compatibility import OLDER_CLUSTER
+from swarmtui.client.compatibility import OTHER_RELEASE
 from swarmtui.client.errors import ClientError, Refused
 from swarmtui.console.backend import Sink
 from swarmtui.console.model.observations import MessagesSeen, MessagesUnwatched
@@ -13,7 +13,7 @@ from swarmtui.wire.message_calls import WatchMessages
 from swarmtui.wire.rpc import CallFailed
 
 RETRY_S = 1.0
-UPGRADE_ADVICE = "This cluster runs an older swarmtui, which reports no messages.\nUpgrade it with: swarmtui up"
+UPGRADE_ADVICE = "This cluster runs another release, so no messages are shown.\nWith the newer one, run: swarmtui up"
 
 
 class MessageFollower:
@@ -54,5 +54,5 @@ class MessageFollower:
                 if name in self._scopes:
                     self._sink(MessagesSeen(name, batch))
         except (ClientError, CallFailed) as error:
-            if isinstance(error, Refused) and error.rule == OLDER_CLUSTER:
+            if isinstance(error, Refused) and error.rule == OTHER_RELEASE:
                 self._sink(MessagesUnwatched(UPGRADE_ADVICE))

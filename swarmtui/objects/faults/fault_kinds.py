@@ -8,7 +8,7 @@ To add a kind:
 1. Add a member to `FaultKind`, and its row to `FAULT_KINDS`. With one of today's targets, `status`, `explain`, the
    lessons and the console need no further code. If you add a `FaultTarget`, mypy names the places that need a case.
 2. Declare the call that injects it in `wire/host_calls.py`, and list it in `Call` and under `PeerRole.ADMIN` in
-   `wire/calls.py`. Run `python -m tests.system.promises.releases`, which records that this version has the call.
+   `wire/calls.py`.
 3. Have the host answer it: a case in `host/answers.py`, a method of `NodeControl` in `host/node_control.py`, and one of
    `FaultTable` in `host/faults.py`. `set_link` and `add_delay_and_loss` are the models. Time limits, `undo`, `heal` and
    the events follow from the table, and the nodes enforce a fault's `wires`. `NodeControl._undo_effects` must end any

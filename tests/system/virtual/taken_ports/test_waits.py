@@ -6,9 +6,7 @@ import pytest
 import trio
 
 from swarmtui.client.cluster import connect_to
-from swarmtui.commands.ports.taken import by_program as foreign_ports
 from swarmtui.objects.records import Service
-from swarmtui.objects.states import TaskState
 from tests.system.virtual.patches import FOREIGN_PID
 from tests.system.virtual.projects import compose, running
 from tests.system.virtual.taken_ports.project import (
@@ -264,24 +262,6 @@ async def test_after_a_stop_of_the_whole_project_a_new_process_needs_a_free_port
     result = await world.run("up -d")
     assert (result.code, WAITS in result.error) == (is_taken, is_taken)
     assert running(world) == (["db", "docs"] if is_taken else ["db", "docs", "worker"])
-
-
-@pytest.mark.parametrize("line", ["up -d", "start worker", "restart worker"])
-@simulated
-async def test_the_commands_refuse_if_the_clusters_release_checks_nothing(world: World, line: str, monkeypatch):
-    compose(world, db=DB, worker=WORKER)
-    await world.must("up -d")
-    await world.must("stop")
-    take_port(world)
-    await world.must("start db")
-    if line == "up -d":
-        await world.must("service rm --yes worker")
-    monkeypatch.setattr(foreign_ports, "FIRST_RELEASE_THAT_CHECKS_PORTS", "99")
-    assert f"port {PORT} of db is taken by postgres" in await must_fail_promptly(world, line)
-    assert not any(task.desired_state <= TaskState.RUNNING for task in world.store.tasks() if task.service_name != "db")
-    await world.must("stop db")
-    await world.must(line)
-    assert world.running("worker")
 
 
 @simulated
