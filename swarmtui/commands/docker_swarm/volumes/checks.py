@@ -16,8 +16,10 @@ from swarmtui.commands.docker_swarm.volumes.options import find_doubtful_volumes
 from swarmtui.commands.docker_swarm.volumes.rules import (
     Move,
     find_move_by_nodes,
+    find_move_from_owners,
     find_move_of_new_tasks,
     guarded_volumes,
+    has_known_home,
     with_node_volumes,
 )
 from swarmtui.commands.options.risk import Hazard
@@ -90,8 +92,18 @@ async def _find_moves(
         return [], ()
     snapshot = await swarm.snapshot(tasks={service_ids[spec.name] for spec in guarded if spec.name in service_ids})
     tasks = _by_service_name(snapshot.tasks)
-    moves = (find_move_of_new_tasks(spec, tasks[spec.name], snapshot.nodes) for spec in guarded)
-    return await _ask_nodes(swarm, moves, snapshot.nodes), snapshot.nodes
+    nodes = snapshot.nodes
+    moves = []
+    homeless = []
+    for spec in guarded:
+        if move := find_move_of_new_tasks(spec, tasks[spec.name], nodes):
+            moves.append(move)
+        elif len(nodes) > 1 and not has_known_home(spec, tasks[spec.name], nodes):
+            homeless.append(spec)
+    moves = await _ask_nodes(swarm, moves, nodes)
+    found = await read_node_volumes(swarm, {name for spec in homeless for name in guarded_volumes(spec)})
+    moves += filter(None, (find_move_from_owners(spec, found, nodes) for spec in homeless))
+    return moves, nodes
 
 
 async def _ask_nodes(swarm: DockerSwarm, moves: Iterable[Move | None], nodes: Sequence[Node]) -> list[Move]:

@@ -69,6 +69,23 @@ def find_move_of_new_tasks(spec: ServiceSpec, tasks: Sequence[Task], nodes: Sequ
     return None
 
 
+def has_known_home(spec: ServiceSpec, tasks: Sequence[Task], nodes: Sequence[Node]) -> bool:
+    """Whether the tasks show where the data is. Docker deletes those of a service that is removed or scaled to 0."""
+    homes, _ = _find_homes(guarded_volumes(spec), tasks, nodes)
+    return bool(homes)
+
+
+def find_move_from_owners(spec: ServiceSpec, found: NodeVolumes, nodes: Sequence[Node]) -> Move | None:
+    """Judge the start of a service without a known home, by the nodes that have its volumes."""
+    volumes = frozenset(name for name in guarded_volumes(spec) if not _is_shared(name, found))
+    owners = _owners(volumes, found, nodes)
+    allowed = _allowed_nodes(spec, nodes)
+    lacking = [node for node in allowed if node.id in found and node not in owners]
+    if owners and allowed and lacking == allowed:
+        return Move(spec, volumes, allowed, owners)
+    return None
+
+
 def find_move_by_nodes(
     service: Service, tasks: Sequence[Task], before: Sequence[Node], after: Sequence[Node]
 ) -> Move | None:
@@ -105,10 +122,13 @@ def with_node_volumes(move: Move, found: NodeVolumes, nodes: Sequence[Node]) -> 
     volumes = frozenset(name for name in move.volumes if not _is_shared(name, found))
     if not volumes:
         return None
-    owners = [node for node in nodes if volumes & found.get(node.id, {}).keys()]
-    homes = move.homes or owners  # Docker deletes the tasks of a service that is removed or scaled to 0
+    homes = move.homes or _owners(volumes, found, nodes)
     targets = [node for node in move.targets if node not in homes] or move.targets
     return attrs.evolve(move, volumes=volumes, homes=homes, targets=targets)
+
+
+def _owners(volumes: frozenset[str], found: NodeVolumes, nodes: Sequence[Node]) -> list[Node]:
+    return [node for node in nodes if volumes & found.get(node.id, {}).keys()]
 
 
 def _is_shared(name: str, found: NodeVolumes) -> bool:

@@ -106,6 +106,16 @@ def test_after_a_scale_to_zero_a_context_shows_the_node_with_the_data(shell, fak
     assert "service update --detach --constraint-add node.hostname==n2 shop_db" in said
 
 
+@pytest.mark.parametrize(("owners", "code"), [((), 0), ((1,), 1), ((0,), 0), ((0, 1), 0)])
+def test_without_tasks_a_constraint_must_still_lead_to_the_data(shell, database, fake_nodes, monkeypatch, owners, code):
+    shell("--write scale -d shop_db=0")
+    constrain(fake_nodes[0].services[database["ID"]], "node.hostname==n1")
+    for owner in owners:
+        fake_nodes[owner].volumes.append({"Name": "shop_data", "Driver": "local"})
+    said = Shell("n1,n2,n4", monkeypatch)("--write scale -d shop_db=1", expect=code).err
+    assert ("may start on n1, without its data in volume shop_data on n2" in said) == bool(code)
+
+
 def test_a_terminal_is_refused_without_a_question(shell):
     shell.on_terminal(lambda: True)
     assert PROBLEM in shell("--write drain n1", expect=1).err
