@@ -14,6 +14,7 @@ from typing import Any
 
 from msgspec import Struct
 
+_END_OF_NAME = re.compile(r"[.[]|\Z")
 _INDEX = re.compile(r"\[(\d+)\]")
 
 
@@ -88,12 +89,19 @@ class Located(Struct, frozen=True, eq=False):
                 element: Located = self.value[int(index[1])]
                 return element.lookup(key[index.end() :].removeprefix("."))
             return self
-        longest_first = sorted(self.table().items(), key=lambda entry: -len(entry[0]))  # try the key `a.b` before `a`
-        for name, item in longest_first:
-            rest = key[len(name) :]
-            if key.lower().startswith(name.lower()) and (not rest or rest[0] in ".["):
-                return item.lookup(rest.removeprefix(".")) if rest else item
+        table = self.table()
+        ends = [end.start() for end in _END_OF_NAME.finditer(key)][::-1]  # try the key `a.b` before `a`
+        for end in ends:
+            if key[:end] in table:
+                return table[key[:end]]._lookup_rest(key[end:])
+        by_lowercase = {name.lower(): item for name, item in reversed(table.items())}
+        for end in ends:
+            if item := by_lowercase.get(key[:end].lower()):
+                return item._lookup_rest(key[end:])
         return self
+
+    def _lookup_rest(self, rest: str) -> Located:
+        return self.lookup(rest.removeprefix(".")) if rest else self
 
 
 def locate(value: Any, source: SourceFile, line: int = 0) -> Located:

@@ -11,6 +11,7 @@ import re
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from datetime import date, time
+from functools import cached_property, partial
 from typing import Any, TypeVar
 
 from swarmtui.parsing.located import Located
@@ -23,6 +24,9 @@ MISSING: Any = object()
 NESTING_MAX = 50  # depth of tables and lists in a file
 DIGITS_MAX = 300  # Python cannot convert much longer numbers to a float or a string
 SHOWN_LENGTH_MAX = 100  # characters of a value in an error message
+
+Hint = str | Callable[[], str]
+"""A hint, or a function that makes it. Suggesting a name is slow, and only the first errors of a file are shown."""
 
 _INTEGER = re.compile(r"[+-]?\d+")
 
@@ -38,7 +42,7 @@ class InvalidClusterFile(Exception):
         self,
         key: str,
         message: str,
-        hint: str = "",
+        hint: Hint = "",
         *,
         line: int = 0,
         file: str = "",
@@ -47,10 +51,14 @@ class InvalidClusterFile(Exception):
         super().__init__(key, message, hint)
         self.key = key
         self.message = message
-        self.hint = hint
+        self._hint = hint
         self.line = line
         self.file = file
         self.others = others
+
+    @cached_property
+    def hint(self) -> str:
+        return self._hint() if callable(self._hint) else self._hint
 
     def __str__(self) -> str:
         text = f"{self.key}: {self.message}" if self.key else self.message
@@ -60,7 +68,7 @@ class InvalidClusterFile(Exception):
         return "\n".join([text, *map(str, self.others)])
 
 
-def error_at(location: Located, key: str, message: str, hint: str = "") -> InvalidClusterFile:
+def error_at(location: Located, key: str, message: str, hint: Hint = "") -> InvalidClusterFile:
     return InvalidClusterFile(key, message, hint, line=location.line, file=location.source.name)
 
 
@@ -71,7 +79,7 @@ class Problems:
         self.errors: list[InvalidClusterFile] = []
         self.skipped: set[str] = set()  # the paths of keys that are accepted but not applied
 
-    def add(self, key: str, message: str, hint: str = "") -> None:
+    def add(self, key: str, message: str, hint: Hint = "") -> None:
         self.errors.append(InvalidClusterFile(key, message, hint))
 
     def first_per_key(self) -> list[InvalidClusterFile]:
@@ -129,9 +137,9 @@ class FileTable:
             elif rejected and key in rejected:
                 self.refuse(written, "is not supported here", rejected[key])
             else:
-                self.refuse(written, "unknown key", typo_hint(written, names))
+                self.refuse(written, "unknown key", partial(typo_hint, written, names))
 
-    def refuse(self, key: str, message: str, hint: str = "") -> None:
+    def refuse(self, key: str, message: str, hint: Hint = "") -> None:
         """Record an error at `key` without raising it."""
         self.problems.add(self.at(key), message, hint)
 

@@ -310,7 +310,7 @@ def _with_location(error: InvalidClusterFile, root: Located, show_files: bool) -
         place = root.lookup(error.key)
         line = line or place.line
         file = place.source.name
-    return InvalidClusterFile(error.key, error.message, error.hint, line=line, file=file if show_files else "")
+    return InvalidClusterFile(error.key, error.message, lambda: error.hint, line=line, file=file if show_files else "")
 
 
 def _read_cluster(

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from functools import partial
 
 from msgspec import Struct
 
@@ -53,7 +54,9 @@ def resolve_extends(
     base_scope = open_scope(reference.table()["file"], key) if fields.get("file") else scope
     base = base_scope.services.get(base_name)
     if base is None:
-        raise error_at(reference, key, f"no such service: {base_name}", typo_hint(base_name, base_scope.services))
+        raise error_at(
+            reference, key, f"no such service: {base_name}", partial(typo_hint, base_name, base_scope.services)
+        )
     if not isinstance(base.value, dict | None):
         raise error_at(reference, key, f"{base_name} must be a table")
     base = resolve_extends(base_name, base_scope, open_scope, (*chain, place))

@@ -172,7 +172,7 @@ def keys_needed_only_to_run(name: str, spec: ServiceSpec, inactive: Collection[s
 
 def with_key_of_job(error: InvalidClusterFile, jobs: Collection[str]) -> InvalidClusterFile:
     """Turn the key of an error in a job's service back into the one that the file has."""
-    key = error.key
-    if any(f"{key}.".startswith(f"services.{name}.") for name in jobs):
-        key = "jobs" + key.removeprefix("services")
+    if not any(f"{error.key}.".startswith(f"services.{name}.") for name in jobs):
+        return error
+    key = "jobs" + error.key.removeprefix("services")
     return InvalidClusterFile(key, error.message, error.hint, line=error.line, file=error.file, others=error.others)

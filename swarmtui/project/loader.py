@@ -9,7 +9,7 @@ Compose files and Procfiles are converted to the layout of `cluster.toml`, so th
 from __future__ import annotations
 
 import posixpath
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, suppress
 from functools import reduce
 from typing import Any
@@ -30,7 +30,7 @@ from swarmtui.project.file_text import FileText, is_yaml
 from swarmtui.project.key_case import with_lowercase_keys
 from swarmtui.project.procfile import is_procfile, read_procfile
 
-FILES_MAX = 5000  # per project; a file counts each time it is included
+FILES_MAX = 5000  # per project; a file counts again if it is included with another directory or other variables
 INCLUDE_DEPTH_MAX = 100
 ENV_FILE = ".env"
 
@@ -63,6 +63,8 @@ class ProjectReader:
     documents: list[Located] = attrs.field(factory=list, init=False)  # each document before merging
     # Cache of the files named in `extends`.
     _scopes: dict[tuple[SourceFile, str], ExtendsScope] = attrs.field(factory=dict, init=False)
+    # Cache of the includes. Without it, files that each include the next one twice would take exponential time.
+    _includes: dict[Hashable, Located] = attrs.field(factory=dict, init=False)
     _unresolved: Problems = attrs.field(factory=Problems, init=False)  # errors in `include` and `extends`
 
     @property
@@ -235,8 +237,12 @@ class ProjectReader:
         project_directory = fields.get("project_directory")
         directory = _project_path(source, str(project_directory)) if project_directory else posixpath.dirname(paths[0])
         variables = self._include_variables(reference, list(_as_strings(fields.get("env_file"))), directory)
-        files = [self._load_file(path, reference, "include") for path in paths]
-        return self._merge_files(files, directory, {**variables, **source.environment}, including)
+        environment = {**variables, **source.environment}
+        key = (tuple(paths), directory, frozenset(environment.items()))
+        if key not in self._includes:
+            files = [self._load_file(path, reference, "include") for path in paths]
+            self._includes[key] = self._merge_files(files, directory, environment, including)
+        return self._includes[key]
 
     def _include_variables(self, reference: Located, env_files: Sequence[str], directory: str) -> dict[str, str]:
         """Read an include's variables from `env_files`, or else from the `.env` in `directory`, if there is one."""

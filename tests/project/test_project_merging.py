@@ -5,7 +5,9 @@ from __future__ import annotations
 import pytest
 
 from swarmtui.objects.specs import PortConfig
+from swarmtui.parsing import tables
 from swarmtui.project import loader
+from swarmtui.project.cluster_file import ERRORS_MAX
 from tests.objects.project_files import args, env, project, refusal
 
 BASE = """
@@ -178,12 +180,27 @@ def test_many_services_may_each_have_a_file_and_extend_one_base() -> None:
     assert list(file.services) == [f"s{number}" for number in range(120)]
 
 
-@pytest.mark.parametrize(("each", "message"), [(1, "nested more than 100 deep"), (2, "more than 200 files")])
-def test_too_deep_or_too_many_includes_are_refused(each: int, message: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(loader, "FILES_MAX", 200)
-    count = 150 if each == 1 else 40
-    files = {f"f{number}.yaml": f"include: {[f'f{number + 1}.yaml'] * each}" for number in range(count)}
-    assert message in refusal("include: [f0.yaml]", files={**files, f"f{count}.yaml": ""})
+def chain_of_includes(depth: int, *, each: int) -> dict[str, str]:
+    files = {f"f{number}.yaml": f"include: {[f'f{number + 1}.yaml'] * each}" for number in range(depth)}
+    return {**files, f"f{depth}.yaml": "services: {web: {command: serve, environment: [A=1]}}"}
+
+
+def test_too_deep_or_too_many_includes_are_refused(monkeypatch: pytest.MonkeyPatch) -> None:
+    assert "nested more than 100 deep" in refusal("include: [f0.yaml]", files=chain_of_includes(150, each=1))
+    monkeypatch.setattr(loader, "FILES_MAX", 20)
+    assert "more than 20 files" in refusal("include: [f0.yaml]", files=chain_of_includes(30, each=1))
+
+
+def test_a_file_that_is_included_many_times_is_read_once() -> None:
+    assert list(project("include: [f0.yaml]", files=chain_of_includes(40, each=2)).services) == ["web"]
+
+
+def test_a_name_is_suggested_only_for_the_errors_that_are_shown(monkeypatch: pytest.MonkeyPatch) -> None:
+    asked = []
+    monkeypatch.setattr(tables, "did_you_mean", lambda word, names: asked.append(word) or "")
+    services = (f"  s{number}: {{command: x, depends_on: [z{number}]}}\n" for number in range(2 * ERRORS_MAX))
+    refusal("services:\n" + "".join(services))
+    assert asked == [f"z{number}" for number in range(ERRORS_MAX)]
 
 
 @pytest.mark.parametrize(

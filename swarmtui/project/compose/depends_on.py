@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import posixpath
 from collections.abc import Mapping
+from functools import partial
 from itertools import chain
 from typing import Any
 
@@ -78,7 +79,9 @@ def check_dependencies(services: Mapping[str, ServiceSpec], problems: Problems) 
             if dependency.service not in services:
                 if dependency.required:
                     problems.add(
-                        place, f"no such service: {dependency.service}", typo_hint(dependency.service, services)
+                        place,
+                        f"no such service: {dependency.service}",
+                        partial(typo_hint, dependency.service, services),
                     )
             elif dependency.service in shared and not services[dependency.service].task_template.is_container:
                 problems.add(place, f"{dependency.service} is a process, not a container")

@@ -5,6 +5,7 @@ from __future__ import annotations
 import ipaddress
 import re
 from collections.abc import Callable, Mapping
+from functools import partial
 from typing import Any
 
 import attrs
@@ -94,7 +95,7 @@ def _with_network_settings(
         keys_by_service[peer] = "network_mode"
     for needed_service, key in keys_by_service.items():
         if needed_service not in services:
-            table.refuse(key, f"no such service: {needed_service}", typo_hint(needed_service, services))
+            table.refuse(key, f"no such service: {needed_service}", partial(typo_hint, needed_service, services))
             continue
         dependency = depends_on.get(needed_service, Dependency(needed_service))
         # A replaced container gets a new network namespace, so the services that share it must restart too.

@@ -6,6 +6,7 @@ Source files are not read here. They are read when `up` or `stack deploy` stores
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
+from functools import partial
 
 import attrs
 
@@ -102,7 +103,7 @@ def read_references(service: FileTable, kind: str, sources: Sequence[ValueSource
         if reference.name in names:
             references[reference.name, reference.target] = _rename_reference(reference, names[reference.name])
         else:
-            hint = typo_hint(reference.name, names) if names else f"declare it under the top-level {kind}s key"
+            hint = partial(typo_hint, reference.name, names) if names else f"declare it under the top-level {kind}s key"
             service.refuse(f"{kind}s", f"undefined {kind} {reference.name!r}", hint)
     return tuple(references.values())
 
