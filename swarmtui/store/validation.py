@@ -10,8 +10,6 @@ from collections.abc import Callable, Collection, Iterator
 from itertools import chain
 from typing import Any
 
-import attrs
-
 from swarmtui.objects import secret_references
 from swarmtui.objects.encoding import codec
 from swarmtui.objects.jobs import check_job
@@ -33,6 +31,7 @@ from swarmtui.objects.operations import (
     Update,
 )
 from swarmtui.objects.records import TABLES, Config, KeyValue, Lease, Node, Record, Secret, Service, Task
+from swarmtui.objects.service_size import SERVICE_BYTES_MAX, describe_excess_size
 from swarmtui.objects.specs import (
     NAME_LENGTH_MAX,
     PORT_MAX,
@@ -48,7 +47,6 @@ from swarmtui.store.batching import written_objects
 
 ID_LENGTH_MAX = 64
 LABELS_MAX = 256
-SERVICE_BYTES_MAX = TRANSACTION_BYTES_MAX - 16 * 1024  # leaves room for its status and for small changes
 SMALL_CHANGE_BYTES_MAX = 256  # what a scale or a restart may add even to a service that is too large
 PROTOCOLS = ("tcp", "udp")
 
@@ -132,12 +130,8 @@ def _check_service_size(operation: Operation, find_service: FindService) -> Faul
     if not isinstance(operation, Create | Update) or not isinstance(operation.record, Service):
         return
     service = operation.record
-    size = len(codec.encode(attrs.evolve(service, previous_spec=service.spec)))
-    if size > SERVICE_BYTES_MAX and _grows(service, find_service(service.id)):
-        yield (
-            f"service {service.name} is too large: with the copies of its settings it needs {size} bytes, "
-            f"at most {SERVICE_BYTES_MAX}; move large values to a config or a file"
-        )
+    if (fault := describe_excess_size(service)) and _grows(service, find_service(service.id)):
+        yield fault
 
 
 def _grows(service: Service, stored: Service | None) -> bool:

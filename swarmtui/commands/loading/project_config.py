@@ -16,6 +16,8 @@ from swarmtui.commands.loading.project import load_project
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.selection.files import NO_PROJECT, PROJECT_FILES
 from swarmtui.objects.programs import images_of
+from swarmtui.objects.records import Service
+from swarmtui.objects.service_size import describe_excess_size
 from swarmtui.objects.states import MountType
 from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.project.export.cluster_toml import as_toml, effective_tables
@@ -33,6 +35,7 @@ async def show_config(context: Context, arguments: Arguments) -> None:
     names = _requested_names(project.file, arguments)
     if names is None:
         refuse_missing_env_files(project.file, project.file.services)
+        _refuse_oversized_services(project.file)
     if project.introduction and not arguments.get_flag("quiet"):
         context.out.show(Note(project.introduction))
     for note in project.file.notes:
@@ -46,6 +49,12 @@ async def show_config(context: Context, arguments: Arguments) -> None:
         context.out.show(
             Document(effective_tables(project.file), text=as_toml(project.file).rstrip("\n"), escapable=True)
         )
+
+
+def _refuse_oversized_services(file: ClusterFile) -> None:
+    for spec in file.services.values():
+        if problem := describe_excess_size(Service(id="", spec=spec, file_spec=spec)):
+            raise CommandFailed(problem)
 
 
 def _requested_names(file: ClusterFile, arguments: Arguments) -> list[str] | None:
