@@ -71,8 +71,8 @@ def _working_directory(process: psutil.Process) -> str:
 
 def _find_hidden_holder(port: int, host: str) -> PortHolder:
     """Linux shows everyone whose a listener is, which is enough to recognize a server of the system."""
-    for listener in linux_listeners():
-        if listener.port == port and (not host or covers(listener.address, host)):
+    for listener in linux_listeners(port):
+        if not host or covers(listener.address, host):
             with suppress(KeyError):
                 return PortHolder(user=pwd.getpwuid(listener.uid).pw_name)
     return UNKNOWN_HOLDER

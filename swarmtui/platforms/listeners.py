@@ -15,11 +15,16 @@ from swarmtui.platforms.psutil_errors import UNREADABLE
 from swarmtui.platforms.sock_diag import Socket
 
 
-def linux_listeners() -> list[Socket]:
-    """Return all listening sockets on Linux, and none elsewhere. Unlike psutil, this skips the many connections."""
+def linux_listeners(port: int = 0) -> list[Socket]:
+    """Return all listening sockets on Linux, or those of one port. Unlike psutil, this skips the many connections."""
+    return [listener for listener in _read_listeners(port) if port in (0, listener.port)]
+
+
+def _read_listeners(port: int) -> list[Socket]:
+    """Return at least those of the port, and none on other systems."""
     if sock_diag.is_available():
         with suppress(OSError):
-            return sock_diag.listeners()
+            return sock_diag.listeners(port)
     listeners = []
     for table in proc_net.TABLES:  # the listeners come first in each
         rows = takewhile(lambda row: row[proc_net.STATE] == proc_net.LISTEN, proc_net.read_rows(table))
@@ -52,7 +57,7 @@ def _serves(bound: str, host: str) -> bool:
 
 def bound_addresses(process: psutil.Process, port: int) -> set[str]:
     """Return the addresses at which this process listens on the port. Raises one of UNREADABLE."""
-    if listeners := [listener for listener in linux_listeners() if listener.port == port]:
+    if listeners := linux_listeners(port):
         inodes = linux_socket_inodes(process.pid)
         if addresses := {listener.address for listener in listeners if listener.inode in inodes}:
             return addresses

@@ -93,8 +93,9 @@ def open_sockets() -> list[Socket]:
     return _list(1 << TCP_ESTABLISHED | 1 << TCP_LISTEN)
 
 
-def listeners() -> list[Socket]:
-    return _list(1 << TCP_LISTEN)
+def listeners(port: int = 0) -> list[Socket]:
+    """Return the listeners, or with `port` only those that the kernel selects for it."""
+    return _list(1 << TCP_LISTEN, _ENDS.pack(port, 0, b"", b""))
 
 
 def connections() -> list[Socket]:
@@ -102,13 +103,14 @@ def connections() -> list[Socket]:
     return _list(1 << TCP_ESTABLISHED | 1 << TCP_CLOSE_WAIT)
 
 
-def _list(states: int) -> list[Socket]:
+def _list(states: int, ends: bytes = b"") -> list[Socket]:
     families = (socket.AF_INET, socket.AF_INET6)
-    return [tcp_socket for family in families for tcp_socket in _query(family, states, b"", NLM_F_REQUEST | NLM_F_DUMP)]
+    flags = NLM_F_REQUEST | NLM_F_DUMP
+    return [tcp_socket for family in families for tcp_socket in _query(family, states, ends, flags)]
 
 
 def _query(family: int, states: int, ends: bytes, flags: int) -> Iterator[Socket]:
-    """Yield the matching sockets. `states` has a bit for each TCP state, and `ends` selects one socket or is empty."""
+    """Yield the matching sockets. `states` has a bit for each TCP state, and `ends` selects by port and address."""
     request = _REQUEST.pack(family, socket.IPPROTO_TCP, states, ends, 0, NO_COOKIE, NO_COOKIE)
     with socket.socket(AF_NETLINK, socket.SOCK_DGRAM, NETLINK_SOCK_DIAG) as link:
         link.send(_HEADER.pack(_HEADER.size + len(request), SOCK_DIAG_BY_FAMILY, flags, 0, 0) + request)

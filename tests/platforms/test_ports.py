@@ -6,6 +6,7 @@ import socket
 
 import pytest
 
+from swarmtui.platforms import sock_diag
 from swarmtui.platforms.ports import has_listener
 from tests.support.ports import free_port, needs_ipv6
 from tests.support.tiers import linux_only
@@ -33,3 +34,10 @@ def test_a_listener_is_found_at_its_address_and_gets_no_connection(bound: str, a
         with pytest.raises(BlockingIOError):
             listener.accept()
     assert not has_listener(port, [asked])
+
+
+@linux_only("its list of listeners")
+def test_the_kernel_selects_the_listeners_of_one_port() -> None:
+    with socket.create_server(("127.0.0.1", 0)) as wanted, socket.create_server(("127.0.0.1", 0)):
+        port = wanted.getsockname()[1]
+        assert {listener.port for listener in sock_diag.listeners(port)} == {port}

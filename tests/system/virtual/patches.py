@@ -165,7 +165,7 @@ def _patch_scans(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(psutil, "process_iter", lambda *_: iter(()))
 
 
-def _listeners() -> list[sock_diag.Socket]:
+def _listeners(_port: int = 0) -> list[sock_diag.Socket]:
     return [
         sock_diag.Socket(("127.0.0.1", port), ("", 0), sock_diag.TCP_LISTEN, 0, inode=process.pid)
         for port, process in DIALLER.get().holders().items()
