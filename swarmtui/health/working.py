@@ -151,12 +151,17 @@ def _why_not_yet(verdict: ServiceVerdict, poll: HealthPoll) -> str:
         return describe_progress(verdict, must_complete=True)
     if crash := _crash_that_may_recur(verdict, poll.time):
         return f"{name} crashed recently and is being monitored: {crash.why}"
-    if name in host.reloading_services or starting_webs([verdict], host):
-        return f"{name} does not answer on its port"
+    may_be_closed = name in host.reloading_services or starting_webs([verdict], host)
     reported_ids = {ports.task_id for ports in host.task_ports or ()}
-    if host.has_outdated_ports and any(task.id in reported_ids for task in verdict.tasks):
-        return f"the ports of {name} have not been checked yet"
+    if host.has_outdated_ports and (may_be_closed or any(task.id in reported_ids for task in verdict.tasks)):
+        return describe_unchecked_ports(name)
+    if may_be_closed:
+        return f"{name} does not answer on its port"
     return ""
+
+
+def describe_unchecked_ports(name: str) -> str:
+    return f"the ports of {name} have not been checked yet"
 
 
 def _crash_that_may_recur(verdict: ServiceVerdict, now: float) -> TaskExit | None:

@@ -28,11 +28,13 @@ def scaled_to_zero(service: Service) -> Service:
     return attrs.evolve(service, spec=attrs.evolve(service.spec, mode=ReplicatedMode(0)))
 
 
-def judge(service, *others, health="", checks={}, reasons={}, reloading=()):  # noqa: B006
+def judge(service, *others, health="", checks={}, reasons={}, reloading=(), is_outdated=False):  # noqa: B006
     status = TaskStatus(TaskState.RUNNING, timestamp=NOW - 60, health=health)
     tasks = [Task(id="t", service_id=service.id, service_name=service.name, slot=1, node_id="n", status=status)]
     verdict = judge_service(service, tasks, [NODE])
-    host = HostReport("shop", "c", 1, (), (), (), (), "/shop", reloading_services=reloading)
+    host = HostReport(
+        "shop", "c", 1, (), (), (), (), "/shop", reloading_services=reloading, has_outdated_ports=is_outdated
+    )
     poll = HealthPoll(
         awaited=[verdict], reasons=reasons, services=[service, *others], tasks=tasks, nodes=[NODE], host=host, time=NOW
     )
@@ -69,6 +71,7 @@ def test_what_no_wait_can_cure_is_final(service, others, reason):
         (web(), {"health": "healthy"}, "the health check of web has not ended", True),
         (web(), {"health": "healthy", "checks": {"t": "HTTP 500"}}, "web is unhealthy: HTTP 500", False),
         (web(), {"health": "healthy", "reloading": ("web",)}, "web does not answer on its port", False),
+        (web(), {"reloading": ("web",), "is_outdated": True}, "the ports of web have not been checked yet", False),
         (web(), {"reasons": {"web": "web has 0 of 1 healthy tasks"}}, "web has 0 of 1 healthy tasks", False),
         (web(run_state=RunState.HELD), {}, "up has not started web yet", False),
     ],

@@ -182,9 +182,10 @@ class ListenerWatch:
         if not processes:
             return math.inf
         histories = [watched.history for watched in processes]
-        all_facts = await run_in_thread(self._processes.read, histories, trio.current_time())
+        began = trio.current_time()  # the listeners are read first, so a slow poll says nothing about a later time
+        all_facts = await run_in_thread(self._processes.read, histories, began)
         for watched, facts in zip(processes, all_facts, strict=True):
-            self._observe(watched, facts or self._facts_from_probe(watched))
+            self._observe(watched, facts or self._facts_from_probe(watched), began)
         return POLL_INTERVAL_S if sock_diag.is_available() else PORTABLE_POLL_INTERVAL_S
 
     async def _follow_container(self, watched: _Watched, container: ContainerSockets) -> None:
@@ -199,7 +200,7 @@ class ListenerWatch:
         if container.is_unreadable:
             facts = self._facts_from_probe(watched)
         if is_requested or not container.needs_exec:
-            self._observe(watched, facts)
+            self._observe(watched, facts, trio.current_time())
         if container.needs_exec:
             return math.inf
         summary = watched.evaluator.summary
@@ -219,10 +220,11 @@ class ListenerWatch:
             self._nursery.start_soon(_probe, history.task, watched.probe, watched.poller)
         return TaskFacts() if watched.probe and not watched.probe.cancel_called else None
 
-    def _observe(self, watched: _Watched, facts: TaskFacts | None) -> None:
+    def _observe(self, watched: _Watched, facts: TaskFacts | None, read_at: float) -> None:
         if watched.history.task.id not in self._watched:  # it has ended during the poll
             return
-        if watched.evaluator.observe(facts, trio.current_time(), time.time(), is_active=self._is_active(watched)):
+        wall_time = time.time() - (trio.current_time() - read_at)
+        if watched.evaluator.observe(facts, read_at, wall_time, is_active=self._is_active(watched)):
             self._on_verdict()
 
     # ------------------------------------------------------------------------------------------------------- the report
