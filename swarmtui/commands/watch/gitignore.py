@@ -9,7 +9,7 @@ from __future__ import annotations
 import os
 import re
 import string
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from functools import lru_cache
 from pathlib import Path
@@ -102,13 +102,44 @@ def is_directory_values(path: Path) -> tuple[bool, ...]:
     return (os.path.isdir(path),) if os.path.exists(path) else (False, True)
 
 
+class _IgnoreFile:
+    """The patterns of one file, joined so that a path takes one match."""
+
+    def __init__(self, patterns: Sequence[Pattern]) -> None:
+        last_first = patterns[::-1]
+        self._for_directories = _JoinedPatterns(last_first)
+        self._for_files = _JoinedPatterns([pattern for pattern in last_first if not pattern.directories_only])
+
+    def last_match(self, name: str, is_directory: bool) -> Pattern | None:
+        return (self._for_directories if is_directory else self._for_files).first_match(name)
+
+
+class _JoinedPatterns:
+    def __init__(self, patterns: Sequence[Pattern]) -> None:
+        self._patterns = patterns
+        # An empty group after each pattern tells which one has matched.
+        self._regex = re.compile("|".join(f"{pattern.regex.pattern}()" for pattern in patterns), re.DOTALL)
+
+    def first_match(self, name: str) -> Pattern | None:
+        found = self._regex.fullmatch(name)
+        return self._patterns[found.lastindex - 1] if found and found.lastindex else None
+
+
+@attrs.frozen
+class _Directory:
+    """What all entries of a directory have in common."""
+
+    is_ignored: bool
+    ignore_files: Sequence[tuple[str, _IgnoreFile]]  # nearest first, each with the path from it to the directory
+
+
 class GitIgnore:
     """Matches paths against the `.gitignore` files in `base` and below, reading each file once."""
 
     def __init__(self, base: Path) -> None:
         self._base = base
-        self._patterns: dict[Path, tuple[Pattern, ...]] = {}
-        self._verdicts: dict[tuple[Path, bool], bool] = {}
+        self._files: dict[Path, _IgnoreFile | None] = {}
+        self._directories: dict[Path, _Directory] = {}
 
     def ignores(self, path: Path) -> bool:
         return any(self._ignores(path, is_directory) for is_directory in is_directory_values(path))
@@ -117,19 +148,26 @@ class GitIgnore:
         """Whether the path or a parent is ignored. No pattern can re-include a file in an ignored directory."""
         if path == self._base or path.name in ("", ".."):
             return False
-        key = (path, is_directory)
-        if key not in self._verdicts:
-            self._verdicts[key] = self._ignores(path.parent, True) or self._matches(path, is_directory)
-        return self._verdicts[key]
-
-    def _matches(self, path: Path, is_directory: bool) -> bool:
-        """Whether the path itself is ignored. The last matching pattern of the nearest file decides."""
-        for file in self.ignore_files(path):
-            name = path.relative_to(file.parent)
-            for pattern in reversed(self._read_patterns(file)):
-                if pattern.matches(name, is_directory):
-                    return not pattern.negated
+        parent = self._directory_of(path)
+        if parent.is_ignored:
+            return True
+        for prefix, file in parent.ignore_files:  # the last matching pattern of the nearest file decides
+            if pattern := file.last_match(prefix + path.name, is_directory):
+                return not pattern.negated
         return False
+
+    def _directory_of(self, path: Path) -> _Directory:
+        parent = path.parent
+        directory = self._directories.get(parent)
+        if directory is None:
+            files = []
+            for place in self.ignore_files(path):
+                if file := self._read(place):
+                    prefix = "".join(f"{part}/" for part in parent.relative_to(place.parent).parts)
+                    files.append((prefix, file))
+            directory = _Directory(self._ignores(parent, True), files)
+            self._directories[parent] = directory
+        return directory
 
     def ignore_files(self, path: Path) -> Iterator[Path]:
         """Yield the ignore files that could apply to the path, nearest first. They may not exist."""
@@ -137,9 +175,10 @@ class GitIgnore:
             path = path.parent
             yield path / IGNORE_FILE
 
-    def _read_patterns(self, file: Path) -> tuple[Pattern, ...]:
-        if file not in self._patterns:
-            self._patterns[file] = ()
+    def _read(self, place: Path) -> _IgnoreFile | None:
+        if place not in self._files:
+            self._files[place] = None
             with suppress(OSError):
-                self._patterns[file] = parse_patterns(*file.read_text("utf-8-sig", errors="replace").split("\n"))
-        return self._patterns[file]
+                lines = place.read_text("utf-8-sig", errors="replace").split("\n")
+                self._files[place] = _IgnoreFile(parse_patterns(*lines))
+        return self._files[place]

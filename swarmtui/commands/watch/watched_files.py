@@ -100,6 +100,8 @@ class WatchedFiles:
         Unlike in Git, `!` can re-include files of an ignored directory, so a directory never matches a pattern that a
         `!` pattern follows.
         """
+        if not patterns:
+            return False
         name = Path(path.name) if path == self._root else path.relative_to(self._root)
         candidates = [(name, is_directory) for is_directory in is_directory_values(path)]
         candidates += [(parent, True) for parent in name.parents[:-1]]
