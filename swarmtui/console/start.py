@@ -104,7 +104,10 @@ def _run(
         from swarmtui.console.live.cluster_link import ClusterLink
 
         return ClusterLink(
-            directory, role="observer" if watch else "admin", starting=finish_up_command if rest_of_up else None
+            directory,
+            role="observer" if watch else "admin",
+            starting=finish_up_command if rest_of_up else None,
+            is_shared=share is not None,
         )
 
     try:

@@ -46,7 +46,8 @@ class PageKeys:
                 page.call_later(page.reload)
 
         self._app.push_screen(page)
-        if target.kind == "task" and not (self._state.held_view and self._state.held_view.is_past):
+        is_past = self._state.held_view and self._state.held_view.is_past
+        if target.kind == "task" and not is_past and not is_shared:  # `logs` hides no credentials
             self._app.run_worker(add_last_lines())
 
     def show_explanation(self) -> None:

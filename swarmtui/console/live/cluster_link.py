@@ -44,6 +44,7 @@ from swarmtui.console.model.observations import (
     NodeLost,
     NodesSeen,
     Observation,
+    RecordsSeen,
 )
 from swarmtui.explain.event_fields import event_subtype
 from swarmtui.interpreter.answer import Answer
@@ -55,6 +56,8 @@ from swarmtui.objects.manifest import NodeEntry
 from swarmtui.util.exception_groups import primary_error
 from swarmtui.wire.host_calls import ConnectionCounts, HostReport, WatchConnections
 from swarmtui.wire.node_calls import GetStatus, Mark, NodeReport, Observe
+from swarmtui.wire.rights import redact
+from swarmtui.wire.roles import PeerRole
 from swarmtui.wire.rpc import CallFailed
 
 RETRY_S = 0.2
@@ -73,13 +76,20 @@ class ClusterLink:
     """The Backend for a local cluster. `role` selects the client certificate: `admin` or the read-only `observer`.
 
     `starting` is a function that starts the cluster. While it runs, unreachable nodes are not reported as lost.
+    With `is_shared`, others see the screen, so the records and the tasks' output come without credentials.
     """
 
     def __init__(
-        self, directory: Path, *, role: str = "admin", starting: Callable[[], Awaitable[None]] | None = None
+        self,
+        directory: Path,
+        *,
+        role: str = "admin",
+        starting: Callable[[], Awaitable[None]] | None = None,
+        is_shared: bool = False,
     ) -> None:
         self._directory = directory
         self._role = role
+        self._is_shared = is_shared
         self._starting = starting  # None once the cluster has started
         self._trio = TrioHost(self._on_trio_exit)
         self._failure = ""  # why the trio run has crashed
@@ -178,6 +188,8 @@ class ClusterLink:
                 await self._records_follower.refresh()
 
     def _emit(self, observation: Observation) -> None:
+        if self._is_shared and isinstance(observation, RecordsSeen):
+            observation = RecordsSeen(observation.node, redact(PeerRole.OBSERVER, observation.change))
         if self._sink is not None:
             self._sink(observation)
 
@@ -196,7 +208,7 @@ class ClusterLink:
             self._values = ValueFollower(cluster, self._emit, nursery)
             await self._on_connected(cluster, nursery)
             self._log_requests = LogRequests(cluster, self._emit, nursery)
-            self._outputs = OutputStreams(cluster, self._emit, nursery)
+            self._outputs = OutputStreams(cluster, self._emit, nursery, hides_credentials=self._is_shared)
             self._messages = MessageFollower(cluster, self._emit, nursery)
             nursery.start_soon(self._follow_nodes, cluster, nursery)
             nursery.start_soon(self._records_follower.run, cluster)

@@ -22,7 +22,8 @@ RETRY_S = 1.0
 
 
 class OutputStreams:
-    def __init__(self, cluster: Cluster, sink: Sink, nursery: trio.Nursery) -> None:
+    def __init__(self, cluster: Cluster, sink: Sink, nursery: trio.Nursery, *, hides_credentials: bool) -> None:
+        self._hides_credentials = hides_credentials
         self._cluster = cluster
         self._sink = sink
         self._streams: dict[tuple[str, str], trio.CancelScope] = {}
@@ -59,7 +60,14 @@ class OutputStreams:
             while True:
                 # After a reconnection, ask for as many of the missed lines as the pane keeps.
                 tail = OUTPUT_LINES_MAX if position.count else min(OUTPUT_LINES_MAX, share)
-                call = TaskOutput(task_id, follow=True, tail=tail, since=position.time, backlog_max=OUTPUT_LINES_MAX)
+                call = TaskOutput(
+                    task_id,
+                    follow=True,
+                    tail=tail,
+                    since=position.time,
+                    backlog_max=OUTPUT_LINES_MAX,
+                    hides_credentials=self._hides_credentials,
+                )
                 try:
                     async for lines in self._cluster.stream(node, call):
                         if isinstance(lines, OutputLines):
