@@ -34,6 +34,7 @@ from swarmtui.interpreter.execution import (
     working_directory,
 )
 from swarmtui.interpreter.exit_codes import DONE, FAILED, INTERRUPTED
+from swarmtui.interpreter.formats import Style
 from swarmtui.interpreter.grammar import Parsed
 from swarmtui.interpreter.help_text import group_help
 from swarmtui.interpreter.output_fields import output_fields
@@ -84,6 +85,7 @@ def run(
     if machine is None:
         machine = ThisMachine()
     context = Context(out=terminal, place=place, machine=machine, read_input=cache(_read_standard_input))
+    context.prints_cells = terminal.form.style in (Style.TABLE, Style.PLAIN)
     can_ask = place.is_terminal
     if parsed.docker:  # ask for confirmation even if standard output is a pipe
         can_ask = sys.stdin.isatty() and sys.stderr.isatty()

@@ -156,6 +156,15 @@ class Keys:
         response = await self._state.read(call)
         return [record.id for record in response.records]
 
+    async def previews(
+        self, prefix: str = "", *, consistency: Consistency = Consistency.LINEARIZABLE
+    ) -> Sequence[tuple[KeyValue, int]]:
+        """Like `list`, but a value may be cut after its first KiB. Each key comes with the size of its whole value."""
+        call = ListRecords((KeyValue.TABLE,), consistency, prefix=as_text("prefix", prefix), shorten_values=True)
+        response = await self._state.read(call)
+        keys = (record for record in response.records if isinstance(record, KeyValue))
+        return [(key, response.value_sizes.get(key.id, len(key.value))) for key in keys]
+
     def lock(
         self,
         name: str,

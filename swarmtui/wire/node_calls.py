@@ -6,6 +6,7 @@ Most calls have a single answer. A streaming call is answered by a series of ite
 from __future__ import annotations
 
 import enum
+from collections.abc import Mapping
 
 import attrs
 from msgspec import Struct
@@ -159,6 +160,7 @@ class ListRecords(Struct, frozen=True):
     prefix: str = ""
     timeout_s: float = 5.0
     omit_values: bool = False  # the caller needs no `kv` values, so large ones are left empty
+    shorten_values: bool = False  # the caller needs only their start, and `Records.value_sizes`
 
 
 @attrs.frozen
@@ -172,6 +174,7 @@ class Records:
     refused: str = ""
     node: str = ""
     frozen: str = ""  # why the records are `stale` even with a quorum: what happens to tasks cannot be recorded
+    value_sizes: Mapping[str, int] = attrs.field(factory=dict)  # in bytes, of each key whose value is shortened
 
 
 class GetKey(Struct, frozen=True):

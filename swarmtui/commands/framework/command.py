@@ -287,6 +287,7 @@ class Context:
     interrupted: str = ""  # the message to print if the user presses Ctrl-C now; a command updates it as it goes
     read_input: Callable[[int], bytes] = lambda limit: b""  # reads at most `limit` bytes of standard input
     confirm: Callable[[str], bool] | None = None  # prompts the user; None when not interactive
+    prints_cells: bool = False  # a listing is printed as a table, so its rows need no more than their cells
     stays_connected: bool = False  # the caller stays connected after the command, as the console does
     wall: Callable[[], float] = time.time  # the wall clock, in seconds since the epoch
     request_log: RequestLog = attrs.field(factory=RequestLog)

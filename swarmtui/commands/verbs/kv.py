@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+import codecs
 import re
 import shlex
 from collections.abc import Iterator, Mapping
@@ -217,26 +218,39 @@ async def run_delete(context: Context, arguments: Arguments) -> None:
 
 async def run_ls(context: Context, arguments: Arguments) -> None:
     prefix = arguments.get_text("prefix")
+    consistency = requested_consistency(arguments)
+    now = context.wall()
     if arguments.get_flag("quiet"):
-        names = await context.cluster.kv.names(prefix, consistency=requested_consistency(arguments))
-        rows = [Row({"key": name}) for name in sorted(names)]
+        rows = [Row({"key": name}) for name in await context.cluster.kv.names(prefix, consistency=consistency)]
+    elif context.prints_cells:
+        previews = await context.cluster.kv.previews(prefix, consistency=consistency)
+        rows = [Row({}, _key_cells(record, size, now)) for record, size in previews]
     else:
-        records = await context.cluster.kv.list(prefix, consistency=requested_consistency(arguments))
-        rows = [_key_row(record, context.wall()) for record in sorted(records, key=lambda record: record.id)]
+        records = await context.cluster.kv.list(prefix, consistency=consistency)
+        rows = [Row(key_json(record), _key_cells(record, len(record.value), now)) for record in records]
     context.out.show(Listing(KEY_COLUMNS, rows, quiet="key"))
 
 
-def _key_row(record: KeyValue, now: float) -> Row:
-    text = decode_or_none(record.value)
-    preview = f"({len(record.value)} bytes)"
-    if text is not None and not _UNREADABLE.search(text):
-        preview = text.replace("\n", "\\n")
-    cells = {
-        "value": preview if len(preview) <= VALUE_CHARACTERS_MAX else preview[: VALUE_CHARACTERS_MAX - 1] + "…",
-        "size": str(len(record.value)),
+def _key_cells(record: KeyValue, size: int, now: float) -> dict[str, str]:
+    return {
+        "key": record.id,
+        "version": str(record.version),
+        "size": str(size),
         "updated": time_ago(record.updated_at, now),
+        "value": _preview(record.value, size),
     }
-    return Row(key_json(record), cells)
+
+
+def _preview(start: bytes, size: int) -> str:
+    """Return the beginning of a value of this size, or only its size if it is not text."""
+    try:
+        text, _ = codecs.utf_8_decode(start, "strict", len(start) == size)  # a start may end inside a character
+    except UnicodeDecodeError:
+        return f"({size} bytes)"
+    if _UNREADABLE.search(text):
+        return f"({size} bytes)"
+    text = text.replace("\n", "\\n")
+    return text if len(text) <= VALUE_CHARACTERS_MAX else text[: VALUE_CHARACTERS_MAX - 1] + "…"
 
 
 async def run_watch(context: Context, arguments: Arguments) -> None:
@@ -253,7 +267,7 @@ async def run_watch(context: Context, arguments: Arguments) -> None:
             text = f"{description} (version {change.version})"
         else:
             value = {**key_json(record), "deleted": False}
-            text = f"{record.id} = {_key_row(record, 0).cell('value')} (version {record.version})"
+            text = f"{record.id} = {_preview(record.value, len(record.value))} (version {record.version})"
         position = {"index": change.version, "missed": change.missed, "more": change.more}
         context.out.show(Document({**value, **position}, text))
 

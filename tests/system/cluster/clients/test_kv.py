@@ -43,3 +43,19 @@ def lag(real: RealCluster, name: str) -> int:
     nodes = real.status()["nodes"]
     applied = next(node["applied"] for node in nodes if node["name"] == name)
     return max(node["commit"] or 0 for node in nodes) - (applied or 0)
+
+
+@pytest.mark.any_user
+def test_a_table_gets_only_the_start_of_a_large_value(cluster: RealCluster):
+    cluster.up(managers=1)
+    text = "€" * 100_000  # its first KiB ends inside a character
+    cluster.write_many([("text", text), ("binary", b"\xff" * 5000), ("empty", "")])
+    previews = cluster.ask(lambda client: client.kv.previews())
+    assert [(len(key.value), size) for key, size in previews] == [(1024, 5000), (0, 0), (1024, 300_000)]
+    rows = [line.split("\t") for line in cluster.run("kv", "ls", "--format", "plain").stdout.splitlines()]
+    assert [(row[0], row[2], *row[4:]) for row in rows] == [
+        ("binary", "5000", "(5000 bytes)"),
+        ("empty", "0"),
+        ("text", "300000", "€" * 59 + "…"),
+    ]
+    assert cluster.run("kv", "ls", "text", "--format", "json").json[0]["value"] == text
