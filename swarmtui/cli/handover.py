@@ -119,7 +119,7 @@ def _send_request(connection: socket, argv: list[str]) -> None:
     mask = os.umask(0o077)  # the umask can only be read by setting it
     os.umask(mask)
     reads_terminal = "yes" if "-" in argv and os.isatty(0) else ""
-    texts = [str(mask), sys.stdout.encoding, sys.stdout.errors or "strict", reads_terminal, str(len(argv)), *argv]
+    texts = [str(mask), reads_terminal, str(len(argv)), *argv]
     texts += [f"{name}={value}" for name, value in os.environ.items()]
     data = os.fsencode("\0".join(texts))
     connection.sendall(len(data).to_bytes(4, "big") + data)

@@ -15,21 +15,15 @@ from collections.abc import Callable, Sequence
 
 from swarmtui.interpreter.exit_codes import DONE, FAILED, INTERRUPTED, USAGE
 from swarmtui.interpreter.grammar import Parsed, UsageProblem, parse
-from swarmtui.interpreter.streams import (
-    open_missing_streams,
-    redirect_to_null,
-    reopen_input,
-    reopen_outputs,
-    tolerate_encoding_errors,
-)
+from swarmtui.interpreter.streams import open_missing_streams, redirect_to_null, reopen_input, reopen_outputs
 
 
 def main(argv: Sequence[str] | None = None) -> int:
     open_missing_streams()
     if (sys.stdout, sys.stderr) == (sys.__stdout__, sys.__stderr__):  # unless a caller in Python has replaced them
-        reopen_outputs(sys.stdout.encoding, sys.stdout.errors or "strict")
+        reopen_outputs()
     if sys.__stdin__ is not None and sys.stdin is sys.__stdin__:
-        reopen_input(sys.stdin.encoding, sys.stdin.errors or "strict")
+        reopen_input()
     try:
         parsed = parse(sys.argv[1:] if argv is None else argv, _advise_answering_context)
     except UsageProblem as error:
@@ -72,7 +66,6 @@ def run_parsed(parsed: Parsed, when_done: Callable[[], None] | None = None) -> i
 
 
 def _print_help(text: str) -> int:
-    tolerate_encoding_errors()
     sys.stdout.write(text + "\n")
     return DONE
 

@@ -32,9 +32,7 @@ _COLOURS: Mapping[SlotMark, str] = {
     SlotMark.MOVING: "\x1b[33m",
 }
 _SPINNER = "⠋⠙⠹⠸⠼⠴⠦⠧⠇⠏"
-_ASCII_SPINNER = "|/-\\"
 _SIGNS: Mapping[SlotMark, str] = {SlotMark.RUNNING: "✔", SlotMark.FAILED: "✘"}
-_ASCII_SIGNS: Mapping[SlotMark, str] = {SlotMark.RUNNING: "+", SlotMark.FAILED: "x"}
 _BY_URGENCY = (SlotMark.FAILED, SlotMark.MOVING, SlotMark.WAITING, SlotMark.RUNNING)
 
 _Row = tuple[str, SlotMark | None]  # a line of text and the status that determines its colour
@@ -76,7 +74,6 @@ class LiveProgress:
         stream: IO[str],
         *,
         colours: bool,
-        ascii_only: bool,
         columns: int | None = None,
         clock: Callable[[], float] = time.monotonic,
     ) -> None:
@@ -84,9 +81,6 @@ class LiveProgress:
         self._colours = colours
         self._clock = clock
         self._default_size = os.terminal_size((columns or DEFAULT_COLUMNS, DEFAULT_ROWS))
-        self._spinner = _ASCII_SPINNER if ascii_only else _SPINNER
-        self._signs = _ASCII_SIGNS if ascii_only else _SIGNS
-        self._ellipsis = "..." if ascii_only else "…"
         self._drawn: list[_Row] = []  # the rows on the screen that the next drawing replaces
         self._project: ProjectProgress | None = None  # the latest project progress, until it is done
         self._began = 0.0
@@ -100,7 +94,7 @@ class LiveProgress:
             self._project = None if progress.done else progress
         else:
             rows = _slot_rows(progress, size.lines)
-        rows = [(truncate(text, size.columns - 1, self._ellipsis), mark) for text, mark in rows]
+        rows = [(truncate(text, size.columns - 1), mark) for text, mark in rows]
         if not self._drawn:
             self._write("".join(f"{self._colourise(row)}\n" for row in rows))
         elif rows != self._drawn:
@@ -138,13 +132,13 @@ class LiveProgress:
         elapsed_s = self._clock() - self._began
         rows_available = len(lines) if progress.done else height - 2  # the heading and the cursor take a row each
         shown_lines = lines if len(lines) <= rows_available else _most_urgent_lines(lines, max(0, rows_available - 1))
-        spinner = "-" if progress.done else self._spinner[int(elapsed_s / SPINNER_STEP_S) % len(self._spinner)]
+        spinner = "-" if progress.done else _SPINNER[int(elapsed_s / SPINNER_STEP_S) % len(_SPINNER)]
         name_width = max((len(line.name) for line in lines), default=0)
         state_width = max((len(line.state) for line in lines), default=0)
         running_count = sum(line.mark is SlotMark.RUNNING for line in lines)
         rows: list[_Row] = [(f"[+] {progress.title} {running_count}/{len(lines)}", None)]
         for line in shown_lines:
-            sign = self._signs.get(line.mark, spinner)
+            sign = _SIGNS.get(line.mark, spinner)
             took_s = self._took_s.get(line.name, elapsed_s)
             text = f"{line.name:<{name_width}}  {line.state:<{state_width}} {took_s:5.1f}s  {line.detail}"
             rows.append((f" {sign} {one_line(text).rstrip()}", line.mark))

@@ -22,9 +22,9 @@ def open_missing_streams() -> None:
     sys.stderr = sys.stderr or open(2, "w", encoding="utf-8", closefd=False)  # noqa: SIM115
 
 
-def open_input(descriptor: int, encoding: str, errors: str) -> io.TextIOWrapper:
+def open_input(descriptor: int) -> io.TextIOWrapper:
     """Open an input stream on which a read is short only at the end of the input."""
-    return io.TextIOWrapper(io.BufferedReader(_WaitingInput(descriptor)), encoding, errors, newline="\n")
+    return io.TextIOWrapper(io.BufferedReader(_WaitingInput(descriptor)), "utf-8", "surrogateescape", newline="\n")
 
 
 class _WaitingInput(io.RawIOBase):
@@ -51,24 +51,24 @@ class _WaitingInput(io.RawIOBase):
                 select.select([self], [], [])
 
 
-def reopen_input(encoding: str, errors: str) -> None:
-    sys.stdin = sys.__stdin__ = open_input(0, encoding, errors)  # type: ignore[misc]
+def reopen_input() -> None:
+    sys.stdin = sys.__stdin__ = open_input(0)  # type: ignore[misc]
 
 
-def reopen_outputs(encoding: str, errors: str) -> None:
-    """Reopen standard output and error so that a write either completes or raises.
+def reopen_outputs() -> None:
+    """Reopen standard output and error as UTF-8, so that a write either completes or raises.
 
     They are buffered even with PYTHONUNBUFFERED, because Python's unbuffered streams drop the rest of a partial write.
     """
-    sys.stdout = sys.__stdout__ = _open_output(1, encoding, errors)  # type: ignore[misc]
-    sys.stderr = sys.__stderr__ = _open_output(2, encoding, "backslashreplace")  # type: ignore[misc]
+    sys.stdout = sys.__stdout__ = _open_output(1)  # type: ignore[misc]
+    sys.stderr = sys.__stderr__ = _open_output(2)  # type: ignore[misc]
 
 
-def _open_output(descriptor: int, encoding: str, errors: str) -> io.TextIOWrapper:
+def _open_output(descriptor: int) -> io.TextIOWrapper:
     file_class = io.FileIO if os.get_blocking(descriptor) else _NonBlockingFile
     file = file_class(descriptor, "w", closefd=False)
     is_line_buffered = descriptor == 2 or file.isatty()
-    return io.TextIOWrapper(io.BufferedWriter(file), encoding, errors, newline="\n", line_buffering=is_line_buffered)
+    return io.TextIOWrapper(io.BufferedWriter(file), "utf-8", "replace", newline="\n", line_buffering=is_line_buffered)
 
 
 class _NonBlockingFile(io.FileIO):
@@ -83,11 +83,3 @@ class _NonBlockingFile(io.FileIO):
 def redirect_to_null(stream: IO[str]) -> None:
     """Redirect a stream to the null device after a broken pipe, so that Python's final flush does not fail."""
     os.dup2(os.open(os.devnull, os.O_WRONLY), stream.fileno())
-
-
-def tolerate_encoding_errors() -> None:
-    """Make the output streams write `?` for a character that their encoding lacks, instead of raising."""
-    for stream in (sys.stdout, sys.stderr):
-        reconfigure = getattr(stream, "reconfigure", None)
-        if reconfigure is not None:
-            reconfigure(errors="replace")

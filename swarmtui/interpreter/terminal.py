@@ -6,7 +6,6 @@ On a terminal, tables are truncated to its width, and all escape sequences excep
 
 from __future__ import annotations
 
-import codecs
 import json
 import shutil
 import sys
@@ -31,10 +30,9 @@ from swarmtui.commands.framework.output import (
     ProjectProgress,
     WaitProgress,
 )
-from swarmtui.interpreter.formats import Format, Style, escape_non_ascii, listing_lines, render_template, to_json
+from swarmtui.interpreter.formats import Format, Style, listing_lines, render_template, to_json
 from swarmtui.interpreter.output_fields import FAILURES_FIELD, NO_FIELDS, OutputFields, field_names
 from swarmtui.interpreter.progress import LiveProgress, PlainProgress
-from swarmtui.interpreter.streams import tolerate_encoding_errors
 from swarmtui.util.errors import ExpectedError
 from swarmtui.util.screen_text import one_line, sanitize_for_terminal
 
@@ -70,7 +68,7 @@ class Terminal:
     _plain: PlainProgress = attrs.field(init=False)
 
     def __attrs_post_init__(self) -> None:
-        self._live = LiveProgress(self.error, colours=self.colours, ascii_only=self.form.ascii_only, columns=self.width)
+        self._live = LiveProgress(self.error, colours=self.colours, columns=self.width)
         self._plain = PlainProgress(self.error)
 
     def expect(self, fields: OutputFields | None) -> None:
@@ -182,8 +180,6 @@ class Terminal:
                 _write_raw(self.error, item.data)
         elif is_for_people and item.data is not None and not prefers_text:
             self._write_bytes(item.data)
-        elif item.escapable and self.form.ascii_only:
-            self._write_value(item.value, escape_non_ascii(item.text))
         else:
             self._write_value(item.value, item.text, item.prefix_length, item.shade)
 
@@ -194,7 +190,7 @@ class Terminal:
         if self._fields is not None and self._fields.lists_failures(value):
             value = {**value, FAILURES_FIELD: self._failure_texts}
         if self.form.style is Style.JSON:
-            self._write(to_json(value, self.form.ascii_only))
+            self._write(to_json(value))
         elif self.form.style is Style.TEMPLATE:
             is_for_other_lines = self._fields is not None and not field_names(self.form.parts) <= value.keys()
             if not is_for_other_lines:
@@ -208,13 +204,11 @@ class Terminal:
                 self._write(render_template(self.form.parts, self._sanitise(value)))
         elif self.form.style is Style.JSON:
             for value in item.objects:
-                self._write(to_json(value, self.form.ascii_only))
+                self._write(to_json(value))
         elif item.pretty:
             self._write(item.pretty)
         else:
-            self._write(
-                json.dumps(list(item.objects), indent=INSPECT_INDENT, ensure_ascii=self.form.ascii_only, default=str)
-            )
+            self._write(json.dumps(list(item.objects), indent=INSPECT_INDENT, ensure_ascii=False, default=str))
 
     def _write_bytes(self, data: bytes) -> None:
         """Write raw bytes. On a terminal, decode them and end with a newline so that the prompt gets its own line."""
@@ -268,14 +262,12 @@ def _write_raw(stream: IO[str], data: bytes) -> None:
 
 
 def shell_terminal(form: Format, *, quiet: bool, environment: Mapping[str, str]) -> Terminal:
-    tolerate_encoding_errors()
-    is_utf8 = codecs.lookup(sys.stdout.encoding or "ascii").name == "utf-8"
     is_smart = environment.get("TERM", "").lower() not in DUMB_TERMINALS
     can_redraw = sys.stderr.isatty() and is_smart
     return Terminal(
         sys.stdout,
         sys.stderr,
-        form=form._replace(ascii_only=not is_utf8),
+        form=form,
         quiet=quiet,
         width=shutil.get_terminal_size().columns if sys.stdout.isatty() else None,
         error_is_terminal=sys.stderr.isatty(),

@@ -492,29 +492,6 @@ def test_a_failure_to_write_the_output_is_reported_in_one_line(words: str):
     assert process.stderr == b"swarmtui: cannot write output: No space left on device\n"
 
 
-def test_an_ascii_stream_replaces_other_characters():
-    code = (
-        "from swarmtui.interpreter.terminal import shell_terminal; from swarmtui.interpreter.formats import Format;"
-        "from swarmtui.commands.framework.output import Line;"
-        "shell_terminal(Format(), quiet=False, environment={}).show(Line('caf\\u00e9 \\u2026'))"
-    )
-    env = {**os.environ, "PYTHONIOENCODING": "ascii"}
-    process = subprocess.run([sys.executable, "-c", code], capture_output=True, env=env, check=True)
-    assert process.stdout == b"caf? ?\n"
-
-
-def test_json_on_an_ascii_stream_uses_escapes():
-    code = (
-        "from swarmtui.interpreter.terminal import shell_terminal; "
-        "from swarmtui.interpreter.formats import parse_format;"
-        "from swarmtui.commands.framework.output import Document;"
-        "shell_terminal(parse_format('json'), quiet=False, environment={}).show(Document({'a': 'caf\\u00e9'}))"
-    )
-    env = {**os.environ, "PYTHONIOENCODING": "ascii"}
-    process = subprocess.run([sys.executable, "-c", code], capture_output=True, env=env, check=True)
-    assert process.stdout == b'{"a":"caf\\u00e9"}\n'
-
-
 def test_only_values_may_be_invalid_utf_8(swarmtui, machine):
     assert swarmtui("kv put k 'a\udcffb'").code == 0
     assert machine.cluster.store.keys()[0].value == b"a\xffb"

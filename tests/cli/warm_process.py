@@ -17,7 +17,7 @@ import time
 from typing import Any
 
 from swarmtui.cli import handover
-from swarmtui.interpreter.streams import reopen_outputs
+from swarmtui.interpreter.streams import reopen_input, reopen_outputs
 
 NOT_RUN = 99
 DEFAULT_TIMEOUT_S = 60.0
@@ -74,7 +74,8 @@ def main(role: str, words: list[str]) -> int:
         warm.Server(listener, 0, installed_code_hash()).serve(None, float(words[0]) if words else None)
         return 0
     if role == "alone":
-        reopen_outputs(sys.stdout.encoding, sys.stdout.errors)  # as `cli.main` does
+        reopen_outputs()  # as `cli.main` does
+        reopen_input()
         print(json.dumps(probe()))
         return 7
     handover.RESPONSE_TIMEOUT_S = float(os.environ.get("RESPONSE_TIMEOUT_S", DEFAULT_TIMEOUT_S))

@@ -122,6 +122,7 @@ def test_a_narrow_terminal_truncates_only_shrinkable_columns():
 def test_wide_and_control_characters_keep_the_columns():
     assert cell_width("日本") == 4
     assert cell_width("e\u0301") == 1
+    assert cell_width("👍🏽") == cell_width("👨\u200d👩\u200d👧") == 2
     rows = table_lines([["日本語日本語", "x"], ["a", "y"]], (), None)
     assert rows[0].index("x") + 6 == rows[1].index("y")
     listing = Listing((Column("V", "v"),), [Row({"v": "a\x1b[31m\nb"})])

@@ -34,7 +34,7 @@ def test_a_partial_write_is_an_error_with_pythonunbuffered(tmp_path: Path) -> No
 
 @pytest.mark.parametrize("unbuffered", ["", "1"])
 def test_a_slow_reader_of_a_non_blocking_pipe_gets_everything(unbuffered: str) -> None:
-    program = f"import swarmtui.interpreter.streams as s; s.reopen_outputs('utf-8', 'strict'); print('x' * {SIZE})"
+    program = f"import swarmtui.interpreter.streams as s; s.reopen_outputs(); print('x' * {SIZE})"
     read, write = os.pipe()
     os.set_blocking(write, False)
     environment = {**UNBUFFERED, "PYTHONUNBUFFERED": unbuffered}
@@ -50,5 +50,5 @@ def test_non_blocking_input_is_read_to_its_end(monkeypatch) -> None:
     os.set_blocking(read, False)
     steps = [partial(os.write, write, b"first"), partial(os.write, write, b" second"), partial(os.close, write)]
     monkeypatch.setattr(streams, "select", SimpleNamespace(select=lambda *_: steps.pop(0)()))  # a step at each wait
-    assert streams.open_input(read, "utf-8", "strict").buffer.read(100) == b"first second"
+    assert streams.open_input(read).buffer.read(100) == b"first second"
     os.close(read)

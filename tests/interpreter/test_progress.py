@@ -10,7 +10,7 @@ import pytest
 
 from swarmtui.commands.framework.output import Failure, Line, Note, ProgressLine, ProjectProgress, WaitProgress
 from swarmtui.health.slot_progress import SlotMark
-from swarmtui.interpreter.formats import Format, parse_format
+from swarmtui.interpreter.formats import parse_format
 from swarmtui.interpreter.progress import LiveProgress
 from swarmtui.interpreter.terminal import Terminal
 
@@ -122,16 +122,15 @@ def test_nothing_is_left_over_when_the_terminal_becomes_narrower(screen):
 
 def test_the_time_of_a_finished_service_stops(screen):
     now = 0.0
-    progress = LiveProgress(screen, colours=False, ascii_only=False, clock=lambda: now)
+    progress = LiveProgress(screen, colours=False, clock=lambda: now)
     for now, line in ((0.0, STARTING), (2.0, HEALTHY), (5.0, HEALTHY)):  # noqa: B007  (the clock reads it)
         progress.show(up(line, WAITING))
     assert re.findall(r"\d\.\ds", screen.getvalue())[-2:] == ["2.0s", "5.0s"]
 
 
 @pytest.mark.parametrize("colours", [True, False])
-def test_colours_and_symbols_are_optional(screen, colours):
-    live(screen, colours=colours, form=Format(ascii_only=True)).show(up(HEALTHY, WAITING))
-    assert screen.getvalue().isascii()
+def test_colours_are_optional(screen, colours):
+    live(screen, colours=colours).show(up(HEALTHY, WAITING))
     assert ("\x1b[32m" in screen.getvalue()) == colours
 
 
@@ -163,9 +162,6 @@ def test_alternating_services_do_not_repeat_their_progress_lines_in_a_pipe():
     assert error.getvalue().splitlines() == ["web: 0 of 1 ready", "db: 0 of 1 ready"]
 
 
-@pytest.mark.parametrize(("ascii_only", "end"), [(False, "…"), (True, "...")])
-def test_a_truncated_line_ends_with_an_ellipsis(screen, ascii_only, end):
-    live(screen, form=Format(ascii_only=ascii_only)).show(
-        up(ProgressLine("db", SlotMark.FAILED, "failed", "word" * 40))
-    )
-    assert screen.lines[-1].endswith(end)
+def test_a_truncated_line_ends_with_an_ellipsis(screen):
+    live(screen).show(up(ProgressLine("db", SlotMark.FAILED, "failed", "word" * 40)))
+    assert screen.lines[-1].endswith("…")

@@ -78,11 +78,11 @@ def test_the_documents_of_a_file_are_merged() -> None:
 
 
 @pytest.mark.slow
-def test_config_escapes_what_an_ascii_terminal_cannot_show(tmp_path: Path) -> None:
+def test_output_is_utf_8_in_every_locale(tmp_path: Path) -> None:
     (tmp_path / "compose.yaml").write_text(with_variable("É: café 🙂"), "utf-8")
     environment = {**os.environ, "PYTHONIOENCODING": "ascii"}
     printed = subprocess.check_output([sys.executable, "-m", "swarmtui", "config"], cwd=tmp_path, env=environment)
-    assert tomllib.loads(printed.decode("ascii"))["services"]["web"]["environment"] == {"É": "café 🙂"}
+    assert tomllib.loads(printed.decode("utf-8"))["services"]["web"]["environment"] == {"É": "café 🙂"}
 
 
 @pytest.mark.parametrize("environment", ["[UNSET, SET]", "{UNSET: , SET: }"])

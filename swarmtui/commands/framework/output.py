@@ -64,7 +64,6 @@ class Document(Struct, frozen=True):
     shade: int | None = None  # colour index of the prefix on a terminal
     to_error: bool = False  # whether the task wrote this line to standard error
     is_partial: bool = False  # a fragment of a long line; text formats print only the joined line
-    escapable: bool = False  # TOML or YAML whose non-ASCII characters can safely be escaped
 
 
 class Inspection(Struct, frozen=True):

@@ -46,9 +46,7 @@ async def show_config(context: Context, arguments: Arguments) -> None:
         for name in names:
             context.out.show(Line(name))
     elif not arguments.get_flag("quiet"):
-        context.out.show(
-            Document(effective_tables(project.file), text=as_toml(project.file).rstrip("\n"), escapable=True)
-        )
+        context.out.show(Document(effective_tables(project.file), text=as_toml(project.file).rstrip("\n")))
 
 
 def _refuse_oversized_services(file: ClusterFile) -> None:

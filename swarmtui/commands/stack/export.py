@@ -20,7 +20,7 @@ def show_docker_stack_file(context: Context, arguments: Arguments) -> None:
     hazards = restriction_hazards(converted)
     if hazards and not arguments.get(ACCEPT_RISK):
         raise CommandFailed("\n".join(hazard.refusal for hazard in hazards))
-    context.out.show(Document(converted.tables, text=as_yaml(converted.tables).rstrip("\n"), escapable=True))
+    context.out.show(Document(converted.tables, text=as_yaml(converted.tables).rstrip("\n")))
     for note in (*converted.notes, *(hazard.problem for hazard in hazards)):
         context.out.show(Note(note))
 

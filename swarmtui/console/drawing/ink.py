@@ -5,6 +5,7 @@ An ink names a meaning (`leader`, `down`, `term-3-fill`), never a colour. `style
 
 from __future__ import annotations
 
+import locale
 import os
 import re
 import sys
@@ -198,8 +199,7 @@ def needs_ascii() -> bool:
     """Whether the terminal may be unable to display anything but ASCII."""
     if os.environ.get("SWARMTUI_ASCII") or os.environ.get("TERM") in ("linux", "vt100", "vt220"):
         return True
-    # Python switches to UTF-8 in the C locale, so the encoding of stdout says nothing about the terminal.
+    # Python switches to UTF-8 in the C locale, so its encoding says nothing about the terminal.
     if sys.flags.utf8_mode and (os.environ.get("LC_ALL") or os.environ.get("LANG")) in ("C", "POSIX"):
         return True
-    encoding = (getattr(sys.stdout, "encoding", "") or "").lower().replace("-", "")
-    return not encoding.startswith("utf")
+    return not locale.getpreferredencoding(do_setlocale=False).lower().startswith("utf")
