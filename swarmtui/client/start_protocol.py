@@ -3,13 +3,12 @@
 The owner gets a `StartRequest` as its argument, and prints each reply as one line of JSON: any number of
 `StartWarning`s, and then `Started` or `OwnerFailed`. When its standard input has a byte or is closed, or the caller
 exits, it removes the cluster and exits. If the removal fails, it prints `OwnerFailed`.
-
-The caller may be of an earlier release, if swarmtui was upgraded while it was running.
 """
 
 from __future__ import annotations
 
 import json
+from typing import get_args
 
 import attrs
 
@@ -73,29 +72,22 @@ class OwnerFailed:
 StartReply = StartWarning | Started | OwnerFailed
 
 
-@attrs.frozen
-class _Header:
-    """The keys of a line that say which reply it is. The other keys are those of `Started`."""
+_REPLIES: dict[str, type[StartReply]] = {cls.__name__: cls for cls in get_args(StartReply)}
 
-    error: str = ""
-    warning: StartWarning | None = None
+
+@attrs.frozen
+class _Tag:
+    """The key of a line that names the reply's class. The other keys are its fields."""
+
+    kind: str
 
 
 def encode_reply(reply: StartReply) -> bytes:
-    """Return the reply's line, in which the keys of the other replies are empty."""
-    fields = attrs.asdict(_Header()) | attrs.asdict(Started(directory=""))
-    if isinstance(reply, StartWarning):
-        fields["warning"] = attrs.asdict(reply)
-    else:
-        fields.update(attrs.asdict(reply))
+    fields = {"kind": type(reply).__name__, **attrs.asdict(reply)}
     return json.dumps(fields).encode() + b"\n"
 
 
 def decode_reply(line: bytes) -> StartReply:
     """Decode the result of `encode_reply`. Raises MalformedObject."""
-    header = decode_json(line, _Header)
-    if header.warning is not None:
-        return header.warning
-    if header.error:
-        return OwnerFailed(header.error)
-    return decode_json(line, Started)
+    kind = decode_json(line, _Tag).kind
+    return decode_json(line, _REPLIES[kind])

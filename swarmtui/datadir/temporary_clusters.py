@@ -64,14 +64,11 @@ def running_temporary_clusters(root: Path, project: Path) -> list[TemporaryClust
             if not running_host(directory):
                 continue
             manifest = read_manifest(directory)
-            if is_test_of(project, project_directory(directory, manifest), *_origin(directory)):
+            if is_test_of(project, project_directory(directory, manifest), _origin(directory)):
                 clusters.append(TemporaryCluster(manifest.id, manifest.name, directory))
     return clusters
 
 
-def _origin(directory: Path) -> list[Path]:
-    """Return the directory in which `swarmtui.start` was called, as a list that is empty if it is unknown."""
-    try:
-        return [Path(os.fsdecode((directory.parent / ORIGIN_NAME).read_bytes()))]
-    except FileNotFoundError:  # an older release started it
-        return []
+def _origin(directory: Path) -> Path:
+    """Return the directory in which `swarmtui.start` was called. Raises OSError."""
+    return Path(os.fsdecode((directory.parent / ORIGIN_NAME).read_bytes()))

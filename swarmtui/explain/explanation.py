@@ -8,6 +8,7 @@ from collections.abc import Iterable, Sequence
 import attrs
 
 from swarmtui.explain.rules import CitedRule
+from swarmtui.util import prose
 from swarmtui.util.natural_order import natural_sort_key
 from swarmtui.util.screen_text import one_line
 
@@ -72,6 +73,5 @@ def natural_order(names: Iterable[str]) -> list[str]:
 
 
 def join_names(names: Iterable[str]) -> str:
-    """Join names as `n2, n3 and n4`."""
-    *others, last = natural_order(names) or ["nobody"]
-    return f"{', '.join(others)} and {last}" if others else last
+    """Join names in natural order, as `n2, n3 and n4`."""
+    return prose.join_names(natural_order(names)) or "nobody"

@@ -11,7 +11,7 @@ from swarmtui.objects.moved_ports.address_text import POSTGRES_PORT
 from swarmtui.objects.records import Service, Task
 from swarmtui.objects.slots.account import SlotAccount
 from swarmtui.objects.states import TaskCause
-from swarmtui.parsing.tables import join_names
+from swarmtui.util.prose import join_names
 
 # An address that does not follow the new port leads to the program that holds the old one.
 PUBLISH_ANOTHER = "publish another port, and change every address that has the old one"

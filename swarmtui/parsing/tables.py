@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import enum
 import re
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from datetime import date, time
 from functools import cached_property, partial
@@ -200,11 +200,6 @@ def typo_hint(word: str, valid: Iterable[str]) -> str:
     """Return a hint such as `did you mean replicas? valid: mode, replicas`."""
     names = list(valid)
     return f"{did_you_mean(word, names)} valid: {', '.join(names)}".lstrip()
-
-
-def join_names(names: Sequence[str]) -> str:
-    """Join names in prose: `a, b and c`."""
-    return " and ".join(filter(None, (", ".join(names[:-1]), names[-1])))
 
 
 def describe_value(value: object) -> str:

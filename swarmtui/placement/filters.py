@@ -20,6 +20,7 @@ from swarmtui.objects.records import Node, Task
 from swarmtui.objects.specs import Placement
 from swarmtui.objects.states import Availability, NodeState
 from swarmtui.placement.node_usage import NodeUsage
+from swarmtui.util.prose import join_names
 
 MIB = 1024 * 1024
 
@@ -195,5 +196,5 @@ def explain(refusals: Iterable[Filter], constraints: str = "the placement constr
 
 def describe_requirements() -> str:
     """Return the sentence that lists what all filters require of a node."""
-    *others, last = (candidate.requirement for candidate in FILTERS)
-    return f"A task needs a node that {', '.join(others)} and {last}."
+    requirements = join_names(candidate.requirement for candidate in FILTERS)
+    return f"A task needs a node that {requirements}."

@@ -27,15 +27,7 @@ from swarmtui.objects.quantities import format_duration_ns, parse_duration_s, pa
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.states import NodeRole
 from swarmtui.parsing.located import Located, SourceFile
-from swarmtui.parsing.tables import (
-    FileTable,
-    InvalidClusterFile,
-    Problems,
-    as_text,
-    describe_value,
-    join_names,
-    typo_hint,
-)
+from swarmtui.parsing.tables import FileTable, InvalidClusterFile, Problems, as_text, describe_value, typo_hint
 from swarmtui.project.cluster_nodes import NodeDefinition, named_tables, read_nodes
 from swarmtui.project.compose.build import Build
 from swarmtui.project.compose.depends_on import check_dependencies, convert_awaited_to_jobs, with_inherited_files
@@ -59,6 +51,7 @@ from swarmtui.project.loader import ProjectReader, is_cluster_file
 from swarmtui.project.normalize.default_platform import default_platform
 from swarmtui.project.normalize.services import ProjectServices, normalize_services, with_relative_source_paths
 from swarmtui.project.timing_profiles import PROFILES, Profile
+from swarmtui.util.prose import join_names
 
 __all__ = ["PROFILES", "ClusterFile", "InvalidClusterFile", "NodeDefinition", "nodes_only_file", "parse_cluster_file"]
 

@@ -8,8 +8,8 @@ import attrs
 
 from swarmtui.objects.dependencies import dependency_graph, topological_groups, with_all_dependencies
 from swarmtui.objects.specs import ServiceSpec
-from swarmtui.parsing.tables import join_names
 from swarmtui.project.cluster_file import ClusterFile
+from swarmtui.util.prose import join_names
 
 
 def select_services(

@@ -17,7 +17,7 @@ from swarmtui.datadir.markers.shell_variables import withheld_names
 from swarmtui.objects.file_labels import reads_dot_env
 from swarmtui.objects.session_variables import is_session_variable
 from swarmtui.objects.specs import ServiceSpec
-from swarmtui.parsing.tables import join_names
+from swarmtui.util.prose import join_names
 
 
 def save_first_shell(context: Context, project: LoadedProject) -> None:

@@ -34,7 +34,7 @@ from swarmtui.objects.fixed_ports import auto_port_hint, fixed_target_port
 from swarmtui.objects.port_waits import called_dependencies, index_by_name
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import PortConfig, ServiceSpec, replicas_of
-from swarmtui.parsing.tables import join_names
+from swarmtui.util.prose import join_names
 
 
 class Start(Struct, frozen=True, kw_only=True):

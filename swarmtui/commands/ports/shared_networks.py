@@ -23,8 +23,8 @@ from swarmtui.engine.api import Engine
 from swarmtui.engine.labels import COMPOSE_ONE_OFF, COMPOSE_SERVICE, NODE, SERVICE
 from swarmtui.objects.networks import BUILT_IN_NETWORKS, NetworkSpec
 from swarmtui.objects.specs import ServiceSpec
-from swarmtui.parsing.tables import join_names
 from swarmtui.util.git import place_in_repository
+from swarmtui.util.prose import join_names
 
 
 async def describe_shared_networks(context: Context, project: LoadedProject) -> list[str]:

@@ -27,6 +27,7 @@ from swarmtui.host.provision.survey import DirectoryCondition, ManagerSurvey
 from swarmtui.storage.errors import SALVAGE_ADVICE
 from swarmtui.util.errors import ExpectedError
 from swarmtui.util.exception_groups import primary_error
+from swarmtui.util.prose import join_names
 from swarmtui.util.threads import run_in_thread
 from swarmtui.wire.host_calls import NodePower, Power
 
@@ -138,8 +139,9 @@ def _lost_voters(cluster: Cluster, voters: Sequence[NodePower]) -> Sequence[Mana
 
 def _names_with_verb(names: Iterable[str]) -> str:
     """Format names with their verb: `n2 is` or `n2 and n3 are`."""
-    *others, last = names
-    return f"{', '.join(others)} and {last} are" if others else f"{last} is"
+    listed = list(names)
+    verb = "is" if len(listed) == 1 else "are"
+    return f"{join_names(listed)} {verb}"
 
 
 async def with_quorum_advice(context: Context, raised: Exception) -> Exception:

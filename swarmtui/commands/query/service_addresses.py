@@ -11,7 +11,7 @@ from swarmtui.objects.moved_ports.table import NO_MOVED_PORTS, PortTable
 from swarmtui.objects.records import Service
 from swarmtui.objects.service_calls import calls_of, is_private
 from swarmtui.objects.specs import PortConfig
-from swarmtui.parsing.tables import join_names
+from swarmtui.util.prose import join_names
 
 
 def addresses_of(service: Service) -> list[str]:

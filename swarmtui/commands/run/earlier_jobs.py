@@ -11,10 +11,10 @@ from swarmtui.commands.framework.errors import CommandFailed, FailedWith
 from swarmtui.commands.framework.output import Note, Output
 from swarmtui.commands.framework.signals import INTERRUPTING_SIGNALS, InterruptedExit
 from swarmtui.commands.interactive.local_terminal import SIGNALED
-from swarmtui.parsing.tables import join_names
 from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.project.selection import jobs_before, required_jobs
 from swarmtui.util.errors import ExpectedError
+from swarmtui.util.prose import join_names
 
 STDIN = 0
 STDOUT = 1

@@ -33,7 +33,7 @@ from swarmtui.commands.machine.machine import CLUSTER_DIRECTORY
 from swarmtui.commands.machine.shutdown import shut_down
 from swarmtui.datadir.cluster_records import describe_cluster
 
-LOCK_NAME = "lesson.lock"  # must match swarmtui 0.6.0, or its running lessons would look abandoned
+LOCK_NAME = "lesson.lock"  # under another name, the running tests of a second installation would look abandoned
 _SPECIAL_TO_SHELLS = re.compile(r"""[\s'"$`\\*?\[\]()&;|<>]""")
 
 

@@ -9,7 +9,7 @@ import shlex
 from swarmtui.client.start_protocol import StartRequest
 from swarmtui.commands.temporary.own_databases import plan_own_databases
 from swarmtui.commands.temporary.sharing import Shared, TemporaryPlan
-from swarmtui.parsing.tables import join_names
+from swarmtui.util.prose import join_names
 
 TEST_FILES = ("test.yaml", "test-data.yaml")  # the first that is unused or already among the test's files is suggested
 

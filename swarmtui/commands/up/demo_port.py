@@ -25,10 +25,7 @@ from swarmtui.objects.specs import EndpointSpec
 PORTS_TRIED_MAX = 200
 LISTEN_LIMIT_S = 5.0  # time for the host to try to bind a port
 # The packaged file cannot serve for the comparison: in a clone, it is the very file that the user may have edited.
-DEMO_SHA256 = (
-    "f7d46ef1b576fb0635d034637496628c94ec40da698e067ec56ae4ed6137b595",
-    "7d06718ee41f37156afde14db2c94af6c675d9f8c93ad62606066e732ac8a47d",  # a copy of the file of 0.18.0
-)
+DEMO_SHA256 = "f7d46ef1b576fb0635d034637496628c94ec40da698e067ec56ae4ed6137b595"
 
 
 def is_demo(project: LoadedProject) -> bool:
@@ -38,7 +35,7 @@ def is_demo(project: LoadedProject) -> bool:
     if len(project.paths) != 1 or not project.paths[0].is_file():
         return False
     content = project.paths[0].read_bytes().replace(b"\r\n", b"\n")
-    return hashlib.sha256(content).hexdigest() in DEMO_SHA256
+    return hashlib.sha256(content).hexdigest() == DEMO_SHA256
 
 
 async def apply_with_free_port(

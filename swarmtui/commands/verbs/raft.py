@@ -17,9 +17,9 @@ from swarmtui.commands.waiting.transfer import wait_for_transfer
 from swarmtui.health.managers.quorum import PRE_VOTE
 from swarmtui.objects.states import MountType
 from swarmtui.objects.templates import VOLUMES_DIRECTORY
-from swarmtui.parsing.tables import join_names
 from swarmtui.util.errors import ExpectedError
 from swarmtui.util.natural_order import natural_sort_key
+from swarmtui.util.prose import join_names
 from swarmtui.wire.node_calls import (
     LOG_RANGE_MAX,
     GetStatus,

@@ -19,6 +19,7 @@ from swarmtui.objects.networks import CONTAINER_MODE, network_owner
 from swarmtui.objects.records import Service
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.stacks import prefix_of, stack_of
+from swarmtui.util.prose import join_names
 
 CONTAINERS_REMEDY = f"run the caller as a process, or in your test and name it as {OUTSIDE}"
 PORTS_REMEDY = 'publish the port that is called as "PORT:auto" or "PORT:OTHER", and connect to PORT'
@@ -223,4 +224,4 @@ def _join_names(names: Iterable[str]) -> str:
     ordered = sorted(set(names))
     if len(ordered) > NAMES_MAX:
         ordered[NAMES_MAX - 1 :] = [f"{len(ordered) - NAMES_MAX + 1} others"]
-    return " and ".join(filter(None, [", ".join(ordered[:-1]), *ordered[-1:]]))
+    return join_names(ordered)

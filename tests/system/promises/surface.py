@@ -8,9 +8,11 @@ from __future__ import annotations
 
 import inspect
 import json
+import re
 import sys
 import tempfile
 from collections.abc import Iterator
+from functools import cache
 from importlib import import_module
 from pathlib import Path
 from typing import Any
@@ -27,14 +29,6 @@ from tests.system.promises.released import FORMAT_1
 SURFACE = Path(__file__).parents[2] / "data" / "surface.json"
 REFERENCE = Path(__file__).parents[3] / "docs" / "reference" / "python.md"
 MODULES = ("swarmtui", "swarmtui.client")
-INTERNAL_METHODS = (
-    "find_link",
-    "link",
-    "nobody",
-    "poll_until_healthy",
-    "read_one",
-    "status_with_sources",
-)  # methods of `Cluster` that use internal types
 FACADE = (
     "kv",
     "services",
@@ -91,7 +85,8 @@ def python_names() -> Iterator[str]:
         for name in module.__all__:
             yield from _names_of_object(f"{module.__name__}.{name}", getattr(module, name))
     for attribute, thing in trio.run(_cluster_attributes).items():
-        yield f"Cluster.{attribute}"
+        if attribute in _documented_words():
+            yield f"Cluster.{attribute}"
         if attribute in FACADE:
             yield from _members(f"Cluster.{attribute}", thing)
 
@@ -126,16 +121,22 @@ def _names_of_object(path: str, thing: Any) -> Iterator[str]:
 
 
 def _members(path: str, owner: Any) -> Iterator[str]:
-    is_error = inspect.isclass(owner) and issubclass(owner, BaseException)
+    """Yield the members that the manual names, except those that the owner has from `str` or an exception."""
+    owner_class = owner if inspect.isclass(owner) else type(owner)
+    builtin_bases = [base for base in owner_class.__mro__ if base.__module__ == "builtins"]
     for name, member in inspect.getmembers(owner):
-        if (
-            not name.startswith("_")
-            and name not in INTERNAL_METHODS
-            and not (is_error and hasattr(BaseException, name))
-        ):
+        is_inherited = any(hasattr(base, name) for base in builtin_bases)
+        if name in _documented_words() and not name.startswith("_") and not is_inherited:
             yield f"{path}.{name}"
             if inspect.isfunction(member) or inspect.ismethod(member):
                 yield from _signature(f"{path}.{name}", member)
+
+
+@cache
+def _documented_words() -> set[str]:
+    """Return the words that the Python reference sets as code."""
+    code = " ".join(re.findall(r"`([^`]+)`", REFERENCE.read_text()))
+    return set(re.findall(r"\w+", code))
 
 
 def _signature(path: str, function: Any) -> Iterator[str]:

@@ -18,7 +18,7 @@ from msgspec import Struct
 from swarmtui.commands.framework.refusal import CommandRefusal, RefusalReason
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.ports.taken.port import TakenPort
-from swarmtui.parsing.tables import join_names
+from swarmtui.util.prose import join_names
 
 PortSettings = Mapping[str, Collection[tuple[int, str]]]
 """For the name of each process, the local ports in its settings, each with the setting's name."""

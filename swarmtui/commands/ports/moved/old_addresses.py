@@ -30,7 +30,7 @@ from swarmtui.objects.moved_ports.table import (
 )
 from swarmtui.objects.programs import ProgramKind, TaskProgram, main_program, programs_of
 from swarmtui.objects.specs import ServiceSpec, TaskSpec
-from swarmtui.parsing.tables import join_names
+from swarmtui.util.prose import join_names
 
 if TYPE_CHECKING:  # `exec` does not load the project's parsers
     from swarmtui.project.compose.build import Build

@@ -20,7 +20,7 @@ from swarmtui.objects.moved_ports.table import MovedPort
 from swarmtui.objects.programs import with_only_main_program
 from swarmtui.objects.service_calls import is_private
 from swarmtui.objects.specs import ServiceSpec
-from swarmtui.parsing.tables import join_names
+from swarmtui.util.prose import join_names
 
 _ADDRESS_WORD = re.compile(r"PORT|HOST|SERVER|ADDR|URL|URI|DSN|localhost|127\.0\.0\.1")
 

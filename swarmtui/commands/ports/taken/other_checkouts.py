@@ -17,9 +17,9 @@ from swarmtui.objects.moved_ports.table import NO_MOVED_PORTS, settings_with_loc
 from swarmtui.objects.records import Task
 from swarmtui.objects.specs import ServiceSpec
 from swarmtui.objects.states import PublishMode, TaskState
-from swarmtui.parsing.tables import join_names
 from swarmtui.util.errors import ExpectedError
 from swarmtui.util.git import place_in_repository
+from swarmtui.util.prose import join_names
 
 ANSWER_TIMEOUT_S = 2.0  # for the other cluster, which may be suspended
 

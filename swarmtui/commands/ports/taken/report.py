@@ -21,7 +21,7 @@ from swarmtui.commands.query.views import TableSnapshot, fetch
 from swarmtui.objects.addresses import slot_ports
 from swarmtui.objects.port_waits import guarded_dependencies, index_by_name
 from swarmtui.objects.specs import ServiceSpec
-from swarmtui.parsing.tables import join_names
+from swarmtui.util.prose import join_names
 from swarmtui.wire.host_calls import PublishedPort
 
 

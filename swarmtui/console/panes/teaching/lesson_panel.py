@@ -27,6 +27,7 @@ from swarmtui.console.view import View
 from swarmtui.lessons.course import Course
 from swarmtui.lessons.lesson import Exercise
 from swarmtui.lessons.syllabus import place_in_part
+from swarmtui.util.prose import join_names
 
 ANSWER_LETTERS_MAX = 40
 FOOTER_MARGIN = 4
@@ -200,8 +201,7 @@ class LessonPanel(Vertical):
     def _text_rows(self, width: int) -> list[Line]:
         page = self._course.page
         if self.has_needs:
-            *others, last = self._player.needs
-            needs = f"{', '.join(others)} and {last}" if others else last
+            needs = join_names(self._player.needs)
             text = f"The lesson goes on as soon as it has {needs}. Or Page Down returns here on a new cluster."
             return wrap_paragraph(text, width, prefix=("The cluster has changed.", "warn"))
         if self.turn is not None and self._referee.feedback:
