@@ -38,7 +38,8 @@ class Due(NamedTuple):
 
     @property
     def has_come(self) -> bool:
-        return self.on_links <= NODE_CLOCK.links.now() or self.real <= trio.current_time()
+        """Whether it is due. This rounds as the writer's deadline does, which would otherwise wake it in vain."""
+        return self.left_s <= 0
 
 
 class OutgoingFrames:
