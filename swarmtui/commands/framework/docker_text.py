@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import itertools
+from functools import lru_cache
 
 from swarmtui.objects.specs import EndpointSpec, PortConfig
 from swarmtui.util.screen_text import one_line as one_line
 
+CACHED_DURATIONS_MAX = 1024  # the rows of a long listing share few ages
 SHORT_ID_LENGTH = 12  # characters of an ID that tables show
 
 
@@ -17,14 +19,18 @@ def counted(number: int, noun: str) -> str:
 
 def human_duration(seconds: float) -> str:
     """Format a duration as Docker does (docker/go-units, duration.go)."""
-    whole_seconds = int(max(0.0, seconds))
-    minutes = whole_seconds // 60
+    return _describe_seconds(int(max(0.0, seconds)))
+
+
+@lru_cache(CACHED_DURATIONS_MAX)
+def _describe_seconds(seconds: int) -> str:
+    minutes = seconds // 60
     hours = int(seconds / 3600 + 0.5)
     days = hours // 24
     for limit_reached, text in (
-        (whole_seconds < 1, "Less than a second"),
-        (whole_seconds == 1, "1 second"),
-        (whole_seconds < 60, f"{whole_seconds} seconds"),
+        (seconds < 1, "Less than a second"),
+        (seconds == 1, "1 second"),
+        (seconds < 60, f"{seconds} seconds"),
         (minutes == 1, "About a minute"),
         (minutes < 60, f"{minutes} minutes"),
         (hours == 1, "About an hour"),

@@ -29,6 +29,8 @@ class Row(Struct, frozen=True):
     default_table_cells: Mapping[str, str] = {}  # unlike `cells`, not for `--format plain` or a template
 
     def for_default_table(self) -> Row:
+        if not self.default_table_cells:
+            return self
         return Row(self.values, {**self.cells, **self.default_table_cells})
 
     def cell(self, field: str) -> str:

@@ -45,7 +45,7 @@ class WatchedFiles:
         self.paths = [self._root]  # the paths to watch, which may not exist
         if self._obeys_git:
             self.paths += self._git.ignore_files(self._root)
-        self._docker = DockerIgnore(())
+        self._docker: DockerIgnore | None = None
         self._in_context = Path()  # the rule's path, relative to the build context
         if build is not None:
             with suppress(OSError, ValueError):  # the path is outside the context, or the build reports a bad file
@@ -58,11 +58,15 @@ class WatchedFiles:
                     self.paths.append(files.top / IGNORE_FILE)
 
     def may_match_below(self, directory: Path) -> bool:
-        return directory.is_relative_to(self._root) and not self._is_excluded(directory)
+        return self._is_inside(directory) and not self._is_excluded(directory)
+
+    def _is_inside(self, path: Path) -> bool:
+        """Like `is_relative_to`, which is too slow for each file of a large tree."""
+        return path.parts[: len(self._root.parts)] == self._root.parts
 
     def matching_files(self, paths: Iterable[Path]) -> Iterator[Path]:
         """Yield the matching files among `paths`, expanding directories: a move reports only the directory."""
-        pending = sorted((path for path in paths if path.is_relative_to(self._root)), reverse=True)
+        pending = sorted(filter(self._is_inside, paths), reverse=True)
         seen: set[Path] = set()
         while pending:
             path = pending.pop()
@@ -78,17 +82,20 @@ class WatchedFiles:
     def _is_excluded(self, path: Path) -> bool:
         if path == self._root:
             return False
-        relative_path = path.relative_to(self._root)
+        parts = path.parts[len(self._root.parts) :]
+        relative_path = "/".join(parts)
         return (
-            DIRECTORY_NAME in relative_path.parts
-            or ".." in relative_path.parts
-            or not _USUAL_FILTER(Change.modified, str(relative_path))
+            DIRECTORY_NAME in parts
+            or ".." in parts
+            or not _USUAL_FILTER(Change.modified, relative_path)
             or self._matches(self._ignore, path)
             or self._is_ignored_by_docker(path, relative_path)
             or (self._obeys_git and self._git.ignores(path))
         )
 
-    def _is_ignored_by_docker(self, path: Path, relative_path: Path) -> bool:
+    def _is_ignored_by_docker(self, path: Path, relative_path: str) -> bool:
+        if self._docker is None:
+            return False
         in_context = (self._in_context / relative_path).as_posix()
         if os.path.isfile(path):
             return self._docker.ignores(in_context)
