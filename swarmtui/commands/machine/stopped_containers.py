@@ -9,6 +9,7 @@ from pathlib import Path
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.interactive.attach import TaskUnreachable
 from swarmtui.commands.interactive.containers import connect_to_engine
+from swarmtui.datadir.layout import Layout
 from swarmtui.engine.api import Engine
 from swarmtui.engine.labels import CLUSTER, SERVICE, SLOT, slot_key
 from swarmtui.engine.leftovers import node_engines
@@ -35,13 +36,15 @@ async def stopped_container(directory: Path, cluster_id: str, task: Task) -> Asy
 
 @contextmanager
 def _placeholder_mount_sources(directory: Path, sources: Iterable[Path]) -> Iterator[None]:
-    """Temporarily create the missing mount sources inside the cluster directory.
+    """Temporarily create the missing mount sources inside the cluster's own directories.
 
     A task's secrets are deleted when it ends, and the engine refuses to copy while the source of a mount is missing.
     """
+    private = Layout(directory).private
+    own_directories = (directory.resolve(), private, private.resolve())
     with ExitStack() as cleanup:
         for source in sources:
-            if source.is_relative_to(directory.resolve()):
+            if any(map(source.is_relative_to, own_directories)):
                 _create_placeholder(source.resolve(), cleanup)
         yield
 

@@ -12,7 +12,6 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import TryLater
 from swarmtui.commands.framework.output import Note
 from swarmtui.commands.framework.refusal import CommandRefusal
-from swarmtui.commands.loading.file_choice import refuse_other_files_for_run
 from swarmtui.commands.loading.loaded_project import LoadedProject
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.ports.moved.option import choosing_ports, record_port_table, uses_free_ports
@@ -33,7 +32,6 @@ async def prepared_for_run(
     context: Context, options: UpOptions, name: str, project: LoadedProject, *, no_deps: bool
 ) -> AsyncIterator[LoadedProject]:
     """Provide what the service `name` needs for the duration of the block. Raises CommandFailed for a refusal."""
-    refuse_other_files_for_run(context, project, options)
     stderr_context = attrs.evolve(context, out=StderrOutput(context.out))
     service = project.services.get(name) if project.paths else None
     state = await read_state(stderr_context, project)

@@ -151,7 +151,7 @@ async def _apply_project(context: Context, deployment: Deployment, plan: UpPlan,
     failures = await apply_and_wait(context, deployment, plan, on_applied=on_applied)
     for warning in describe_files_in_project(deployment.project.directory):
         context.out.show(Note(warning))
-    if not failures:
+    if not failures and not deployment.manifest.is_temporary:
         await show_addresses(context, deployment.project)
     return failures
 

@@ -56,6 +56,7 @@ VARIABLES = option(
 
 
 async def run_run(context: Context, arguments: Arguments) -> None:
+    from swarmtui.commands.loading.file_choice import refuse_other_files_for_run
     from swarmtui.commands.run.earlier_jobs import keeping_input_and_output, run_earlier_jobs  # slow to import
     from swarmtui.commands.run.refusals import as_one_off, check_before_dependencies
 
@@ -68,6 +69,8 @@ async def run_run(context: Context, arguments: Arguments) -> None:
     )
     project = _load_with_service(context, options, name)
     is_temporary = project.existing_cluster is not None and project.existing_cluster.is_temporary
+    if not is_temporary:
+        refuse_other_files_for_run(context, project, options)
     if name in project.services and not is_temporary:
         one_off = as_one_off(project.services[name], arguments.get_texts("command"), env_overrides(arguments, context))
         await check_before_dependencies(context, options, project, one_off)

@@ -7,6 +7,7 @@ read and write: at an end-of-file, an error, a full socket or a fault.
 
 from __future__ import annotations
 
+import functools
 import os
 import selectors
 from collections.abc import Callable
@@ -32,18 +33,28 @@ class Flow:
 class Copier:
     """Copies only while `run` is running."""
 
-    def __init__(self) -> None:
-        self._selector = selectors.DefaultSelector()
+    @functools.cached_property
+    def _selector(self) -> selectors.DefaultSelector:
+        return selectors.DefaultSelector()
 
     async def run(self) -> None:
-        while True:
-            await trio.lowlevel.wait_readable(self._selector.fileno())
-            reads = 0
-            while reads < READS_PER_TURN and (ready := self._selector.select(0)):
-                reads += len(ready)
-                for key, _ in ready:
-                    if not _copy_chunk(key.fd, key.data):
-                        self.release(key.data)
+        try:
+            while True:
+                await trio.lowlevel.wait_readable(self._selector.fileno())
+                self._copy_ready_flows()
+        finally:
+            for key in list(self._selector.get_map().values()):
+                self.release(key.data)
+            self._selector.close()
+            del self._selector  # `run` is called again after an error
+
+    def _copy_ready_flows(self) -> None:
+        reads = 0
+        while reads < READS_PER_TURN and (ready := self._selector.select(0)):
+            reads += len(ready)
+            for key, _ in ready:
+                if not _copy_chunk(key.fd, key.data):
+                    self.release(key.data)
 
     async def copy(self, flow: Flow) -> None:
         """Return once the flow is released. The caller must then send `flow.unsent`, and read on by itself."""

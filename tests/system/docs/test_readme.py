@@ -20,7 +20,7 @@ opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 app.get("/")(lambda: opener.open(os.environ["REDIS_URL"].replace("redis:", "http:"), timeout=20).read())
 """
 # No registry can be reached, so a web server stands in for Redis.
-REDIS = 'CMD ["sh", "-c", "echo cached > /tmp/index.html; exec httpd -f -p 6379 -h /tmp"]'
+REDIS = 'CMD ["sh", "-c", "echo cached > /tmp/index.html; httpd -p 6379 -h /tmp; trap exit TERM; sleep 300 & wait"]'
 
 
 @pytest.mark.slow
@@ -29,7 +29,7 @@ def test_the_compose_file_starts_with_the_output_that_is_shown(tmp_path: Path, e
     need(("flask",))
     ((file, shown),) = EXAMPLE.findall((ROOT / "README.md").read_text())
     container = engine.docker("create", IMAGE, "true").stdout.decode().strip()
-    engine.docker("commit", "--change", REDIS, "--change", "STOPSIGNAL SIGKILL", container, "redis")
+    engine.docker("commit", "--change", REDIS, container, "redis")
     engine.docker("rm", container)
     port = str(free_port())
     directory = tmp_path / "shop"

@@ -97,7 +97,7 @@ async def test_a_name_that_a_kept_file_overrides_is_another_project(world: World
     [
         ({"environment": {"TOKEN": "${VALUE:?}"}}, []),
         ({"environment": {"DATA": '{{.Volume "${VALUE:?}"}}'}}, ["one"]),
-        ({"env_file": "${VALUE:?}"}, ["data"]),
+        ({"env_file": "${VALUE:?}"}, []),
     ],
 )
 @simulated

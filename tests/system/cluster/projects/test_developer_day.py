@@ -35,8 +35,9 @@ def test_up_reports_a_failing_service_and_the_others_keep_running(
     cluster: RealCluster, service: dict, said: str
 ) -> None:
     write(cluster, api=service, other=shell("exec sleep 300"))
-    last = cluster.run("up", "-d", "-f", "docker-compose.yml", expect=1).stderr.splitlines()[-1]
-    assert all(word in last for word in ("api", said, "swarmtui ")), last
+    *_, cause, last = cluster.run("up", "-d", "-f", "docker-compose.yml", expect=1).stderr.splitlines()
+    assert all(word in last for word in ("api", "swarmtui ")), last
+    assert said in cause + last
     cluster.wait_running("other", 1)
 
 

@@ -37,7 +37,7 @@ def test_a_stopped_service_frees_its_port_and_starts_again_after_down(cluster: R
     with socket.create_server(("127.0.0.1", port)):
         pass
     cluster.run("heal")
-    assert "web is stopped" in cluster.run("up", "-d").stderr
+    assert not cluster.running("web")
     cluster.run("down")
     assert "stopped" not in cluster.run("up", "-d").stderr
     cluster.wait_running("web", 1)

@@ -88,7 +88,7 @@ def test_after_down_only_the_selected_services_and_their_dependencies_start(clus
         ("up -d db", ["db"]),
         ("up -d", ["migrate", "web", "web"]),
         ("stop db", []),
-        ("run web true", []),
+        ("run web true", ["db", "migrate"]),
         ("down", []),
         ("up -d db", ["db"]),
         ("down", []),

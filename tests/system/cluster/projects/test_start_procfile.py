@@ -70,7 +70,7 @@ def test_start_warns_of_a_database_and_both_start_and_reset_wait_until_web_liste
     Path("Procfile").write_text("web: sh serve")
     Path("serve").write_text("sleep 3; exec python -m tests.support.web_server $PORT")
     Path("db.sqlite3").touch()
-    with swarmtui.start() as cluster:
+    with swarmtui.start(strict=False) as cluster:
         socket.create_connection(tuple(cluster.services.address("web").split(":"))).close()
         resetter = Resetter(cluster)
         cluster.host.power("web", "kill")

@@ -50,7 +50,9 @@ async def test_it_sees_a_break_and_a_repair_between_two_checks_and_replaces_noth
     edits.broken.add("web")
     failed = await ask(world)
     assert (failed.code, failed.works) == (1, {"db": True, "web": False})
-    assert failed.error == f"swarmtui: not working after 30 s: web is unhealthy: {WRONG_ANSWER}\n"
+    assert (
+        failed.error == f"swarmtui: not working after 30 s: web is unhealthy: {WRONG_ANSWER}; see: swarmtui logs web\n"
+    )
     assert failed.status["headline"] == "web UNHEALTHY"
     assert 28 <= edits.check_counts["web"] <= 34
     assert (await ask(world, "db")).works == {"db": True}
