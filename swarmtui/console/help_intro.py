@@ -61,7 +61,10 @@ SWARM_INTRO = HelpIntro(
 )
 
 
-def choose_intro(capabilities: Capabilities, *, shows_raft: bool) -> HelpIntro:
+def choose_intro(capabilities: Capabilities, *, shows_raft: bool, shows_raft_layout: bool) -> HelpIntro:
+    """With several managers, the services layout `shows_raft` too, so its help needs Raft's words."""
     if not capabilities.is_local:
         return SWARM_INTRO
-    return RAFT_INTRO if shows_raft else SERVICES_INTRO
+    if shows_raft_layout:
+        return RAFT_INTRO
+    return attrs.evolve(SERVICES_INTRO, words=RAFT_INTRO.words) if shows_raft else SERVICES_INTRO

@@ -25,6 +25,7 @@ from swarmtui.console.keys.user_keys import CustomKey, key_hints, shown_key
 from swarmtui.console.model.capabilities import LOCAL_CLUSTER, Capabilities
 from swarmtui.console.output_follower import SWARM_SERVICES_MAX
 
+SERVICES_TITLE = "SERVICES AND THEIR OUTPUT"
 LEGEND = (
     "NODES",
     "  ┏━┓ ◆ LEADER    accepts writes, and sends them along its line",
@@ -103,9 +104,13 @@ def help_lines(
     shows_raft_layout: bool = True,
     custom_keys: Sequence[CustomKey] = (),
 ) -> list[str]:
-    """Return the help page. `replay` and `lesson` adapt it to those applications; `shows_raft` adds Raft's legend."""
+    """Return the help page. `replay` and `lesson` adapt it to those applications; `shows_raft` adds Raft's legend.
+
+    It begins with the keys for what the layout shows.
+    """
     is_swarm = not capabilities.is_local
-    intro = choose_intro(capabilities, shows_raft=shows_raft)
+    begins_with_services = not is_swarm and not shows_raft_layout
+    intro = choose_intro(capabilities, shows_raft=shows_raft, shows_raft_layout=shows_raft_layout)
     lines = ["WHAT YOU SEE", *(f"  {line}" for line in intro.summary), ""]
     reworded: dict[str, str] = {}
     if lesson:
@@ -133,6 +138,9 @@ def help_lines(
     first_keys = (KEY_BY_ID[key_id] for key_id in intro.keys)
     first_rows = [(shown, text) for shown, text in key_help_rows(first_keys, intro.keys) if shown]
     add_section("TRY AFTER THE LAST PAGE" if lesson else "TRY FIRST", first_rows[:FIRST_KEYS_MAX])
+    service_rows = key_help_rows((*SERVICE_KEYS, *OUTPUT_KEYS))
+    if begins_with_services:
+        add_section(SERVICES_TITLE, service_rows)
     add_section("WORDS", list(intro.words.items()))
     if custom_keys:
         add_section("CUSTOM KEYS", [(custom.shown, custom.help) for custom in custom_keys])
@@ -156,7 +164,8 @@ def help_lines(
             add_section("WRITE", key_help_rows([WRITE_KEY]))
         add_section("HEAL", key_help_rows(HEAL_KEYS))
         add_section("SLOW MOTION", key_help_rows(PACE_KEYS))
-    add_section("SERVICES AND THEIR OUTPUT", key_help_rows((*SERVICE_KEYS, *OUTPUT_KEYS)))
+    if not begins_with_services:
+        add_section(SERVICES_TITLE, service_rows)
     if is_swarm:
         moves.insert(0, ("0  2–5", "go to Nodes, Services, Tasks, Output, Events"))
     add_section("VIEW", key_help_rows((*VIEW_KEYS, *OTHER_KEYS)) + moves)

@@ -9,7 +9,7 @@ from swarmtui.console.keys.user_keys import parse_custom_keys
 from swarmtui.console.model.capabilities import DOCKER_SWARM
 from tests.system.docs import glossary_page
 
-WITHOUT_RAFT = [{"shows_raft": False}, {"capabilities": DOCKER_SWARM}]
+WITHOUT_RAFT = [{"shows_raft": False, "shows_raft_layout": False}, {"capabilities": DOCKER_SWARM}]
 
 
 def sections(*, read_only=False, **screen) -> dict[str, list[str]]:
@@ -39,6 +39,14 @@ def test_the_first_keys_are_ones_that_work():
     custom_keys, problems = parse_custom_keys('Z = "target.kill"')
     assert not problems
     assert first_keys(custom_keys=custom_keys)[0] == "Z"
+
+
+@pytest.mark.parametrize("has_several_managers", [False, True])
+def test_the_services_layout_begins_with_the_keys_for_services(has_several_managers):
+    screen = {"shows_raft": has_several_managers, "shows_raft_layout": False}
+    assert first_keys(**screen)[:3] == ["R", "S", "U"]
+    assert list(sections(**screen))[1:3] == ["TRY FIRST", "SERVICES AND THEIR OUTPUT"]
+    assert list(sections())[1:3] == ["TRY FIRST", "WORDS"]
 
 
 @pytest.mark.parametrize("screen", WITHOUT_RAFT)
