@@ -100,6 +100,14 @@ def _run(
         elif notes := rest_of_up.warnings:
             app.call_later(app.notify, " · ".join(notes), severity="warning", timeout=10)
 
+    async def watch_files() -> None:
+        from swarmtui.console.watch_notices import WatchNotices
+
+        assert rest_of_up is not None
+        await rest_of_up.watch_files(WatchNotices(app), app.state.observe)
+        if rest_of_up.error is not None:
+            app.call_later(app.exit)
+
     def make_backend() -> Backend:
         from swarmtui.console.live.cluster_link import ClusterLink
 
@@ -107,6 +115,7 @@ def _run(
             directory,
             role="observer" if watch else "admin",
             starting=finish_up_command if rest_of_up else None,
+            afterwards=watch_files if rest_of_up else None,
             is_shared=share is not None,
         )
 

@@ -289,6 +289,7 @@ class Context:
     confirm: Callable[[str], bool] | None = None  # prompts the user; None when not interactive
     prints_cells: bool = False  # a listing is printed as a table, so its rows need no more than their cells
     stays_connected: bool = False  # the caller stays connected after the command, as the console does
+    is_behind_console: bool = False  # the console has the terminal, so no program may write to it
     wall: Callable[[], float] = time.time  # the wall clock, in seconds since the epoch
     request_log: RequestLog = attrs.field(factory=RequestLog)
 

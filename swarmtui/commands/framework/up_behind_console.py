@@ -1,4 +1,4 @@
-"""Finishes `up` in the background while the console shows the nodes starting."""
+"""Finishes `up` in the background while the console shows the nodes starting. With `--watch`, it then watches."""
 
 from __future__ import annotations
 
@@ -7,7 +7,8 @@ from collections.abc import Awaitable, Callable
 import attrs
 
 from swarmtui.commands.framework.command import Arguments, Context
-from swarmtui.commands.framework.output import CollectedOutput, Failure, Note, ProjectProgress
+from swarmtui.commands.framework.output import CollectedOutput, Failure, Note, Output, ProjectProgress
+from swarmtui.objects.edits import EditStep
 
 HEALTH_TIMEOUT_S = 5.0  # how long to wait for health; after that, the console shows what is wrong
 
@@ -16,6 +17,9 @@ Steps = Callable[[Context, float, Callable[[], None]], Awaitable[None]]
 
 It starts the cluster, applies the project, calls `on_applied` and waits until the project is healthy.
 """
+
+EditListener = Callable[[EditStep], None]
+Watch = Callable[[Context, EditListener], Awaitable[None]]
 
 
 class RestOfUp:
@@ -27,14 +31,16 @@ class RestOfUp:
         selection_arguments: tuple[str, ...],
         steps: Steps,
         stop: Callable[[Context], Awaitable[None]],
+        watch: Watch | None = None,
     ) -> None:
         self.selection_arguments = selection_arguments  # arguments that make another `up` select the same services
         self.buffer = CollectedOutput()
         self.error: Exception | None = None
         self.should_stop = False  # whether the user chose in the console to stop the project
-        self._context = attrs.evolve(context, out=self.buffer, confirm=None)
+        self._context = attrs.evolve(context, out=self.buffer, confirm=None, is_behind_console=True)
         self._steps = steps
         self._stop = stop
+        self._watch = watch
         self._is_applied = False
 
     @property
@@ -53,6 +59,15 @@ class RestOfUp:
         except Exception as error:
             if not self._is_applied:  # later errors may be caused by what the user does in the console
                 self.error = error
+
+    async def watch_files(self, out: Output, on_edit: EditListener) -> None:
+        """After `run`, watch until cancelled, if `up` was asked to. If `error` is set then, the console must close."""
+        if self._watch is None or self.error is not None:
+            return
+        try:
+            await self._watch(attrs.evolve(self._context, out=out), on_edit)
+        except Exception as error:
+            self.error = error
 
     async def finish(self, context: Context, arguments: Arguments) -> None:
         """Print the buffered output once the console has closed. Then stop the project, or finish the steps."""

@@ -27,9 +27,9 @@ from swarmtui.commands.machine.docker_command import (
     docker_output,
     image_id,
     passable_by_name,
-    run_docker,
 )
 from swarmtui.commands.machine.docker_logins import with_variable_logins
+from swarmtui.commands.machine.docker_steps import run_docker_step
 from swarmtui.datadir.built_images import other_builder, record_build
 from swarmtui.datadir.layout import DIRECTORY_NAME
 from swarmtui.datadir.scratch import scratch_directory
@@ -196,9 +196,8 @@ async def build_image(context: Context, name: str, build: Build, directory: Path
             raise CommandFailed(f"cannot build {name}: {error}; fix this or edit .dockerignore") from None
         command = (*docker_argv_for_shell(shell), "build", *build.options, *file_flags, *flags, *source)
         with with_variable_logins(shell) as environment:
-            result = await run_docker(environment, command, cwd=directory, stdin=stdin, stdout=ERROR_OUTPUT)
-    if result.returncode:
-        raise CommandFailed(f"cannot build {name}: {command[0]} build exited with code {result.returncode}")
+            title = f"cannot build {name}: {command[0]} build"
+            await run_docker_step(context, title, environment, command, cwd=directory, stdin=stdin, stdout=ERROR_OUTPUT)
 
 
 def _with_args_in_environment(

@@ -5,6 +5,7 @@ Commands reach most of this through `machine.ThisMachine`, which tests replace w
     early_host, start_host                    start the host
     shutdown, force_down, deleted_cluster     stop it: normally, if it does not answer, or if its directory is gone
     child, docker_command                     run a program, or the docker command
+    docker_steps                              runs a docker command whose output is for the user
     docker_logins                             passes DOCKER_AUTH_CONFIG to the docker command
     container_commands, foreground_container  `run`, `attach` and `stats` for containers
     stopped_containers, last_run              what a stopped project has left

@@ -18,7 +18,7 @@ from swarmtui.commands.framework.errors import SomeFailed
 from swarmtui.commands.framework.follow_ups import OpenConsole
 from swarmtui.commands.framework.output import Line, Note
 from swarmtui.commands.framework.refusal import CommandRefusal
-from swarmtui.commands.framework.up_behind_console import RestOfUp
+from swarmtui.commands.framework.up_behind_console import EditListener, RestOfUp
 from swarmtui.commands.loading.file_choice import load_with_chosen_files
 from swarmtui.commands.loading.loaded_project import LoadedProject
 from swarmtui.commands.loading.shell import note_overridden_variables, save_first_shell
@@ -42,7 +42,7 @@ async def bring_up(context: Context, options: UpOptions) -> OpenConsole | None:
     deployment, plan = await prepare(context, options, load_with_chosen_files(context, options))
     if options.in_foreground:
         await _up_in_foreground(context, deployment, plan)
-    elif context.place.can_show_console and not (options.detach or options.wait or options.watch):
+    elif context.place.can_show_console and not (options.detach or options.wait):
         return await _up_with_console(context, deployment, plan)
     else:
         await up_detached(context, deployment, plan)
@@ -126,7 +126,14 @@ async def _up_with_console(context: Context, deployment: Deployment, plan: UpPla
         await stop_project(context, context.out, deployment)
         context.out.show(down_line(deployment.manifest.name))
 
-    rest_of_up = RestOfUp(context, deployment.options.selection_arguments, start_and_apply, stop)
+    async def watch(context: Context, on_edit: EditListener) -> None:
+        from swarmtui.commands.watch.actions import watch_project
+
+        async with context.machine.connect(directory) as cluster:
+            await watch_project(attrs.evolve(context, connected_cluster=cluster), deployment.options, on_edit)
+
+    options = deployment.options
+    rest_of_up = RestOfUp(context, options.selection_arguments, start_and_apply, stop, watch if options.watch else None)
     return OpenConsole(directory, rest_of_up=rest_of_up)
 
 

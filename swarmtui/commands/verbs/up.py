@@ -97,7 +97,7 @@ COMMANDS: tuple[Command, ...] = (
                 "--wait",
                 "Like --detach, but exit with 0 only if the services work, as status --wait does",
             ),
-            flag("-w --watch", "Keep running and restart services when their files change; see watch"),
+            flag("-w --watch", "Restart services when their files change, until the console closes; see watch"),
             flag(
                 "--foreground",
                 "Run in the foreground and show all output; Ctrl-C or closing the terminal stops the cluster",

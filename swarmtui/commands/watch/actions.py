@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-import os
-from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping, Sequence
-from contextlib import contextmanager, suppress
+from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
+from contextlib import suppress
 from pathlib import Path
 
 import attrs
@@ -12,7 +11,8 @@ import trio
 
 from swarmtui.commands.framework.command import Arguments, Context
 from swarmtui.commands.framework.errors import CommandFailed
-from swarmtui.commands.framework.output import Failure, Line, Note
+from swarmtui.commands.framework.output import Note
+from swarmtui.commands.framework.up_behind_console import EditListener
 from swarmtui.commands.images.build import build_and_record, with_default_tag
 from swarmtui.commands.images.build_lock import building
 from swarmtui.commands.images.kept_volumes import describe_kept_volumes
@@ -22,6 +22,7 @@ from swarmtui.commands.query.views import fetch
 from swarmtui.commands.services.restart import restart_service
 from swarmtui.commands.waiting.polling import Poller
 from swarmtui.commands.watch.container_sync import container_paths, existing_files, record_synced_files, sync_containers
+from swarmtui.commands.watch.edit_report import EditReport, describe_files
 from swarmtui.commands.watch.failures import FailureReports
 from swarmtui.commands.watch.file_changes import follow_changes
 from swarmtui.commands.watch.published_state import PublishedState
@@ -35,7 +36,6 @@ from swarmtui.util.errors import ExpectedError
 from swarmtui.util.exception_groups import open_unwrapping_nursery
 from swarmtui.util.threads import run_in_thread
 
-NAMES_SHOWN_MAX = 3
 LOOP_RESTARTS_MIN = 5  # this many quick restarts suggest that the service writes the file itself
 LOOP_GAP_S = 5.0  # a restart is quick if it follows the previous one within this time
 NO_RULES = 'no service has files to watch; add `develop: {watch: [src]}` (in TOML `develop.watch = ["src"]`)'
@@ -53,18 +53,22 @@ async def wait_for_project(context: Context, arguments: Arguments) -> None:
             return
 
 
-async def watch_project(context: Context, options: UpOptions) -> None:
+async def watch_project(context: Context, options: UpOptions, on_edit: EditListener = lambda step: None) -> None:
     """Watch the project's files until cancelled. Raises CommandFailed if there is nothing to watch."""
     project = load_project(context, options)
     if project.file is None or project.first_path is None:
         raise CommandFailed("no project to watch in this directory or its parents; specify one with -f")
     names = options.names or tuple(project.file.services)
     rules = {name: service_rules for name, service_rules in watch_rules(project.file.tables).items() if name in names}
-    await watch_files(context, project.first_path.parent, rules, project.file)
+    await watch_files(context, project.first_path.parent, rules, project.file, on_edit)
 
 
 async def watch_files(
-    context: Context, base: Path, rules: Mapping[str, Sequence[WatchRule]], file: ClusterFile
+    context: Context,
+    base: Path,
+    rules: Mapping[str, Sequence[WatchRule]],
+    file: ClusterFile,
+    on_edit: EditListener = lambda step: None,
 ) -> None:
     """Restart or sync the services according to their rules, whose paths are relative to `base`."""
     containers = {name for name, spec in file.services.items() if spec.task_template.is_container}
@@ -104,13 +108,24 @@ async def watch_files(
         are_copied = all(rule.target for rule in restarting_rules)
         if name in containers and (are_copied or build is None):
             for rule in rules[name]:
-                await _sync_files(context, name, files_by_rule[rule], rule, base)
+                await sync_files(name, files_by_rule[rule], rule)
         if files := sorted({path for rule in restarting_rules for path in files_by_rule[rule]}):
             state.failed_versions.pop(name, None)
-            if not await _rebuild_and_restart(context, name, files, base, build, are_copied, reports):
+            report = EditReport(context, on_edit, name, files, base)
+            if not await _rebuild_and_restart(context, name, report, base, build, are_copied, reports):
                 state.failed_versions |= await _spec_versions(context, name)
             for path in loops.record_restart(name, files, trio.current_time()):
-                context.out.show(Note(_loop_warning(name, _describe_files([path], base))))
+                context.out.show(Note(_loop_warning(name, describe_files([path], base))))
+
+    async def sync_files(name: str, files: Sequence[Path], rule: WatchRule) -> None:
+        """Copy the files into the service's containers. Directories are skipped, to preserve their owners and links."""
+        if not rule.target or not files:
+            return
+        report = EditReport(context, on_edit, name, files, base)
+        with report.showing_errors():
+            count = await sync_containers(context, name, container_paths(files, rule, base), rule)
+            if not rule.restarts:
+                report.synced(count)
 
     async def on_started() -> None:
         """Note the files that each copying rule matches at the start, and copy them if it has `initial_sync`."""
@@ -119,7 +134,7 @@ async def watch_files(
                 matches = await run_in_thread(matching_files, name, rule, [base / rule.path])
                 files.add(matches)
                 if rule.initial_sync:
-                    await _sync_files(context, name, matches, rule, base)
+                    await sync_files(name, matches, rule)
         context.out.show(Note(f"watching {', '.join(watched_names)}; press Ctrl-C to stop"))
 
     async with open_unwrapping_nursery() as nursery:
@@ -182,7 +197,7 @@ class LoopDetector:
 async def _rebuild_and_restart(
     context: Context,
     name: str,
-    files: Sequence[Path],
+    report: EditReport,
     base: Path,
     build: Build | None,
     are_copied: bool,
@@ -194,7 +209,7 @@ async def _rebuild_and_restart(
     from a container before it starts. Return whether it has succeeded.
     """
     is_restarted = False
-    with _show_errors_and_continue(context, name):
+    with report.showing_errors():
         image_id = ""
         if build is not None:
             synced: SyncedFiles = {}
@@ -202,20 +217,16 @@ async def _rebuild_and_restart(
                 synced = await record_synced_files(context, name, {})  # adds nothing, and returns the list
             existing = existing_files(synced)
             if not are_copied or existing != synced:
+                report.rebuilding()
                 async with building(context, [with_default_tag(build.image)]):
                     image_id = await build_and_record(context, name, build, base)
                 await record_synced_files(context, name, existing, replace=True)
         old_ids = await reports.before_restart(name)
         service = await restart_service(context, name, new_image_id=image_id)
         is_restarted = True
-        if service.stopped:
-            outcome = f"{name} stays stopped"
-        elif service.schedule:
-            outcome = f"{name} waits for its next run"
-        else:
-            outcome = f"restarted {name}"
+        if not service.stopped and not service.schedule:
             reports.follow(service, old_ids)
-        context.out.show(Line(f"{outcome}: {_describe_files(files, base)} changed"))
+        report.restarted(service)
         if image_id and (kept_volumes := describe_kept_volumes(service.spec, service.spec, context.cluster.directory)):
             context.out.show(Note(kept_volumes))
     return is_restarted
@@ -227,28 +238,3 @@ async def _spec_versions(context: Context, name: str) -> dict[str, int]:
         services = (await fetch(context, "service")).services
         return {service.name: service.spec_version for service in services if service.name == name}
     return {}
-
-
-async def _sync_files(context: Context, name: str, files: Sequence[Path], rule: WatchRule, base: Path) -> None:
-    """Copy the files into the service's containers. Directories are skipped, to preserve their owners and links."""
-    if rule.target and files:
-        with _show_errors_and_continue(context, name):
-            count = await sync_containers(context, name, container_paths(files, rule, base), rule)
-            if not rule.restarts:
-                later = "" if count else f", for its next container; start one with: swarmtui start {name}"
-                context.out.show(Line(f"synced {name}: {_describe_files(files, base)}{later}"))
-
-
-@contextmanager
-def _show_errors_and_continue(context: Context, name: str) -> Iterator[None]:
-    """Show an expected error, such as a failed build or an unavailable cluster, and keep watching."""
-    try:
-        yield
-    except ExpectedError as error:
-        context.out.show(Failure(f"{name}: {error}"))
-
-
-def _describe_files(files: Sequence[Path], base: Path) -> str:
-    shown = [os.path.relpath(path, base) for path in files[:NAMES_SHOWN_MAX]]
-    more = f" and {len(files) - NAMES_SHOWN_MAX} more" if len(files) > NAMES_SHOWN_MAX else ""
-    return f"{', '.join(shown)}{more}"

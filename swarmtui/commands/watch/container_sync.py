@@ -20,6 +20,7 @@ from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.interactive.attach import TaskUnreachable
 from swarmtui.commands.interactive.containers import connect_to_engine
 from swarmtui.commands.machine.docker_command import docker_argv_for_engine, exec_variables, image_id, run_docker
+from swarmtui.commands.machine.docker_steps import run_docker_step
 from swarmtui.commands.query.targets import find_service, node_names
 from swarmtui.commands.query.views import fetch, fetch_view
 from swarmtui.commands.services.renew import change_and_renew
@@ -157,7 +158,5 @@ async def _is_running(context: Context, docker: tuple[str, ...], container: str)
 
 
 async def _run_command(context: Context, command: tuple[str, ...], stdin: IO[bytes] | int = subprocess.DEVNULL) -> None:
-    result = await run_docker(context.place.environment, command, stdin=stdin)
-    if result.returncode:
-        program, _host_option, _address, verb = command[:4]  # as `docker_argv_for_engine` begins it
-        raise CommandFailed(f"{program} {verb} exited with code {result.returncode}")
+    program, _host_option, _address, verb = command[:4]  # as `docker_argv_for_engine` begins it
+    await run_docker_step(context, f"{program} {verb}", context.place.environment, command, stdin=stdin)

@@ -50,7 +50,7 @@ class FailureReports:
             )
             self._context.out.show(Failure(f"{task.name} has failed: {why_failed(task)}; still watching"))
             for line in lines:
-                self._context.out.show(Note(line))
+                self._context.out.show(Note(line, is_task_output=True))
 
     async def _wait_for_failure(self, service: Service, old_ids: Collection[str]) -> Task:
         while True:

@@ -76,6 +76,7 @@ class ClusterLink:
     """The Backend for a local cluster. `role` selects the client certificate: `admin` or the read-only `observer`.
 
     `starting` is a function that starts the cluster. While it runs, unreachable nodes are not reported as lost.
+    `afterwards` follows it, and is cancelled when the console closes.
     With `is_shared`, others see the screen, so the records and the tasks' output come without credentials.
     """
 
@@ -85,12 +86,14 @@ class ClusterLink:
         *,
         role: str = "admin",
         starting: Callable[[], Awaitable[None]] | None = None,
+        afterwards: Callable[[], Awaitable[None]] | None = None,
         is_shared: bool = False,
     ) -> None:
         self._directory = directory
         self._role = role
         self._is_shared = is_shared
         self._starting = starting  # None once the cluster has started
+        self._afterwards = afterwards
         self._trio = TrioHost(self._on_trio_exit)
         self._failure = ""  # why the trio run has crashed
         self._records_follower = RecordsFollower(self._emit)
@@ -220,6 +223,8 @@ class ClusterLink:
             if self._starting is not None:
                 await self._starting()
                 self._starting = None
+            if self._afterwards is not None:
+                await self._afterwards()
 
     async def _on_connected(self, cluster: Cluster, nursery: trio.Nursery) -> None:
         self._cluster = cluster

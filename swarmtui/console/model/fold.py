@@ -43,6 +43,7 @@ from swarmtui.explain.event_fields import discarded_entries, event_subtype
 from swarmtui.explain.facts import Facts
 from swarmtui.health.problems import HealthFacts, find_problems
 from swarmtui.objects import older_wording
+from swarmtui.objects.edits import EditStep
 from swarmtui.objects.events import Event, EventKind
 from swarmtui.objects.events.data import EventName, Truncation, new_role
 from swarmtui.objects.manifest import Manifest, NodeEntry
@@ -143,6 +144,8 @@ class Model:
                 self.log.add_entries(name, lines)
             case observations.UsageSeen(tasks):
                 self.usage = {task.task_id: task for task in tasks}
+            case EditStep():
+                self.changes.report_edit(observation, now)
             case LocksSeen():
                 self._locks = observation
             case KeyUsed(key):

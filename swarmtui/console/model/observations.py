@@ -12,6 +12,7 @@ from swarmtui.console.model.locks import LocksSeen
 from swarmtui.docker_swarm.quorum import SwarmManager
 from swarmtui.docker_swarm.usage_gap import UsageGap
 from swarmtui.health.managers.split import SwarmSide
+from swarmtui.objects.edits import EditStep
 from swarmtui.objects.events import Event
 from swarmtui.objects.manifest import NodeEntry
 from swarmtui.wire.host_calls import ConnectionCounts, HostReport
@@ -192,6 +193,7 @@ Observation = (
     | LogSeen
     | OutputSeen
     | UsageSeen
+    | EditStep
     | LocksSeen
     | KeyUsed
     | ValueSeen

@@ -28,7 +28,7 @@ async def build_with(script: str, project: Path, **fields: Any) -> None:
     (project / "docker").write_text(f"#!/bin/sh\n{script}\n")
     (project / "docker").chmod(0o755)
     environment = {"PATH": f"{project}:{os.defpath}", "DOCKER_HOST": os.environ["DOCKER_HOST"]}
-    context = SimpleNamespace(place=SimpleNamespace(environment=environment))
+    context = SimpleNamespace(is_behind_console=False, place=SimpleNamespace(environment=environment))
     await build_image(context, "web", Build("web", ".", dockerfile_inline="FROM scratch", **fields), project)
     assert list((project / ".swarmtui").iterdir()) == []
 
@@ -89,7 +89,9 @@ async def test_a_checkout_does_not_use_an_image_that_another_has_built(
     (tmp_path / "docker").write_text(f"#!/bin/sh\n{script}\n")
     (tmp_path / "docker").chmod(0o755)
     environment = {"PATH": f"{tmp_path}:{os.defpath}", "DOCKER_HOST": os.environ["DOCKER_HOST"]}
-    context = SimpleNamespace(place=SimpleNamespace(environment=environment), out=CollectedOutput())
+    context = SimpleNamespace(
+        is_behind_console=False, place=SimpleNamespace(environment=environment), out=CollectedOutput()
+    )
     file = parse_project([FileText("compose.yaml", "services: {web: {build: .}}")], environment={}, name="shop")
 
     async def image_in(directory: Path, source: str, **options: bool) -> str:

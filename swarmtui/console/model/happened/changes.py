@@ -1,6 +1,6 @@
-"""Writes the rows of "What happened" that are not about faults: changes to services, nodes and node roles.
+"""Writes the rows of "What happened" that are not about faults: edits, and changes to services, nodes and roles.
 
-They are found by comparing each record with its previous version. Unlike faults, several can be followed at once.
+The changes are found by comparing each record with its previous version. Several can be followed at once.
 """
 
 from __future__ import annotations
@@ -16,6 +16,7 @@ from swarmtui.console.model.happened.task_places import describe_moves, first_fe
 from swarmtui.console.model.record_cache import RecordCache
 from swarmtui.console.model.task_moves import MoveReason
 from swarmtui.objects.comparing.spec_merging import differing_keys
+from swarmtui.objects.edits import EditStage, EditStep
 from swarmtui.objects.records import Cluster, Node, Service, Task
 from swarmtui.objects.specs import ReplicatedMode
 from swarmtui.objects.states import NodeRole, NodeState, TaskState, UpdateState
@@ -150,6 +151,13 @@ class Changes:
             self._unsettled_changes[self._last_change_number] = change
         if changes:
             self.update(state)
+
+    def report_edit(self, step: EditStep, now: float) -> None:
+        """Write the row of an edit. It has the time of its last step, so it stands above the update that it began."""
+        ink = "bad" if step.stage is EditStage.FAILED else "good"
+        is_settled = step.stage is not EditStage.UNDER_WAY
+        row = _row(f"{step.files} changed", list(step.outcomes), now, is_settled=is_settled, ink=ink)
+        self._incident_tracker.banners.write(("edit", step.service, step.files, step.began_at), row)
 
     def _report_services(self, services: dict[str, Service], clusters: Sequence[Cluster], now: float) -> None:
         """Write a row for the services that were created, and one for those that were removed."""
