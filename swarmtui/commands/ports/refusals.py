@@ -85,7 +85,7 @@ async def _find_evidence(context: Context, start: Start) -> AsyncGenerator[_Evid
     if start.project.selection is not None:  # a temporary cluster has its own checks
         finders.append(_shared_networks)
         if not start.options.no_deps:
-            finders += [_shared_settings, _bound_dependencies, _callers_of_old_ports]
+            finders += [_shared_settings, _bound_dependencies, _callers_of_old_ports, _ports_without_env_file]
     for find in finders:
         for evidence in await find(context, start):
             yield evidence
@@ -157,14 +157,15 @@ def _describe_setting(shared: SharedPort, start: Start) -> _Evidence:
     name = declared.get(shared.port) or shared.holder.bound_by
     checkout = f"the other checkout in {shared.holder.checkout}"
     cause = f"{shared.setting} has a port of {checkout}, so {shared.service} would use that checkout's data"
+    then_move = "" if start.moves_ports else f"; then {start.free_ports_advice}"
     if name in services and shared.port not in declared:  # its program has chosen the port, which therefore stays
         ports = (port for port, service in reversed(declared.items()) if service == name)
         if port := next(ports, 0):
-            remedy = f"have {name} listen on $PORT, and put its port {port} in {shared.setting}"
+            remedy = f"have {name} listen on $PORT, and put its port {port} in {shared.setting}{then_move}"
         else:
-            remedy = f"in the ports of {name}, {auto_port_hint(PortConfig(shared.port))}"
+            remedy = f"in the ports of {name}, {auto_port_hint(PortConfig(shared.port))}{then_move}"
     elif shared.port in fixed_ports(services.values()):
-        remedy = f"in the ports of {name}, {auto_port_hint(PortConfig(shared.port))}"
+        remedy = f"in the ports of {name}, {auto_port_hint(PortConfig(shared.port))}{then_move}"
     elif name in services and project.ports is None:
         remedy = start.free_ports_advice
     else:
@@ -220,6 +221,15 @@ async def _callers_of_old_ports(context: Context, start: Start) -> list[_Evidenc
             problem = PortProblem(cause, add_variable_advice(name, port, callers))
             found.append(_Evidence(name, problem, may_lack_variables=True))
     return found
+
+
+async def _ports_without_env_file(context: Context, start: Start) -> list[_Evidence]:
+    """A service would fail on its port. After --free-ports alone, its callers would still lack their addresses."""
+    lack = None if start.moves_ports else missing_env_file(context, start.project)
+    if lack is None:
+        return []
+    ports = declared_ports(start.services.values())
+    return [_Evidence(ports[port], lack) for port in await find_checkout_holders(context, start.project, ports)]
 
 
 def _old_ports(start: Start) -> dict[int, str]:

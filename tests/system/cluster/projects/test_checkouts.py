@@ -173,6 +173,20 @@ def test_a_worktree_gets_its_own_database_by_following_the_refusals(checkout: Wo
     assert not nested.run("--project-directory", str(unrelated), "run", "--no-deps", "docs", "true").stderr
 
 
+def test_a_missing_env_file_is_named_only_if_another_checkout_holds_a_port(checkout: Worktree, port: int) -> None:
+    main = checkout("shop")
+    (main.directory / "compose.yaml").write_text(
+        f"services: {{db: {{command: python -S db.py, ports: ['{port}:auto']}}}}"
+    )
+    second = checkout("second")
+    (second.directory / ".env").unlink()
+    second.run("up", "-d")
+    second.run("down")
+    main.run("up", "-d")
+    assert second.run("up", "-d", expect=1).stderr.endswith("copy it with: cp ../shop/.env .env\n")
+    second.run("up", "-d", "--free-ports")
+
+
 def test_the_other_checkouts_database_can_be_asked_for(checkout: Worktree, port: int) -> None:
     main = checkout("shop")
     write_compose_file(main, f"{port}:auto")
@@ -218,6 +232,7 @@ def test_the_flag_refuses_a_port_that_cannot_move_only_while_it_is_taken(checkou
     wait_for(lambda: main.run("run", "docs", "--", *WRITE) and rows(main), "the database")
     refusal = second.run("up", "-d", "--free-ports", expect=1).stderr
     assert f"have db listen on $PORT, and put its port {port + 100} in DATABASE_URL" in refusal
+    assert second.run("up", "-d", expect=1).stderr.endswith("swarmtui up --free-ports -d\n")
     assert "DATABASE_URL has a port" in second.run("up", "-d", "--free-ports", "docs", expect=1).stderr
 
     write_compose_file(second, f"{bound}:{bound}")
