@@ -27,6 +27,8 @@ HEAD = """# Commands
 [Global options, environment variables and the keys of `--filter`](options.md) have their own page.
 Put `--` before a value that starts with a dash: `swarmtui kv put offset -- -5`.
 
+## Exit codes
+
 | Exit code | Meaning |
 |---|---|
 | 0 | success |
@@ -35,6 +37,8 @@ Put `--` before a value that starts with a dash: `swarmtui kv put offset -- -5`.
 | 3 | the outcome is unknown; the message says how to check |
 | 4 | no cluster or no quorum; try again later |
 | 130 | interrupted |
+
+## Questions and terms
 
 In a terminal, a command asks for confirmation before it loses the quorum or stops a service's last running task. If \
 you decline, nothing changes and

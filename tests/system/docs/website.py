@@ -30,6 +30,11 @@ ENTRY = re.compile(r"(?:-|\d+\.) \[(.*?)\]\((.*?)\)")
 TABLE_ROW = re.compile(r"^\|.*", re.MULTILINE)
 CODE = re.compile(r"`[^`]*`")
 NOT_SEARCHED = "---\nsearch:\n  exclude: true\n---\n"
+ASSETS = ("website.css", "website.js")
+GLOSSARY_ROW = re.compile(r"^\| (.*?) \| (.*) \|$", re.MULTILINE)
+GLOSSARY_HEAD = "| Word | Meaning |\n|---|---|\n"
+PUNCTUATION = r"""[\s\-_,:!?=\[\]()\\"`/]+|\.(?!\d)"""
+STOP_WORDS = "a an and are can do does for how i in is it my of on the to what when where why with"
 
 
 def navigation(index: str) -> list[dict]:
@@ -80,6 +85,20 @@ def with_plain_pipes(text: str) -> str:
     return TABLE_ROW.sub(in_row, text)
 
 
+def with_terms_as_headings(glossary: str) -> str:
+    """The search ranks headings first, and links only to them."""
+    return GLOSSARY_ROW.sub(r"### \1\n\n\2\n", glossary.replace(GLOSSARY_HEAD, ""))
+
+
+def search_separator() -> str:
+    """Return the pattern between the words of a page or a query.
+
+    A result must have every word of the query, and the generator has no stop words. So they count as separators.
+    """
+    spellings = (spelling for word in STOP_WORDS.split() for spelling in (word, word.capitalize()))
+    return rf"{PUNCTUATION}|\b(?:{'|'.join(spellings)})\b"
+
+
 def listing(file: Path) -> str:
     return f"`````{file.suffix[1:]}\n{file.read_text()}`````\n"
 
@@ -96,6 +115,8 @@ def source_page(path: Path, root: Path) -> str:
 def content_in_site(path: Path, root: Path) -> bytes:
     if path.suffix in PICTURE_SUFFIXES:
         return path.read_bytes()
+    if path.name == "glossary.md":
+        return with_terms_as_headings(with_site_links(path, root)).encode()
     if path.suffix == ".md":
         return with_plain_pipes(with_site_links(path, root)).encode()
     return source_page(path, root).encode()
@@ -120,9 +141,12 @@ def prepare(root: Path, build: Path) -> Path:
         if file.suffix == ".md":
             pending += linked_files(file)
         write_if_changed(build / "pages" / place_in_site(file, root), content_in_site(file, root))
+    for name in ASSETS:
+        write_if_changed(build / "pages" / name, SETTINGS.with_name(name).read_bytes())
 
     settings = tomllib.loads(SETTINGS.read_text())
     settings["project"]["nav"] = navigation((root / "docs/README.md").read_text())
+    settings["project"]["plugins"] = {"search": {"separator": search_separator()}}
     settings_file = build / "zensical.toml"
     write_if_changed(settings_file, tomli_w.dumps(settings).encode())
     return settings_file

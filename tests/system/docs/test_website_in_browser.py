@@ -1,0 +1,109 @@
+"""The built site in Chromium: its search, its copy button and its tables."""
+
+from __future__ import annotations
+
+import shutil
+import threading
+from collections.abc import Iterator
+from functools import partial
+from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
+
+import pytest
+
+from tests.system.docs.website import ROOT, build_site
+
+pytestmark = pytest.mark.slow
+
+RESULTS_READ = 3
+# What a reader types, and the start of an address that must be among the first results.
+QUERIES = {
+    "quorum": "reference/glossary/#quorum",
+    "what is a term": "reference/glossary/#term",
+    "slot": "reference/glossary/#slot",
+    "two checkouts": "guides/checkouts/",
+    "how to run two checkouts": "guides/checkouts/",
+    "git worktree": "guides/checkouts/",
+    "drain node": "guides/placement/#drain",
+    "How do I drain a node?": "guides/placement/#drain",
+    "lost quorum": "guides/swarm-runbooks/#a-lost-quorum",
+    "how to restore a backup": "guides/operations/#backup",
+    "rotate a secret": "guides/secrets/#change",
+    "port already in use": "guides/troubleshooting/#",
+    "health check": "reference/services/#health-checks",
+    "run a migration": "guides/compose-projects/#run-a-migration",
+    "roll back an update": "guides/compose-projects/#rolling-back",
+    "github actions": "guides/compose-projects/#run-it-in-ci",
+    "memory limit": "guides/placement/#",
+    "exit codes": "reference/commands/#exit-codes",
+    "how do I share my screen": "guides/teaching/#share-your-screen",
+    "environment variables": "reference/",
+    "uninstall": "getting-started/installation/",
+    "pytest": "reference/testing/",
+    "cron": "reference/scheduling/#",
+    "distributed lock": "guides/python/#",
+}
+# The words in tables whose letters lie on several lines.
+BROKEN_NAMES = """() => {
+  const broken = [];
+  const texts = document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT);
+  for (let text; (text = texts.nextNode()); ) {
+    if (!text.parentElement.closest("table code")) continue;
+    for (const word of text.data.matchAll(/\\S+/g)) {
+      const range = new Range();
+      range.setStart(text, word.index);
+      range.setEnd(text, word.index + word[0].length);
+      if (new Set([...range.getClientRects()].map(box => box.top)).size > 1) broken.push(word[0]);
+    }
+  }
+  return broken;
+}"""
+
+
+class QuietHandler(SimpleHTTPRequestHandler):
+    def log_message(self, *_: object) -> None:
+        pass
+
+
+@pytest.fixture(scope="module")
+def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
+    pytest.importorskip("zensical", reason="not installed: zensical")
+    build = tmp_path_factory.mktemp("site")
+    assert build_site(ROOT, build) == 0
+    with ThreadingHTTPServer(("127.0.0.1", 0), partial(QuietHandler, directory=build / "html")) as server:
+        threading.Thread(target=server.serve_forever).start()
+        yield f"http://127.0.0.1:{server.server_port}/"
+        server.shutdown()
+
+
+@pytest.fixture(scope="module")
+def page(site: str):
+    api = pytest.importorskip("playwright.sync_api", reason="not installed: playwright")
+    chromium = shutil.which("chromium") or pytest.skip("not installed: chromium")
+    with api.sync_playwright() as playwright:
+        browser = playwright.chromium.launch(executable_path=chromium, args=["--disable-gpu", "--disable-quic"])
+        yield browser.new_context(base_url=site, permissions=["clipboard-read", "clipboard-write"]).new_page()
+
+
+@pytest.mark.parametrize(("query", "address"), QUERIES.items())
+def test_the_search_finds_the_passage(page, query: str, address: str) -> None:
+    page.goto("")
+    page.locator(".md-search__button").click()
+    page.get_by_placeholder("Search").fill(query)
+    results = page.locator("ol li a[href*='?h=']")
+    results.first.wait_for()
+    found = results.evaluate_all("links => links.map(link => link.pathname.slice(1) + link.hash)")
+    assert any(result.startswith(address) for result in found[:RESULTS_READ]), found
+
+
+def test_the_copy_button_copies_neither_prompts_nor_output(page) -> None:
+    page.goto("guides/checkouts/")
+    page.get_by_title("Copy to clipboard").first.click()
+    copied = page.evaluate("navigator.clipboard.readText()").splitlines()
+    assert copied[0].startswith("git worktree add")
+    assert copied[-1] == "swarmtui up -d --free-ports"
+
+
+@pytest.mark.parametrize("address", ["reference/services/", "reference/commands/", "guides/checkouts/"])
+def test_no_table_breaks_a_name(page, address: str) -> None:
+    page.goto(address)
+    assert page.evaluate(BROKEN_NAMES) == []
