@@ -12,7 +12,7 @@ import pytest
 
 from tests.system.docs.website import ROOT, build_site
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.release
 
 RESULTS_READ = 3
 # What a reader types, and the start of an address that must be among the first results.
@@ -30,7 +30,7 @@ QUERIES = {
     "rotate a secret": "guides/secrets/#change",
     "port already in use": "guides/troubleshooting/#",
     "health check": "reference/services/#health-checks",
-    "run a migration": "guides/compose-projects/#run-a-migration",
+    "run migrations": "guides/compose-projects/#run-migrations",
     "roll back an update": "guides/compose-projects/#rolling-back",
     "github actions": "guides/compose-projects/#run-it-in-ci",
     "memory limit": "guides/placement/#",
