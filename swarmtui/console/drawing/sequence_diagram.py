@@ -200,23 +200,18 @@ def _write_moving_names(cells: list[Span], exchange: Exchange, lifelines: Lifeli
     if not name:
         return
     ink = exchange.name_ink or MOVING_INKS.get(exchange.ink, "title-focus")
-    moving = [arrow for arrow in exchange.arrows if min(progress, arrow.progress) < 1]
-    for arrow in moving:
-        if arrow.progress < 1:
-            _mark_as_under_way(cells, arrow, lifelines, ink)
-    # In a live diagram, the dots are all that says who has answered, so no name may cover another's.
-    columns = {lifelines.columns[arrow.source] for arrow in exchange.arrows if progress == 1}
+    live = [arrow for arrow in exchange.arrows if arrow.progress < 1]
+    for arrow in live:
+        _mark_as_under_way(cells, arrow, lifelines, ink)
     taken: set[int] = set()
-    for arrow in moving:
+    for arrow in live or exchange.arrows:
         source, head = _extent(arrow, lifelines, progress)
         text = f" {name} ▶" if source < head else f"◀ {name} "
         start = head + 1 - cell_len(text) if source < head else head
-        if arrow.progress < 1:
-            start = _between_lifelines(start, cell_len(text), arrow, lifelines)
+        if live:
+            start, text = _between_lifelines(start, text, arrow, lifelines)
         start = max(0, min(start, len(cells) - cell_len(text)))
-        other_senders = columns - {source}
-        covers_sender = not other_senders.isdisjoint(range(start, start + cell_len(text)))
-        if not covers_sender and taken.isdisjoint(range(start - 1, start + cell_len(text) + 1)):
+        if taken.isdisjoint(range(start - 1, start + cell_len(text) + 1)):
             taken.update(range(start, start + cell_len(text)))
             _write(cells, start, text, ink)
 
@@ -230,13 +225,25 @@ def _mark_as_under_way(cells: list[Span], arrow: Arrow, lifelines: Lifelines, in
             cells[x] = "·", "quiet"
 
 
-def _between_lifelines(start: int, length: int, arrow: Arrow, lifelines: Lifelines) -> int:
-    """Move a live message's name off its sender's lifeline. If it is too long for that, it stops before its target."""
+def _between_lifelines(start: int, text: str, arrow: Arrow, lifelines: Lifelines) -> tuple[int, str]:
+    """Keep a live message's name off the lifelines, where it would seem to be that node's.
+
+    While the head crosses one, the name waits before it, without a head. A name that is too long for the room between
+    two lifelines only stops before its target.
+    """
     source = lifelines.columns[arrow.source]
     target = lifelines.columns[arrow.target]
+    length = cell_len(text)
     if source < target:
-        return min(max(start, source + 1), target - length - 1)
-    return max(min(start, source - length), target + 2)
+        start = min(max(start, source + 1), target - length)
+    else:
+        start = max(min(start, source - length), target + 1)
+    crossed = [x for x in lifelines.columns.values() if start <= x < start + length]
+    if len(crossed) != 1 or abs(crossed[0] - source) < length:
+        return start, text
+    if source < target:
+        return crossed[0] - length + 1, text[:-1]
+    return crossed[0] + 1, text[1:]
 
 
 def _centred(middle: int, text: str, width: int) -> tuple[int, str]:
@@ -275,7 +282,11 @@ def _extent(arrow: Arrow, lifelines: Lifelines, progress: float) -> tuple[int, i
     source = lifelines.columns[arrow.source]
     distance = _end_column(arrow, lifelines) - source
     length = max(1, round(min(progress, arrow.progress) * (abs(distance) - 1)))
-    return source, source + length if distance > 0 else source - length
+    direction = 1 if distance > 0 else -1
+    head = source + direction * length
+    if arrow.progress < 1 and head in lifelines.columns.values():  # it would cover the dot of another sender
+        head -= direction
+    return source, head
 
 
 def _marked_cells(exchange: Exchange, lifelines: Lifelines, progress: float) -> list[Span]:

@@ -6,7 +6,6 @@ It follows the tutorial on the real demo. That takes about a minute, and needs t
 from __future__ import annotations
 
 import asyncio
-import re
 
 from swarmtui.console.terminal.screen_files import screen_text
 from swarmtui.health.managers.quorum import QuorumHealth
@@ -47,7 +46,7 @@ async def save_votes_in_flight(console: Console, real: RealCluster) -> None:
     await console.until("slow motion", lambda _: "SLOW 20x" in screen_text(console.app))
     await press_write(console, "red")
     await asyncio.to_thread(real.run, "kill", "--yes", "leader")
-    await console.until("the votes", lambda _: re.search("◀ yes|yes ▶", screen_text(console.app)))
+    await console.until("the votes", lambda _: "yes to" in screen_text(console.app))
     await asyncio.sleep(VOTES_UNDER_WAY_S)
     screenshot(console.app).save(IMAGES / "tutorial-votes.png", optimize=True)
     await asyncio.to_thread(real.run, "heal")

@@ -17,6 +17,7 @@ from swarmtui.explain.explanation import natural_order
 from swarmtui.objects.membership import majority
 
 RECEIVED = "; votes received: "
+CONFIRMED = " copies confirmed: "
 COMMITTED: Span = " committed ", "good-fill"
 NOT_COMMITTED: Span = " not committed ", "warn-fill"
 NEVER_COMMITTED: Span = " never committed ", "bad-fill"
@@ -37,7 +38,8 @@ def election_line(counts: Counts, snapshot: ClusterSnapshot, width: int) -> Line
         (count,) = counts.votes
         return _line([(f"{count.topic.hub} asks for votes in term {term}", "strong")], _shares(count, RECEIVED), width)
     rivals = ", ".join(f"{count.topic.hub} has {len(count.voters_that_agreed)}" for count in counts.votes)
-    return _line([(f"votes in term {term}", "strong")], [f": {rivals}; {_needed(counts.votes[0])}"], width)
+    heading = f"{len(counts.votes)} candidates ask for votes in term {term}"
+    return _line([(heading, "strong")], [f": {rivals}; {_needed(counts.votes[0])}"], width)
 
 
 def with_received_votes(node: NodeRow, counts: Counts) -> NodeRow:
@@ -68,7 +70,7 @@ def entry_line(messages: LiveMessages, snapshot: ClusterSnapshot, log: LogCache,
         return _line(heading, [f" the majority has another entry {topic.index}"], width)
     if verdict == COMMITTED and not (count.is_committed and count.has_majority):
         return _line(heading, [""], width)  # the answers were not seen, or a later leader has committed it
-    return _line(heading, _shares(count, f" {topic.hub} knows it is on "), width)
+    return _line(heading, _shares(count, CONFIRMED), width)
 
 
 def _verdict(count: Count, counts: Counts, log: LogCache) -> Span:

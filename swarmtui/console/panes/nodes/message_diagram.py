@@ -23,6 +23,7 @@ from swarmtui.console.view import View
 
 LEGEND_ROWS = 1
 SPARE_ROW_HEIGHT = 14  # from this height, a row above the legend stays empty, because a notification covers both
+PRESENT = " now"
 FATE_INKS = {Delivery.UNKNOWN: "quiet", Delivery.LOST: "error"}
 
 
@@ -43,7 +44,7 @@ def message_diagram(view: View, lifelines: Lifelines, height: int, key_hint: Key
         counts = [Pen(width).skip().write(text, "quiet").line() for text in _hint(view, key_hint)]
     routine = routine_exchanges(messages, snapshot)
     lines = [line or lifelines.line() for line in counts]
-    lines += [single_lane_row(exchange, lifelines) for exchange in routine]
+    lines += [_routine_line(exchange, lifelines) for exchange in routine]
 
     spare = [lifelines.line()] if height >= SPARE_ROW_HEIGHT else []
     room = height - len(lines) - len(spare) - LEGEND_ROWS
@@ -57,6 +58,15 @@ def message_diagram(view: View, lifelines: Lifelines, height: int, key_hint: Key
         drawn.append(exchange)
     rows += [lifelines.line()] * (room - len(rows))
     return [*lines, *rows, *spare, _legend(drawn, width)][: max(0, height)]
+
+
+def _routine_line(exchange: Exchange, lifelines: Lifelines) -> Line:
+    """Say in the margin, if that is free, that this row is of the present, although earlier messages are below it."""
+    line = single_lane_row(exchange, lifelines)
+    (margin, ink), *rest = line
+    if exchange.arrows and margin.startswith(" " * len(f"{PRESENT} ")):
+        return (PRESENT, "quiet"), (margin[len(PRESENT) :], ink), *rest
+    return line
 
 
 def _lines_of(exchange: Exchange, lifelines: Lifelines) -> list[Line]:

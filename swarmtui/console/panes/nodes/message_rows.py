@@ -22,11 +22,11 @@ FOLDED = Exchange("too many messages to draw", ink="quiet")
 AWAITED = Exchange()  # keeps the place of the answers to a repeated pre-vote
 LOOKS = {  # the name, the detail and the ink
     RowKind.PRE_VOTE: ("pre-vote?", "term {term}", "key"),
-    RowKind.WOULD_VOTE: ("would", "vote", "good"),
+    RowKind.WOULD_VOTE: ("would vote", "", "good"),
     RowKind.WOULD_NOT_VOTE: ("would not", "", "warn"),
     RowKind.VOTE: ("vote?", "term {term}", "key"),
-    RowKind.VOTE_GRANTED: ("yes", "", "good"),
-    RowKind.VOTE_REFUSED: ("no", "", "warn"),
+    RowKind.VOTE_GRANTED: ("yes to {hub}", "", "good"),
+    RowKind.VOTE_REFUSED: ("no to {hub}", "", "warn"),
     RowKind.TAKE_OVER: ("take over", "", "key"),
     RowKind.STORED: ("stored", "{index}", "good"),
     RowKind.COMMIT: ("commit", "{index}", "key"),
@@ -89,7 +89,8 @@ def _exchange(row: Row, flights: Sequence[Flight], snapshot: ClusterSnapshot) ->
     last = flights[-1].report.last
     if topic.kind is RowKind.CATCH_UP and row.first == last:
         return Exchange("entry", str(last), ink, arrows)
-    return Exchange(name, detail.format(term=topic.term, index=topic.index, first=row.first, last=last), ink, arrows)
+    detail = detail.format(term=topic.term, index=topic.index, first=row.first, last=last)
+    return Exchange(name.format(hub=topic.hub), detail, ink, arrows)
 
 
 def value_span(write: KeyChange | None, snapshot: ClusterSnapshot) -> Span:

@@ -8,7 +8,7 @@ from swarmtui.console.live.message_follower import UPGRADE_ADVICE
 from swarmtui.console.model.messages.flights import LATE_S
 from swarmtui.console.model.observations import MessagesUnwatched
 from swarmtui.wire.message_calls import MessageKind
-from tests.console.support.message_script import MessageScript
+from tests.console.support.message_script import LIFELINES, MessageScript
 
 APPEND = MessageKind.APPEND
 APPEND_REPLY = MessageKind.APPEND_REPLY
@@ -29,7 +29,7 @@ def test_a_slow_message_travels_and_arrives_only_once_its_receiver_says_so(scrip
     for _ in range(4):
         script.now += 0.2
         (row,) = script.rows()
-        assert re.search(" red ▶[·│]+$", row)
+        assert re.search(" red .*▶[·│]+$", row)
         lengths.append(row.index("▶"))
     assert lengths == sorted(set(lengths))
     assert lengths[-1] < 40  # the distance to its receiver
@@ -39,6 +39,17 @@ def test_a_slow_message_travels_and_arrives_only_once_its_receiver_says_so(scrip
     assert "not known to have arrived" in script.lines()[-1]
     script.arrive(sent)
     assert script.rows() == [f"●{'─' * 16} red 9 {'─' * 15}▶"]
+
+
+@pytest.mark.parametrize(("source", "target"), [("n5", "n1"), ("n1", "n5")])
+def test_a_travelling_message_always_has_its_name_and_never_on_another_lifeline(script, source, target):
+    script.send(source, target, VOTE_REPLY, delay_s=0.8)
+    for _ in range(40):
+        script.now += 0.02
+        row = script.lines()[4]
+        name = re.search(f" yes to {target} ", row)
+        head = re.search("[◀▶]", row)
+        assert not {*range(*name.span()), head.start()} & set(LIFELINES.columns.values())
 
 
 def test_an_arrival_may_be_reported_first(script):
@@ -87,7 +98,7 @@ def test_only_the_votes_that_have_arrived_count(script):
     script.arrive(first)
     assert script.election.endswith("n2 n3 (2 of 5), needs 3")
     script.send("n1", "n5", VOTE)
-    assert script.election == f"votes in term {term}: n2 has 2, n1 has 1; needs 3"
+    assert script.election == f"2 candidates ask for votes in term {term}: n2 has 2, n1 has 1; needs 3"
     script.arrive(second)
     assert script.election == f"n2 won term {term}; votes received: n2 n3 n4 (3 of 5)"
 
@@ -107,12 +118,12 @@ def test_an_entry_is_committed_only_once_its_leader_says_so(script):
         script.arrive(script.send_write(name, 9, "red"))
     script.arrive(script.send("n4", "n1", APPEND_REPLY, last=8))
     script.arrive(script.send("n2", "n1", APPEND_REPLY, last=9))
-    assert script.entry == "entry 9 red not committed n1 knows it is on n1 n2 (2 of 5), needs 3"
+    assert script.entry == "entry 9 red not committed copies confirmed: n1 n2 (2 of 5), needs 3"
     script.arrive(script.send("n3", "n1", APPEND_REPLY, last=9))
     assert "not committed" in script.entry
     script.state["commit"] = 9
     script.arrive(script.send("n1", "n2", APPEND, first=10, last=9, commit=9))
-    assert script.entry == "entry 9 red committed n1 knows it is on n1 n2 n3 (3 of 5)"
+    assert script.entry == "entry 9 red committed copies confirmed: n1 n2 n3 (3 of 5)"
     assert ["red 9" in script.rows()[0], "stored 9" in script.rows()[1], "commit 9" in script.rows()[2]] == [1] * 3
 
 
@@ -129,7 +140,7 @@ def test_heartbeats_keep_to_their_two_rows(script):
         script.arrive(script.send("n1", "n2", APPEND, first=10, last=9))
         script.send("n1", "n4", APPEND, first=10, last=9, is_dropped=True)
     working, failing = script.routine()
-    assert "heartbeats" in working
+    assert re.match("now +●.* heartbeats", working)
     assert "heartbeats (lost)" in failing
     assert not script.rows()
     script.arrive(script.send("n1", "n4", APPEND, first=10, last=9))
