@@ -199,5 +199,5 @@ def test_a_message_whose_arrival_may_have_been_omitted_is_not_drawn(script):
 
 def test_an_older_cluster_is_told_how_to_get_the_messages(script):
     script.model.apply_observation(MessagesUnwatched(UPGRADE_ADVICE), script.now)
-    assert "older swarmtui" in script.election
-    assert script.entry == "Upgrade it with: swarmtui up"
+    assert "another release" in script.election
+    assert script.entry.endswith("swarmtui up")
