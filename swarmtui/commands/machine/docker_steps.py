@@ -10,7 +10,7 @@ from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.machine.docker_command import run_docker
 
-QUOTED_LINES_MAX = 6
+QUOTED_LINES_MAX = 3  # so that the last one fits into a notification
 
 
 async def run_docker_step(

@@ -18,5 +18,5 @@ async def test_only_an_error_quotes_the_output_behind_the_console(machine, tmp_p
         await run_docker_step(context, "docker build", {}, FAILING, stdout=2)
     problem, *quoted = str(failure.value).splitlines()
     assert problem == "docker build exited with code 3"
-    assert quoted == (["3", "4", "5", "6", "7", "no such file"] if is_behind_console else [])
+    assert quoted == (["6", "7", "no such file"] if is_behind_console else [])
     assert bool(capfd.readouterr().err) != is_behind_console

@@ -33,6 +33,14 @@ def test_the_console_names_each_edit_and_watching_ends_with_it(project):
     project.wait_running("web", 1)
 
 
+def test_a_remark_outlasts_the_row_of_its_edit(project):
+    with on_terminal(project, "up --watch", 120, 35) as terminal:
+        terminal.type("", "watching web")
+        project.run("service", "rm", "--yes", "web")
+        (project.directory / "src/page").write_text("second words\n")
+        terminal.type("", "src/page changed → web was not updated", "web: no such service")
+
+
 def test_the_console_closes_with_the_error_if_nothing_can_be_watched(project):
     (project.directory / "compose.yaml").write_text(PROJECT.replace("[src]", "[source]"))
     with on_terminal(project, "up --watch", 200, 35) as terminal:
