@@ -4,11 +4,16 @@ from __future__ import annotations
 
 from collections import Counter
 
+import attrs
 import pytest
 
-from swarmtui.objects.states import UpdateState
+from swarmtui.objects.records import Node, NodeStatus
+from swarmtui.objects.specs import NodeSpec
+from swarmtui.objects.states import NodeState, TaskCause, TaskState, UpdateState
 from swarmtui.sim.cluster import SimulatedCluster, SimulationFailure
 from swarmtui.sim.parameters import Parameters
+from swarmtui.sim.scheduling.update_verdicts import waits_for_registration
+from tests.health.records import task
 
 INTERRUPTED = Parameters(
     duration_s=15.0,
@@ -30,6 +35,25 @@ def run(seeds: range) -> Counter[str]:
         cluster.run()
         counts += cluster.counts
     return counts
+
+
+@pytest.mark.parametrize(
+    ("node_state", "node_version", "cause", "is_exempt"),
+    [
+        (NodeState.UNKNOWN, 5, "", True),
+        (NodeState.READY, 11, TaskCause.NO_NODE, True),  # it has registered since the scheduler tried the task
+        (NodeState.READY, 9, TaskCause.NO_NODE, False),
+        (NodeState.READY, 11, "", False),
+    ],
+)
+def test_an_update_may_complete_without_a_node_that_has_only_just_registered(
+    node_state, node_version, cause, is_exempt
+):
+    pending = task(0, TaskState.PENDING, version=10)
+    pending = attrs.evolve(pending, status=attrs.evolve(pending.status, cause=cause))
+    node = Node(id="id1", version=node_version, status=NodeStatus(state=node_state), spec=NodeSpec(name="n1"))
+    assert waits_for_registration(pending, node) == is_exempt
+    assert not waits_for_registration(task(0, TaskState.ASSIGNED, version=10), node)
 
 
 @pytest.mark.slow

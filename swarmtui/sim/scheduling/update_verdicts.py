@@ -13,9 +13,9 @@ from __future__ import annotations
 import attrs
 
 from swarmtui.manager.tasks import SlotKey, slot_key
-from swarmtui.objects.records import Node, Service, UpdateStatus
+from swarmtui.objects.records import Node, Service, Task, UpdateStatus
 from swarmtui.objects.specs import GlobalMode, TaskSpec
-from swarmtui.objects.states import Availability, NodeState, RestartCondition, TaskState, UpdateState
+from swarmtui.objects.states import Availability, NodeState, RestartCondition, TaskCause, TaskState, UpdateState
 from swarmtui.objects.updates import is_automatic_rollback
 from swarmtui.raft.errors import require
 from swarmtui.sim.scheduling.programs import SimulatedProgram, task_program
@@ -104,10 +104,11 @@ class UpdateVerdicts:
         )
 
     def _never_placed_slots(self, store: Store, service: Service) -> set[SlotKey]:
-        """Return the slots that have never run a task, and still wait for their node to register."""
-        unknown_node_ids = {node.id for node in store.all(Node) if node.status.state is NodeState.UNKNOWN}
-        pending_tasks = [task for task in store.tasks(service_id=service.id) if task.status.state is TaskState.PENDING]
-        waiting_slots = {slot_key(task) for task in pending_tasks if task.node_id in unknown_node_ids}
+        """Return the slots that have never run a task, and whose node the scheduler has not seen ready yet."""
+        tasks = store.tasks(service_id=service.id)
+        waiting_slots = {
+            slot_key(task) for task in tasks if waits_for_registration(task, store.get(Node, task.node_id))
+        }
         return waiting_slots - {slot_key(execution.task) for execution in self.scheduling.executions}
 
     def why_not_converged(self, store: Store) -> str:
@@ -122,6 +123,18 @@ class UpdateVerdicts:
             if task_program(service.spec.task_template) is not SimulatedProgram.GOOD and not is_paused:
                 return f"{service.name}: the failure action"
         return ""
+
+
+def waits_for_registration(task: Task, node: Node | None) -> bool:
+    """Whether a global task is pending because its node had not registered when the scheduler last tried it.
+
+    An update need not wait for such a task. Its node can register at any moment, also between the leader's verdict and
+    the commit of that verdict, and the slot then gets the new version all the same.
+    """
+    if node is None or task.status.state is not TaskState.PENDING:
+        return False
+    was_tried_before_change = task.status.cause == TaskCause.NO_NODE and task.version < node.version
+    return node.status.state is NodeState.UNKNOWN or was_tried_before_change
 
 
 def _has_deployed_spec(service: Service, deployment: DeployedVersion) -> bool:
