@@ -19,6 +19,7 @@ Guarantees:
 Other modules:
 
     snapshots, backup  snapshot files, and the whole state in one file
+    sending            which outdated snapshots are kept, because they are being sent
     directory          the directory's identity and lock; directory_age detects a restored older copy
     recovery           makes one manager the only voter after permanent quorum loss
     salvage            does the same from what is readable of a damaged log

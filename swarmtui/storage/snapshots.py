@@ -32,11 +32,11 @@ from swarmtui.raft.messages import SnapshotMark
 from swarmtui.storage.deletion import Discarded
 from swarmtui.storage.errors import DamagedSnapshot, DiskFailure, NewerFormat, wrap_os_error
 from swarmtui.storage.files import REAL, File, FileOps
+from swarmtui.storage.sending import SnapshotsBeingSent
 
 SNAPSHOT_FORMAT = 1
 READ_BYTES = 256 * 1024
 TRAILER_BYTES_MAX = 1024 * 1024
-SENDING_MAX = 2  # how many outdated snapshots are kept because they are still being sent
 UNSYNCED_BYTES_MAX = 4 * 1024 * 1024  # sync after this many bytes, since one large sync would delay the log
 
 _END = struct.Struct(">II4sI")
@@ -71,7 +71,7 @@ class SnapshotFiles:
         self.base_index = 0
         self.discarded = Discarded(files)
         self._partial: PartialSnapshot | None = None
-        self._sending: list[int] = []  # indexes of the snapshots that are being sent
+        self._sending = SnapshotsBeingSent()
 
     # ---- local snapshots
 
@@ -167,10 +167,7 @@ class SnapshotFiles:
                 data = file.read_at(offset, max(0, min(length, mark.size_bytes - offset)))
             finally:
                 file.close()
-        sending = [index for index in self._sending if index != mark.index]
-        if offset + len(data) < mark.size_bytes:  # more chunks follow
-            sending = [*sending, mark.index][-SENDING_MAX:]
-        self._sending = sending
+        self._sending.record_read(mark, offset + len(data))
         return data
 
     def discard_older(self) -> None:
@@ -183,13 +180,10 @@ class SnapshotFiles:
         with _ErrorGuard(self, "deletion", self.path):
             parts = [name for name in self.files.names(self.path) if _PART.fullmatch(name) and name != arriving]
             older = [name for name in self._snapshot_names() if _index_in_name(name) < self.base_index]
-            obsolete = [name for name in older if not self._is_being_sent(name)]
+            obsolete = [name for name in older if _index_in_name(name) not in self._sending]
             obsolete += [name for name in parts if _index_in_name(name) <= self.base_index]
             if obsolete:
                 self.discarded.unlink_all(self.path, obsolete)
-
-    def _is_being_sent(self, name: str) -> bool:
-        return _index_in_name(name) in self._sending
 
     # ---- receiving from the leader
 

@@ -21,6 +21,7 @@ advanced. SWARMTUI_REWRITE=1 regenerates the output, so that the diff can be rev
     quietly COMMAND                   run a command without output
     crash n1 / start n1               lose what was not synced / restart from the disk
     snapshot n1                       snapshot the applied state
+    forget n1                         its disk no longer keeps the snapshots that it was sending
     ask n2>n3 5 4/2 [pre]             queue a RequestVote for term 5, with a last entry of index 4 and term 2
     join n4                           start a node that knows the members and has an empty log
     members n1 9 +n4 ?n5 ~n3 -n2 n1@b1     add a voter, add a learner, demote, remove, move
@@ -74,6 +75,7 @@ from swarmtui.raft.options import RaftOptions
 from swarmtui.raft.text import effect_line
 from swarmtui.sim.hardware.disk import CrashKind, DropLog, SaveSnapshot, SimulatedDisk, checksum
 from swarmtui.sim.nodes.machine import StateMachine
+from swarmtui.storage.sending import SnapshotsBeingSent
 from tests.raft.script_messages import Messages
 from tests.raft.script_status import status_line
 
@@ -313,6 +315,9 @@ class Script(Messages):
             if not moved:
                 return
         raise AssertionError("the cluster does not settle")
+
+    def do_forget(self, id: str) -> None:
+        self.disks[id].sending = SnapshotsBeingSent()
 
     def do_snapshot(self, id: str) -> None:
         core, machine = self.core(id), self.machines[id]

@@ -5,9 +5,10 @@ from __future__ import annotations
 import random
 
 from swarmtui.raft.configuration import Configuration, Member
+from swarmtui.raft.effects import ReadChunk
 from swarmtui.raft.messages import SnapshotMark, VoteRequest
 from swarmtui.sim.cluster import SimulatedCluster
-from swarmtui.sim.hardware.disk import SaveSnapshot, SimulatedDisk
+from swarmtui.sim.hardware.disk import SaveSnapshot, SimulatedDisk, checksum
 from swarmtui.sim.parameters import Parameters
 
 ALONE = Configuration((Member("n1", "n1", "sim:1"),))
@@ -22,6 +23,24 @@ def test_a_later_leaders_older_snapshot_is_kept_beside_a_newer_one():
     disk.finish_batch()
     assert disk.snapshots == {newer: b"newer", older: b"older"}
     assert disk.newest == newer
+
+
+def test_a_snapshot_is_kept_until_its_last_chunk_is_read():
+    disk = SimulatedDisk(ALONE, None, random.Random(1))
+    data = b"0123456789"
+    first, *later = (SnapshotMark(index, 1, ALONE, len(data), checksum(data)) for index in range(2, 8))
+
+    def perform(*operations) -> list:
+        disk.waiting = list(operations)
+        assert disk.take_batch()
+        return disk.finish_batch()
+
+    perform(SaveSnapshot(first, data), ReadChunk("n2", first, 0, 5))
+    perform(*(SaveSnapshot(mark, data) for mark in later[:-1]))
+    (read,) = perform(ReadChunk("n2", first, 5, 5))
+    assert read.data == b"56789"
+    perform(SaveSnapshot(later[-1], data))
+    assert set(disk.snapshots) == set(later[-2:])
 
 
 def test_messages_between_removed_members_are_not_counted():

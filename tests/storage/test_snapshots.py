@@ -12,7 +12,8 @@ import pytest
 from swarmtui.raft.inputs import ChunkOutcome
 from swarmtui.raft.messages import SnapshotMark
 from swarmtui.storage.errors import DamagedSnapshot, DiskFailure, DiskRefuses, NewerFormat
-from swarmtui.storage.snapshots import SENDING_MAX, SnapshotFiles
+from swarmtui.storage.sending import SENDING_MAX
+from swarmtui.storage.snapshots import SnapshotFiles
 from tests.storage.faults import fail_once
 from tests.storage.samples import STATE, arriving
 

@@ -21,6 +21,7 @@ from swarmtui.raft.inputs import ChunkOutcome, ChunkRead, ChunkWritten, Input, S
 from swarmtui.raft.log import Restored
 from swarmtui.raft.members import Members
 from swarmtui.raft.messages import SnapshotMark
+from swarmtui.storage.sending import SnapshotsBeingSent
 
 
 @attrs.frozen
@@ -55,7 +56,10 @@ def checksum(data: bytes) -> str:
 
 
 class SimulatedDisk:
-    """A model of a node's storage. `entries` starts at index `base + 1`; `snapshots` keeps the two latest."""
+    """A model of a node's storage. `entries` starts at index `base + 1`.
+
+    `snapshots` keeps the two latest, and those that are being sent.
+    """
 
     def __init__(self, configuration: Configuration, genesis: Entry | None, rng: random.Random) -> None:
         """Create the disk. `genesis` is the cluster's first log entry, or None for a joining node, which has no log."""
@@ -66,6 +70,7 @@ class SimulatedDisk:
         self.entries: list[Entry] = [] if genesis is None else [genesis]
         self.snapshots: dict[SnapshotMark, bytes] = {}
         self.newest: SnapshotMark | None = None  # the snapshot with the highest index
+        self.sending = SnapshotsBeingSent()
         self.partial: dict[SnapshotMark, bytes] = {}  # the bytes so far of a snapshot that is being received
         self.waiting: list[Operation] = []  # the queue
         self.working: list[Operation] = []  # the current batch
@@ -116,6 +121,7 @@ class SimulatedDisk:
             self._perform(operation)
         self.working = []
         self.waiting = []
+        self.sending = SnapshotsBeingSent()
 
     def flip_a_bit(self) -> bool:
         """Corrupt one stored bit. Return False if that is impossible, as in this model, which stores no bytes."""
@@ -189,7 +195,7 @@ class SimulatedDisk:
         # It is not the newest if a new leader sent a snapshot older than the one waiting to be installed.
         if self.newest is None or mark.index > self.newest.index:
             for old_mark in list(self.snapshots):
-                if old_mark != self.newest:
+                if old_mark != self.newest and old_mark.index not in self.sending:
                     del self.snapshots[old_mark]
             self.newest = mark
         self.snapshots[mark] = data
@@ -198,7 +204,9 @@ class SimulatedDisk:
         data = self.snapshots.get(read.mark)
         if data is None:
             return ChunkRead(read.peer, read.mark, read.offset, b"", missing=True)
-        return ChunkRead(read.peer, read.mark, read.offset, data[read.offset : read.offset + read.bytes_max])
+        chunk = data[read.offset : read.offset + read.bytes_max]
+        self.sending.record_read(read.mark, read.offset + len(chunk))
+        return ChunkRead(read.peer, read.mark, read.offset, chunk)
 
     def _write_chunk(self, write: WriteChunk) -> Input:
         mark = write.mark

@@ -33,6 +33,7 @@ from swarmtui.storage import recovery
 from swarmtui.storage.directory_age import Seen, progress_path, record_progress, record_start
 from swarmtui.storage.errors import DiskFailure, DiskRefuses, StorageError
 from swarmtui.storage.log import RaftStorage
+from swarmtui.storage.sending import SnapshotsBeingSent
 
 NODE_DIRECTORY = Path("/node")
 RAFT_DIRECTORY = NODE_DIRECTORY / "raft"
@@ -197,6 +198,7 @@ class StoredDisk(SimulatedDisk):
         )
         partial_marks = [*self.partial, *[operation.mark for operation in batch if isinstance(operation, WriteChunk)]]
         self._sync_model_from_storage(partial_marks)
+        self.sending = SnapshotsBeingSent()
         self.working = []
         self.waiting = []
 
