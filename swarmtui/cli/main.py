@@ -17,6 +17,8 @@ from swarmtui.interpreter.exit_codes import DONE, FAILED, INTERRUPTED, USAGE
 from swarmtui.interpreter.grammar import Parsed, UsageProblem, parse
 from swarmtui.interpreter.streams import open_missing_streams, redirect_to_null, reopen_input, reopen_outputs
 
+COLLECT_AFTER_OBJECTS = 50_000  # with Python's 700, a long listing's rows are scanned again and again
+
 
 def main(argv: Sequence[str] | None = None) -> int:
     open_missing_streams()
@@ -74,5 +76,6 @@ def _run(parsed: Parsed, when_done: Callable[[], None] | None) -> int:
     from swarmtui.cli.run_command import run_in_shell
 
     gc.freeze()  # `start` disabled collection for the imports; never scan the objects that they created
+    gc.set_threshold(COLLECT_AFTER_OBJECTS)
     gc.enable()  # a command such as `events --follow` may run for days
     return run_in_shell(parsed, when_done)

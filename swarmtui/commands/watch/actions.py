@@ -27,7 +27,7 @@ from swarmtui.commands.watch.failures import FailureReports
 from swarmtui.commands.watch.file_changes import follow_changes
 from swarmtui.commands.watch.published_state import PublishedState
 from swarmtui.commands.watch.watched_directories import DirectoryFilter
-from swarmtui.commands.watch.watched_files import KnownFiles, WatchedFiles
+from swarmtui.commands.watch.watched_files import KnownFiles, WatchedFiles, sort_paths
 from swarmtui.datadir.markers.synced_files import SyncedFiles
 from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.project.compose.build import Build
@@ -109,7 +109,7 @@ async def watch_files(
         if name in containers and (are_copied or build is None):
             for rule in rules[name]:
                 await sync_files(name, files_by_rule[rule], rule)
-        if files := sorted({path for rule in restarting_rules for path in files_by_rule[rule]}):
+        if files := sort_paths({path for rule in restarting_rules for path in files_by_rule[rule]}):
             state.failed_versions.pop(name, None)
             report = EditReport(context, on_edit, name, files, base)
             if not await _rebuild_and_restart(context, name, report, base, build, are_copied, reports):

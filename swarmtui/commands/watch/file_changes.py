@@ -24,6 +24,7 @@ from swarmtui.commands.images import build_context
 from swarmtui.commands.watch import gitignore
 from swarmtui.commands.watch.file_states import FileStates
 from swarmtui.commands.watch.watched_directories import DirectoryFilter, WatchedDirectories, resolve_roots
+from swarmtui.commands.watch.watched_files import sort_paths
 from swarmtui.platforms.file_events import needs_polling, watches_whole_trees
 from swarmtui.util.exception_groups import primary_error
 from swarmtui.util.threads import run_in_thread
@@ -59,7 +60,7 @@ async def follow_changes(
         await on_started()
         async for changed in batches:
             if changed:
-                await on_changes(sorted(changed))
+                await on_changes(sort_paths(changed))
 
 
 def _check_readable(paths: Sequence[Path]) -> None:

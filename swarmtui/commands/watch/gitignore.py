@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import os
 import re
+import stat
 import string
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
@@ -99,7 +100,10 @@ def _class_member_to_regex(member: re.Match[str]) -> str:
 
 def is_directory_values(path: Path) -> tuple[bool, ...]:
     """Return the possible values of `is_directory`: a deleted path may have been a file or a directory."""
-    return (os.path.isdir(path),) if os.path.exists(path) else (False, True)
+    try:
+        return (stat.S_ISDIR(os.stat(path).st_mode),)
+    except OSError:
+        return False, True
 
 
 class _IgnoreFile:

@@ -13,6 +13,7 @@ import re
 from bisect import bisect_left
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
+from operator import attrgetter
 from pathlib import Path
 
 from watchfiles import Change, DefaultFilter
@@ -30,6 +31,11 @@ _USUAL_FILTER = DefaultFilter(
         r"^\.(.*\.)?sw.$" if pattern == r"\.sw.$" else pattern for pattern in DefaultFilter.ignore_entity_patterns
     ]
 )
+
+
+def sort_paths(paths: Iterable[Path]) -> list[Path]:
+    """Like `sorted`, which would compare each pair of paths in Python."""
+    return sorted(paths, key=attrgetter("parts"))
 
 
 class WatchedFiles:
@@ -66,7 +72,7 @@ class WatchedFiles:
 
     def matching_files(self, paths: Iterable[Path]) -> Iterator[Path]:
         """Yield the matching files among `paths`, expanding directories: a move reports only the directory."""
-        pending = sorted(filter(self._is_inside, paths), reverse=True)
+        pending = sort_paths(filter(self._is_inside, paths))[::-1]
         seen: set[Path] = set()
         while pending:
             path = pending.pop()

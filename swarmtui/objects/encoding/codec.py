@@ -14,6 +14,7 @@ from __future__ import annotations
 import base64
 import enum
 from functools import cache, partial
+from operator import itemgetter
 from types import NoneType, UnionType
 from typing import Any, TypeVar, Union, cast, get_args, get_origin
 
@@ -98,6 +99,7 @@ def _make_optional_hook(cls: Any) -> Decoder:
 
 _KEY_DEFAULTS = {"version": 0, "created_at": 0.0, "updated_at": 0.0, "value": b"", "lease": ""}
 """The fields of a KeyValue that are omitted from its map form when they have these values."""
+_get_key_row = itemgetter("id", *_KEY_DEFAULTS)
 
 
 def _key_to_fields(key: KeyValue) -> dict[str, Any]:
@@ -111,8 +113,7 @@ def _key_to_fields(key: KeyValue) -> dict[str, Any]:
 
 
 def _key_from_fields(fields: Any, _: Any) -> KeyValue:
-    row = [fields["id"], *(fields.get(name, default) for name, default in _KEY_DEFAULTS.items())]
-    return msgspec.convert(row, KeyValue)
+    return msgspec.convert(_get_key_row(_KEY_DEFAULTS | fields), KeyValue)
 
 
 def _make_service_decoder(target: FastConverter) -> Decoder:
