@@ -75,7 +75,9 @@ def test_tasks_and_run_get_hooks_hosts_proxies_and_shared_volumes(project: Proje
 
 def test_up_reports_a_failed_hook(project: Project) -> None:
     write(project, web={"post_start": [{"command": ["sh", "-c", "echo broken; exit 3"]}]})
-    assert "post_start hook sh exited with code 3: broken" in project.run("up", "-d", expect=1).stderr
+    said = project.run("up", "-d", expect=1).stderr
+    assert "post_start hook sh exited with code 3" in said
+    assert said.count("broken") == 1
 
 
 @pytest.mark.parametrize(
