@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncGenerator, Coroutine
+from collections.abc import AsyncGenerator, Coroutine, Sequence
 from contextlib import aclosing, suppress
 from typing import Any
 
@@ -34,6 +34,15 @@ QUORUM_CHECK_S = 2.0  # how often a read that waits in slow motion checks that t
 
 def _is_fresh(records: Records) -> bool:
     return not records.stale and not records.refused
+
+
+def _fresh_response(responses: Sequence[Records]) -> Records | None:
+    return next(filter(_is_fresh, responses), None)
+
+
+def _newest_stale_response(responses: Sequence[Records]) -> Records | None:
+    served = (records for records in responses if not records.refused)
+    return max(served, key=lambda records: records.index, default=None)
 
 
 def _advise_stale_read(call: ListRecords | GetKey) -> str:
@@ -87,45 +96,48 @@ class ReplicatedState:
         check_consistency(call.consistency)
         if self.starting_watches.pending and call.consistency == Consistency.LINEARIZABLE:
             await self.starting_watches.settle(FIRST_CONNECTION_S)
-
-        async def ask_managers() -> list[Records]:
-            request = HedgedRequest(self.connections, lambda name: self.read_one(name, call), _is_fresh, first)
-            async with open_unwrapping_nursery() as nursery:
-                if call.consistency is Consistency.LINEARIZABLE:
-                    nursery.start_soon(self._raise_once_quorum_is_lost)
-                responses = await request.get_responses()
-                nursery.cancel_scope.cancel()
-            return responses
-
-        # The first attempt may reveal that the cluster is in slow motion. If so, retry with a longer timeout.
-        pace = self.connections.clock.factor
-        responses = await ask_managers()
-        if not responses:
-            has_slowed_down = self.connections.clock.factor > pace
-            if has_slowed_down or await self.connections.reach_any(FIRST_CONNECTION_S):
-                responses = await ask_managers()
-        if fresh := next(filter(_is_fresh, responses), None):
-            return fresh
-        stale_responses = [records for records in responses if not records.refused]
-        if stale_responses:
-            return max(stale_responses, key=lambda records: records.index)
-        quorum = (await self.status()).quorum
-        if quorum.reachable < quorum.needed:
-            if not responses and not quorum.reachable:
-                raise self.connections.unreachable_error(quorum.voters)
-            if (await self.search.ask_all()).may_have_quorum:
-                raise NoLeader(NO_LEADER_YET)
-            raise NoQuorum(quorum.reachable, quorum.needed, quorum.voters, known=quorum.known)
-        if not responses:
-            raise NoLeader(
-                f"{quorum.reachable} of {quorum.voters} managers are running, but none responded in time; try again"
-            )
+        responses = await self._ask_managers_patiently(call, first)
+        if best := _fresh_response(responses) or _newest_stale_response(responses):
+            return best
+        if error := await self._why_unserved(has_response=bool(responses)):
+            raise error
         # There is a quorum, but the managers refused the read after waiting two election timeouts for a leader. The
         # election may have begun only at the end of that time, or its votes may have been split, so ask once more.
-        second_responses = await ask_managers()
-        if fresh := next(filter(_is_fresh, second_responses), None):
+        if fresh := _fresh_response(await self._ask_managers(call, first)):
             return fresh
         raise NoLeader(f"no leader yet ({responses[0].refused}); try again, or {_advise_stale_read(call)}")
+
+    async def _ask_managers(self, call: ListRecords | GetKey, first: str) -> list[Records]:
+        """Return the responses up to the first fresh one."""
+        request = HedgedRequest(self.connections, lambda name: self.read_one(name, call), _is_fresh, first)
+        async with open_unwrapping_nursery() as nursery:
+            if call.consistency is Consistency.LINEARIZABLE:
+                nursery.start_soon(self._raise_once_quorum_is_lost)
+            responses = await request.get_responses()
+            nursery.cancel_scope.cancel()
+        return responses
+
+    async def _ask_managers_patiently(self, call: ListRecords | GetKey, first: str) -> list[Records]:
+        """Ask again if nobody has responded, and the first attempt was too short or too early."""
+        pace = self.connections.clock.factor
+        if responses := await self._ask_managers(call, first):
+            return responses
+        has_slowed_down = self.connections.clock.factor > pace  # the attempt has revealed slow motion
+        if has_slowed_down or await self.connections.reach_any(FIRST_CONNECTION_S):
+            return await self._ask_managers(call, first)
+        return []
+
+    async def _why_unserved(self, *, has_response: bool) -> Exception | None:
+        """Return the error for a read that no manager has served, or None if they only wait for an election."""
+        quorum = (await self.status()).quorum
+        if quorum.reachable >= quorum.needed:
+            running = f"{quorum.reachable} of {quorum.voters} managers are running"
+            return None if has_response else NoLeader(f"{running}, but none responded in time; try again")
+        if not has_response and not quorum.reachable:
+            return self.connections.unreachable_error(quorum.voters)
+        if (await self.search.ask_all()).may_have_quorum:  # a follower counts too few until it calls an election
+            return NoLeader(NO_LEADER_YET)
+        return NoQuorum(quorum.reachable, quorum.needed, quorum.voters, known=quorum.known)
 
     async def _raise_once_quorum_is_lost(self) -> None:
         """Poll during slow motion, and raise NoQuorum if the quorum is lost.
