@@ -75,16 +75,8 @@ def new_task(
 
     `history` has the slot's tasks `in_succession`.
     """
-    last_port = failures = restarts = 0
-    attempts = []
-    for task in history:
-        last_port = task.status.port or task.port_hint or last_port
-        # Both counts start again after a task of another version, and `failures` also after one that was stopped.
-        failures = consecutive_failures(task) if ended_by_itself(task) and matches_spec(task, service) else 0
-        restarts = 0
-        if is_attempt(task, service):
-            restarts = task.restarts + 1 if ended_by_itself(task) else task.restarts
-            attempts.append(task)
+    last = history[-1] if history else None
+    attempts = [task for task in history if is_attempt(task, service)]
     return Task(
         id=id,
         service_id=service.id,
@@ -95,11 +87,11 @@ def new_task(
         service_spec_version=service.spec_version,
         ports=service.spec.endpoint_spec.ports,
         service_labels=labels_for_templates(service.spec),
-        port_hint=last_port,
-        failures=failures,
-        restarts=restarts,
+        port_hint=_last_port(history),
+        failures=_inherited_failures(last, service) if last else 0,
+        restarts=_inherited_restarts(last, service) if last else 0,
         streak=failure_streak(attempts, wall),
-        first_failure=_inherited_first_failure(history[-1], service, wall) if history else "",
+        first_failure=_inherited_first_failure(last, service, wall) if last else "",
         image_id=service.image_id,
         container_token=service.container_token,
         volumes_token=service.volumes_token,
@@ -109,6 +101,27 @@ def new_task(
         status=pending_status(wall),
         desired_state=desired,
     )
+
+
+def _last_port(history: Sequence[Task]) -> int:
+    """Return the port that the slot had last, or 0. A task that never started passes on the port that it preferred."""
+    ports = (task.status.port or task.port_hint for task in reversed(history))
+    return next(filter(None, ports), 0)
+
+
+def _inherited_failures(last: Task, service: Service) -> int:
+    """Return the slot's consecutive failures. A task that was stopped, or is of another version, ends the series."""
+    return consecutive_failures(last) if ended_by_itself(last) and matches_spec(last, service) else 0
+
+
+def _inherited_restarts(last: Task, service: Service) -> int:
+    """Return the slot's restarts. They begin anew once another version is applied, or the service is started.
+
+    Replacing a task that was stopped, as for a drain, is no restart, because its program has not ended by itself.
+    """
+    if not is_attempt(last, service):
+        return 0
+    return last.restarts + 1 if ended_by_itself(last) else last.restarts
 
 
 def _last_order(service: Service) -> int:
