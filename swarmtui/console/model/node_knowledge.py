@@ -154,8 +154,8 @@ class NodeKnowledge:
 
     def history(self) -> NodePast:
         """Return the node's history in the form that a recording stores."""
-        role_history = tuple((moment, condition.name, term) for moment, condition, term in self.role_history.changes)
-        return NodePast(self.name, role_history, self.heard_at, self.link_since)
+        lane = tuple((change.began_at, change.condition.name, change.term) for change in self.role_history.changes)
+        return NodePast(self.name, lane, self.heard_at, self.link_since)
 
     def restore(self, past: NodePast) -> None:
         conditions = NodeCondition.__members__  # a recording from a later version may have unknown conditions

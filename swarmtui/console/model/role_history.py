@@ -6,12 +6,14 @@ never flickers.
 
 from __future__ import annotations
 
+from typing import NamedTuple
+
 import attrs
 
 from swarmtui.console.model.node_condition import NodeCondition
 
 HISTORY_SECONDS = 60.0
-MARGIN_SECONDS = 10.0  # history kept in addition to HISTORY_SECONDS
+MARGIN_SECONDS = 10.0  # kept in addition to HISTORY_SECONDS, because the first bucket is aligned to the clock
 CHANGES_MAX = 500  # per node; the oldest changes are dropped first
 
 
@@ -37,8 +39,13 @@ _IMPORTANCE = {
 }
 
 
-ConditionChanges = tuple[tuple[float, NodeCondition, int], ...]
-"""(start time, condition, term) for each change, oldest first."""
+class ConditionChange(NamedTuple):
+    began_at: float
+    condition: NodeCondition
+    term: int
+
+
+ConditionChanges = tuple[ConditionChange, ...]  # the oldest first
 
 
 class RoleHistory:
@@ -52,12 +59,11 @@ class RoleHistory:
         """Insert a past change. Do nothing unless it happened before the console first saw the node."""
         if not self.changes or moment >= self._first_seen_at:
             return
-        if (moment, condition, term) in self.changes:
+        past = ConditionChange(moment, condition, term)
+        if past in self.changes:
             return  # every host report repeats the same change
-        later = next(
-            position for position, change in enumerate(self.changes) if change[0] >= min(moment, self._first_seen_at)
-        )
-        self.changes = (*self.changes[:later], (moment, condition, term), *self.changes[later:])
+        later = next(position for position, change in enumerate(self.changes) if change.began_at >= moment)
+        self.changes = (*self.changes[:later], past, *self.changes[later:])
 
     def record(self, now: float, condition: NodeCondition, term: int) -> None:
         """Record the node's condition from `now` on, if it has changed. The past is never rewritten."""
@@ -69,14 +75,20 @@ class RoleHistory:
         """Return a copy of `changes` with this condition appended if it is new. The history is unchanged."""
         if self.changes:
             last = self.changes[-1]
-            if last[1] is condition and last[2] == term:
+            if last.condition is condition and last.term == term:
                 return self.changes
-            now = max(now, last[0])
-        recent = self.changes[-CHANGES_MAX + 1 :]
-        oldest = 0
-        while oldest + 1 < len(recent) and recent[oldest + 1][0] < now - HISTORY_SECONDS - MARGIN_SECONDS:
-            oldest += 1
-        return (*recent[oldest:], (now, condition, term))
+            now = max(now, last.began_at)  # the changes stay in order, even if the clock is set back
+        kept = _still_shown(self.changes[-CHANGES_MAX + 1 :], now)
+        return (*kept, ConditionChange(now, condition, term))
+
+
+def _still_shown(changes: ConditionChanges, now: float) -> ConditionChanges:
+    """Drop the changes that had ended before the history begins. The one that was in force then is still needed."""
+    history_begins_at = now - HISTORY_SECONDS - MARGIN_SECONDS
+    oldest = 0
+    while oldest + 1 < len(changes) and changes[oldest + 1].began_at < history_begins_at:
+        oldest += 1
+    return changes[oldest:]
 
 
 def role_cells(changes: ConditionChanges, now: float, width: int) -> list[RoleCell]:
@@ -92,17 +104,16 @@ def role_cells(changes: ConditionChanges, now: float, width: int) -> list[RoleCe
         end = (bucket + 1) * step
         shown = attrs.evolve(current, begins=False) if current.begins else current
         shown_weight = -1
-        while position < len(changes) and changes[position][0] < end:
-            moment, condition, term = changes[position]
-            if condition is NodeCondition.ASKING and current.condition is not None:
-                position += 1  # keep the previous condition while reconnecting
-                continue
-            began_here = moment >= bucket * step and condition is not current.condition
-            current = RoleCell(condition, term, began_here)
-            weight = _IMPORTANCE.get(condition, 0)
+        while position < len(changes) and changes[position].began_at < end:
+            change = changes[position]
+            position += 1
+            if change.condition is NodeCondition.ASKING and current.condition is not None:
+                continue  # keep the previous condition while reconnecting
+            began_here = change.began_at >= bucket * step and change.condition is not current.condition
+            current = RoleCell(change.condition, change.term, began_here)
+            weight = _IMPORTANCE.get(change.condition, 0)
             if weight >= shown_weight or not began_here:
                 shown = current
                 shown_weight = weight if began_here else -1
-            position += 1
         cells.append(shown)
     return cells
