@@ -87,7 +87,6 @@ class ConnectionState(enum.Enum):
     LIVE = "LIVE"
     STALE = "STALE"  # no node responds, so the last known state is shown
     DOWN = "STOPPED"  # no node responds, because `swarmtui down` was run
-    MISMATCH = "VERSION"  # the nodes use a different protocol version
 
 
 @attrs.frozen

@@ -425,7 +425,7 @@ class Model:
             facts=facts,
             usage=self.usage,
             earlier_banners=tuple(map(self.costs.with_cost, self.incident_tracker.earlier_banners(banner))),
-            sides=assessment.partition_sides,
+            sides=assessment.cuts.sides(),
             writes=self.write_rate.counts,
             connections=self.connections.seconds,
             outages=tuple(self.incident_tracker.outages.end_by_start.items()),

@@ -107,3 +107,6 @@ LOOKS: Mapping[NodeCondition, Look] = {
     NodeCondition.EXCLUDED: Look("■", "excluded", "quiet"),
     NodeCondition.DOWN: Look("✗", "DOWN", "down"),
 }
+
+
+CAMPAIGNING = (NodeCondition.PRE_CANDIDATE, NodeCondition.CANDIDATE)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from functools import cached_property
 
-from swarmtui.console.model.cluster_assessment import ClusterAssessment
+from swarmtui.console.model.cluster_assessment import ClusterAssessment, ConsoleConnection
 from swarmtui.console.model.cluster_snapshot import Banner, ConnectionState, CurrentLeader
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.node_knowledge import NodeKnowledge
@@ -80,13 +80,13 @@ class SwarmAssessment(ClusterAssessment):
         return QuorumState(managers.total, managers.reachable, held=is_held, known=not self._seen.failure)
 
     @cached_property
-    def connection(self) -> tuple[ConnectionState, float | None, str]:
+    def connection(self) -> ConsoleConnection:
         seen = self._seen
         if seen.read_at is None:
-            return ConnectionState.CONNECTING, None, seen.failure
+            return ConsoleConnection(ConnectionState.CONNECTING, None, seen.failure)
         if seen.failure:
-            return ConnectionState.STALE, seen.read_at, seen.failure
-        return ConnectionState.LIVE, None, ""
+            return ConsoleConnection(ConnectionState.STALE, seen.read_at, seen.failure)
+        return ConsoleConnection(ConnectionState.LIVE)
 
     @property
     def banner(self) -> Banner | None:

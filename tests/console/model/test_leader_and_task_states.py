@@ -6,6 +6,7 @@ import attrs
 import pytest
 
 from swarmtui.console.model.cluster_snapshot import ConnectionState
+from swarmtui.console.model.happened.election_outlook import find_minority_leader
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.model.observations import HostSeen, MarkSeen, NodeLost, RecordsSeen
 from swarmtui.console.model.services import ServiceState
@@ -68,7 +69,7 @@ def test_a_leader_that_reports_no_quorum_is_not_shown_as_leader(observed) -> Non
     cluster = observed.cluster
     mark = attrs.evolve(cluster.mark(cluster.nodes["n1"]), heard=("n1id", "n2id"), holds_quorum=False)
     observed.model.apply_observation(MarkSeen("n1", mark), observed.now)
-    minority_leader = observed.model.assessment(observed.now).minority_leader
+    minority_leader = find_minority_leader(observed.model.assessment(observed.now))
     assert minority_leader.description == "n1 reaches 2 of 5 managers: it cannot commit"
     assert observed.snapshot().quorum.health is QuorumHealth.NO_LEADER
 

@@ -15,6 +15,7 @@ from msgspec.structs import replace
 
 from swarmtui.console.model.cluster_assessment import ClusterAssessment
 from swarmtui.console.model.cluster_snapshot import Banner
+from swarmtui.console.model.happened.election_outlook import find_minority_leader, split_candidates
 from swarmtui.console.model.happened.task_places import describe_moves, nodes_of_moves
 from swarmtui.console.model.leaderships import LeadershipSpan
 from swarmtui.console.model.services import TaskRow
@@ -179,11 +180,12 @@ class Incident:
         """Return the node that leads after the fault, or those that try to."""
         if self.kept_leader:
             return [self.kept_leader[0]]
-        if assessment.minority_leader is not None and not assessment.quorum.held:
-            return [assessment.minority_leader.name]
+        minority_leader = find_minority_leader(assessment)
+        if minority_leader is not None and not assessment.quorum.held:
+            return [minority_leader.name]
         if self.leader_after:
             return [self.leader_after]
-        return [] if assessment.quorum.held else assessment.split_candidates
+        return [] if assessment.quorum.held else split_candidates(assessment)
 
     def _heading(self) -> str:
         between = ["…"] if len(self.earlier) > 1 else []
@@ -200,7 +202,7 @@ class Incident:
             return [f"{leader} still leads term {term}", "writes continued"]
         if not (self.has_taken_effect or self.leader_after):
             return []
-        minority_leader = assessment.minority_leader
+        minority_leader = find_minority_leader(assessment)
         if minority_leader is not None and not quorum.held:
             return [minority_leader.description, minority_leader.election_forecast]
         steps = [self._leader_text(assessment), self._outage_text(assessment.now, quorum)]
@@ -218,8 +220,8 @@ class Incident:
             return (
                 f"{self.leader_after} leads term {self.term_after} after {format_duration(self.leader_after_s or 0.0)}"
             )
-        if not quorum.held and assessment.split_candidates:
-            return f"split vote in term {assessment.leadership.term}: {' '.join(assessment.split_candidates)}"
+        if not quorum.held and (candidates := split_candidates(assessment)):
+            return f"split vote in term {assessment.leadership.term}: {' '.join(candidates)}"
         if quorum.health is QuorumHealth.ELECTING:
             return "electing"
         if quorum.held:

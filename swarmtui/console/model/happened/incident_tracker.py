@@ -383,7 +383,7 @@ def _incident_of(fault: FaultChange, assessment: ClusterAssessment) -> Incident:
     nodes = fault.nodes
     subject = ""
     if traits.cuts_off_groups:
-        _, *others = main_side_first(fault.sides or assessment.partition_sides, assessment.voters)
+        _, *others = main_side_first(fault.sides or assessment.cuts.sides(), assessment.voters)
         cut_off = frozenset[str]().union(*others)
         verb = incident.CUT_OFF
         nodes = tuple(name for name in fault.nodes if name in cut_off) or fault.nodes

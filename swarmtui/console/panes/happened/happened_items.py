@@ -201,9 +201,6 @@ def _connection_notice(view: View) -> tuple[str, str, list[str]]:
         case ConnectionState.DOWN:
             stopped = f"stopped at {since} with swarmtui down" if since else "stopped with swarmtui down"
             return "■", "strong", [stopped, snapshot.gone_reason or "`swarmtui up` starts it again"]
-        case ConnectionState.MISMATCH:
-            reason = snapshot.connection_reason or "the nodes use a different protocol version"
-            return "✗", "bad", [reason, "upgrade the older swarmtui"]
     return "?", "quiet", ["connecting", snapshot.connection_reason or "no node has responded yet"]
 
 

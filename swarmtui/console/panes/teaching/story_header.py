@@ -6,12 +6,10 @@ import attrs
 from msgspec.structs import replace
 
 from swarmtui.console.model.cluster_snapshot import ClusterSnapshot, CurrentLeader
-from swarmtui.console.model.node_condition import NodeCondition
+from swarmtui.console.model.node_condition import CAMPAIGNING, NodeCondition
 from swarmtui.console.panes.teaching.story_cards import node_in_frame
 from swarmtui.console.stories.story import Phase, StoryFrame
 from swarmtui.health.managers.quorum import QuorumHealth
-
-CAMPAIGNING = (NodeCondition.PRE_CANDIDATE, NodeCondition.CANDIDATE)
 
 
 @attrs.frozen
