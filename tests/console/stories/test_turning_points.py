@@ -196,7 +196,7 @@ async def test_a_paused_leader_learns_of_the_new_term_before_its_write_is_overwr
         assert "LEADER?" not in console.cards(story, learned)
 
 
-@pytest.mark.parametrize(("fault", "expected"), [("pause", "fault new term repair"), ("kill", "fault repair")])
+@pytest.mark.parametrize(("fault", "expected"), [("pause", "fault new term catch up"), ("kill", "fault catch up")])
 @simulated
 async def test_only_a_leader_that_was_paused_still_takes_itself_for_the_leader(world: World, fault, expected):
     async with story_console(world) as console:
