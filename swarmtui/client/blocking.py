@@ -42,6 +42,7 @@ if TYPE_CHECKING:
         write = _call(Keys.write)
         list = _call(Keys.list)
         names = _call(Keys.names)
+        previews = _call(Keys.previews)
         lock = _lock(Keys.lock)
         watch = _stream(Keys.watch)
 

@@ -22,7 +22,7 @@ RETRY_S = 1.0
 
 
 class OutputStreams:
-    def __init__(self, cluster: Cluster, sink: Sink, nursery: trio.Nursery, *, hides_credentials: bool) -> None:
+    def __init__(self, cluster: Cluster, sink: Sink, nursery: trio.Nursery, *, hides_credentials: bool = False) -> None:
         self._hides_credentials = hides_credentials
         self._cluster = cluster
         self._sink = sink
