@@ -27,7 +27,7 @@ from tests.system.cluster.real_cluster import ROOT
 from tests.system.promises.history import NO_HISTORY, unpack_commit
 
 LIST = Path(__file__).with_suffix(".toml")
-REASONS = ("wording", "internal-import", "ended-refusal", "corrected-result")
+REASONS = ("wording", "internals", "ended-refusal", "corrected-result", "listed-break")
 TESTS = Path("tests/system/cluster")  # in the previous release
 WORKERS = 3
 TEST_LIMIT_S = 300  # longer than usual, because other parts of the release tier run beside it

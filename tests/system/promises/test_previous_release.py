@@ -6,6 +6,7 @@ import os
 import signal
 import subprocess
 import sys
+import tomllib
 
 import pytest
 
@@ -133,3 +134,9 @@ def test_the_list_must_match_the_failures_of_the_chosen_files():
 def test_each_listed_test_needs_an_accepted_reason(table, problem):
     with pytest.raises(ValueError, match=problem):
         parse_list(f'commit = "abc"\n{table}')
+
+
+def test_each_break_is_in_the_changelog():
+    changelog = (ROOT / "CHANGELOG.md").read_text()
+    quotes = set(tomllib.loads(LIST.read_text())["listed-break"].values())
+    assert not {quote for quote in quotes if quote not in changelog}, f"correct the quotes in {LIST.name}"
