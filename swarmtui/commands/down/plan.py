@@ -194,7 +194,7 @@ def down_refusal(facts: DownFacts, options: DownOptions) -> CommandRefusal | Non
     if facts.named_project is not None and facts.removed_namesakes and not options.yes:
         return _namesake_refusal(facts.name, facts.named_project, facts.removed_namesakes)
     if facts.other_files_problem:
-        return CommandRefusal(RefusalReason.AMBIGUOUS_NAME, facts.other_files_problem)
+        return CommandRefusal(RefusalReason.OTHER_FILES, facts.other_files_problem)
     if facts.origin_problem:
         return CommandRefusal(RefusalReason.MAYBE_A_COPY, facts.origin_problem)
     if facts.is_busy:

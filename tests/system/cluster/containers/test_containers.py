@@ -192,7 +192,7 @@ def test_volumes_outlive_a_killed_host_and_an_unreachable_engine(project: RealCl
     compose(project, {"db": box("echo run >> /data/runs; exec sleep 300", volumes=["data:/data"])})
     project.run("up", "-d")
     psutil.Process(project.host_pid()).kill()
-    wait_for(lambda: engine.names() == [], "the container to be removed")
+    wait_for(lambda: engine.names("status=running") == [], "the container to stop")
     project.run("up", "-d")
     assert project.run("exec", "db", "cat", "/data/runs").stdout == "run\nrun\n"
     project.run("down")

@@ -70,7 +70,7 @@ def test_the_tasks_of_a_copy_never_call_the_database_of_the_original(others: Pat
     shop.run("up", "-d")
     assert "volumes are not included" in shop.run("raft", "snapshot", "save", "backup").stderr
     (shop.directory / "called").unlink()
-    shutil.copytree(shop.directory, copy.directory)
+    shutil.copytree(shop.directory, copy.directory, ignore=shutil.ignore_patterns("port-owners"))  # it has pipes
     assert f"port {first} of db is taken by the cluster in {shop.directory}" in copy.run("up", "-d", expect=1).stderr
 
     second = free_port()

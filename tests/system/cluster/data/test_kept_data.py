@@ -95,14 +95,15 @@ def test_the_volumes_of_processes_follow_the_same_rules(cluster: RealCluster) ->
     assert [path.parent.name for path in cluster.data.glob("volumes/*/row")] == ["mail"]
 
 
-def test_a_plain_down_keeps_the_volumes_of_a_file_that_compose_would_not_read(cluster: RealCluster) -> None:
+def test_down_keeps_the_volumes_of_a_file_that_it_does_not_name(cluster: RealCluster) -> None:
     db = {"command": "sleep 300", "volumes": ["data:/data", "logs:/logs"]}
     compose(cluster, {"db": db}, volumes={"data": {}, "logs": {}})
     (cluster.directory / "prod.yaml").write_text("{services: {db: {volumes: [prod:/data]}}, volumes: {prod: {}}}")
     with_prod = ("-f", "compose.yaml", "-f", "prod.yaml")
     cluster.run(*with_prod, "up", "-d")
-    cluster.run("down", "-v")
-    assert [path.name for path in cluster.data.glob("volumes/*")] == ["prod"]
+    assert "-f compose.yaml down -v" in cluster.run("down", "-v", expect=1).stderr
+    cluster.run("-f", "compose.yaml", "down", "-v")
+    assert "prod" in [path.name for path in cluster.data.glob("volumes/*")]
     cluster.run(*with_prod, "down", "-v")
     assert not cluster.data.exists()
 

@@ -76,7 +76,7 @@ def test_composes_volume_is_used_once_it_is_free_and_never_deleted(project: Real
         project.run("down", "--volumes")
 
     project.directory = original
-    assert "docker volume rm myshopv2_data" in project.run("down", "--volumes").stderr
+    assert "docker volume rm myshopv2_data" in project.run("down", "--volumes", expect=1).stderr
     assert "myshopv2_data" in volumes(engine)
 
 
@@ -127,7 +127,7 @@ def test_the_clusters_volumes_take_precedence_over_composes_and_are_reported_aft
     shutil.rmtree(project.directory)
     clone.rename(project.directory)
     assert own in project.run("up", "-d", "-p", "own").stderr
-    project.run("down", "--volumes")
+    project.run("down", "--volumes", expect=1)
     assert own in volumes(engine)
 
 
