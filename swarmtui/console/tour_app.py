@@ -1,7 +1,4 @@
-"""Runs a lesson that turns its own pages until someone presses a key or clicks.
-
-Before it turns a page about a log entry, it plays that entry's story.
-"""
+"""Runs a lesson that turns its own pages until someone presses a key or clicks."""
 
 from __future__ import annotations
 
@@ -63,7 +60,6 @@ class TourApp(LessonApp):
         super().__init__(*arguments, **options)
         self.autoplay = Autoplay(loops)
         self.panel.set_automatic(True)
-        self._replayed_entry = 0
 
     @on(events.Ready)
     def _begin_tour(self) -> None:
@@ -73,11 +69,6 @@ class TourApp(LessonApp):
         if (self.panel.is_busy and not self._player.needs) or not self.screen_stack:
             return
         match self.autoplay.next_action(self.course.page, self.state.now()):
-            case Cue.TURN if self.state.story_player.frame is not None:
-                pass  # the story is still playing
-            case Cue.TURN if self.page_entry not in (0, self._replayed_entry):
-                self._replayed_entry = self.page_entry
-                self.action_replay_change()
             case Cue.TURN:
                 self.action_turn_page(1)
             case Cue.REWIND:
@@ -101,6 +92,4 @@ class TourApp(LessonApp):
         keys = ["q", "ctrl+c"]
         if self.share:
             keys.append(HIDE_KEY)
-        if self.state.story_player.frame is not None:
-            keys += ["pagedown", "pageup", "space"]
         return keys
