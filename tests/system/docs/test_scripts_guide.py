@@ -95,7 +95,7 @@ def test_the_block_is_short_and_the_help_points_to_its_check() -> None:
 def test_the_commands_of_the_block_tell_broken_edits_from_working_ones(agents: tuple[Agent, Agent]) -> None:
     agent, second = agents
     agent.run(CHECK)
-    address = agent.run("port web 8000").stdout.strip()
+    address = agent.run("port web").stdout.strip()
     assert "no answer was seen: worker (only an output check)" in agent.run("up --wait --build").stdout
 
     agent.edit("app.py", '"ok"', "misspelt")
@@ -119,7 +119,7 @@ def test_the_commands_of_the_block_tell_broken_edits_from_working_ones(agents: t
 
     second.run("up --wait --free-ports")
     second.run(CHECK)
-    assert second.run("port web 8000").stdout.strip() != address
+    assert second.run("port web").stdout.strip() != address
     second.run("down --volumes")
     assert not second.cluster.data.exists()
     assert urlopen(f"http://{address}/health").read() == b"ok"
