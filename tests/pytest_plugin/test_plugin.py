@@ -229,7 +229,8 @@ def test_another_program_on_a_replaced_port_fails_the_tests_of_a_task_that_conne
     connect = f"import socket; held = socket.create_connection(('127.0.0.1', {port}))"
     files = {"compose.yaml": project(f"{port}:auto"), "echo.py": connect + ECHO}
     with socket.create_server(("127.0.0.1", port)):
-        run = run_pytest(tmp_path, tests, "-Wignore", "-o", "swarmtui_accept_ports=1", files=files)
+        settings = ("-o", "swarmtui_accept_ports=1", "-o", "swarmtui_strict=false")
+        run = run_pytest(tmp_path, tests, "-Wignore", *settings, files=files)
         assert [f"add {port} to swarmtui_accept_ports" in text for text in run.problems.values()] == [True, True]
         run = run_pytest(tmp_path, tests, "-Werror", "-o", f"swarmtui_accept_ports=1 {port}", files=files)
         assert run.passed == 2
