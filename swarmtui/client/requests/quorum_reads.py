@@ -100,7 +100,7 @@ class QuorumReads:
         if isinstance(answer, KeyRows):
             return answer
         await trio.lowlevel.checkpoint()  # read pending data first, in case this process was the one that stalled
-        if source.link.heard_at < sent_at:
+        if source.link.heard_at <= sent_at:
             self._connections.suspect(source.link.name)
             source.skip()
         return None
