@@ -57,10 +57,10 @@ def refuse_other_files_for_run(context: Context, project: LoadedProject, options
     start = context.place.working_directory
     last_words = []
     own_words = []
-    if not source.selection.is_named and last.names and last.names != own.names:
+    if not source.selection.is_named and not last.are_defaults and last.names and last.names != own.names:
         last_words += _option_words("-f", _paths(last.names, project.base), start)
         own_words += _option_words("-f", source.paths, start)
-    if last.env_files and not own.env_files:
+    if not own.env_files and _paths(last.env_files, project.base) not in ([], [project.env_file]):
         last_words += _option_words("--env-file", _paths(last.env_files, project.base), start)
         own_words += _option_words("--env-file", [project.env_file if project.env_file.exists() else _NO_FILE], start)
     if last_words:
@@ -130,7 +130,8 @@ def _paths(names: Sequence[str], base: Path) -> list[Path]:
 def _describe_read_files(source: SelectedFiles, base: Path) -> LastFiles:
     env_files = source.resolved.variables.paths(is_compose=is_yaml(source.paths[0].name))
     names = tuple(os.path.relpath(path, base) for path in source.paths)
-    return LastFiles(names, tuple(os.path.relpath(path, base) for path in env_files))
+    are_defaults = source.selection.files == source.selection.defaults
+    return LastFiles(names, tuple(os.path.relpath(path, base) for path in env_files), are_defaults)
 
 
 def _env_files_to_name(context: Context, first_file: Path) -> list[Path]:

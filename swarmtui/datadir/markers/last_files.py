@@ -15,6 +15,7 @@ FILE_NAME = "last-files.json"
 class LastFiles:
     names: tuple[str, ...] = ()  # the files' paths, relative to the directory that holds `.swarmtui/`
     env_files: tuple[str, ...] = ()  # likewise, of the files that have replaced `.env`
+    are_defaults: bool = False  # whether `names` were the default files, which may have changed since
 
 
 def read_last_files(directory: Path) -> LastFiles:

@@ -153,3 +153,17 @@ async def test_without_a_replica_of_the_old_version_nothing_is_rolled_back(world
     await world.must("down")
     await world.must_fail("up -d")
     assert await versions(world) == []
+
+
+@simulated
+async def test_run_follows_the_default_files_if_the_latest_up_has_named_no_others(world: World) -> None:
+    compose(world, db={}, web={"depends_on": ["db"]})
+    world.write(".env", "")
+    await world.must("--env-file .env up -d")
+    await world.must("run web true")
+    compose(world, "compose.override.yaml", db={"environment": ["MODE=dev"]})
+    await world.must("run web true")
+    await world.must("up -d")
+    (world.project / "compose.override.yaml").unlink()
+    await world.must("run web true")
+    await world.must("up -d")
