@@ -7,6 +7,7 @@ So a comment is no change, and neither is a change by hand, a restart or an imag
 from __future__ import annotations
 
 import os
+import shlex
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
@@ -19,11 +20,13 @@ from swarmtui.commands.apply.outdated_processes import find_outdated_processes
 from swarmtui.commands.framework.command import Context
 from swarmtui.commands.framework.errors import CommandFailed
 from swarmtui.commands.loading.cluster_files import Choice, read_project_files
+from swarmtui.commands.loading.file_choice import option_words
 from swarmtui.commands.loading.loaded_project import LoadedProject, SelectedFiles
 from swarmtui.commands.loading.shell import shell_of_cluster
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.query.views import TableSnapshot, fetch
 from swarmtui.commands.resources.secrets import non_external_sources, plan_value
+from swarmtui.commands.selection.project import select_files_of
 from swarmtui.commands.selection.resolved import ResolvedProject
 from swarmtui.commands.selection.variables import EnvFiles
 from swarmtui.datadir.host_info import host_environment
@@ -37,8 +40,6 @@ from swarmtui.parsing.user_files import has_read_pipe
 from swarmtui.project.cluster_file import ClusterFile
 from swarmtui.project.compose.secrets import ValueSource
 from swarmtui.project.file_text import is_yaml
-
-APPLY = "apply that with: swarmtui up --wait"
 
 
 def record_applied(project: LoadedProject, options: UpOptions, accepted: Sequence[ServiceSpec]) -> None:
@@ -89,7 +90,10 @@ async def find_unapplied(context: Context, names: Collection[str]) -> str:
     shell = _shell_with_secrets(context, directory)
     readings = read_readings(directory)
     applied_names = {name for reading in readings for name in reading.services}
+    outdated = _outdated_processes(context, judged, tables, shell)
+    outdated = {name: f"{name} is outdated, because {reason}" for name, reason in outdated.items()}
     changes: dict[str, str] = {}
+    commands = []
     for reading in readings:
         if judged.keys().isdisjoint(reading.services):
             continue
@@ -97,13 +101,40 @@ async def find_unapplied(context: Context, names: Collection[str]) -> str:
             file = _read_again(context, reading, shell)
         except CommandFailed as error:
             return f"the project's files are not applied: {error}"
-        changes |= _changed_services(reading, file, judged)
-        changes |= await _changed_values(context, file, judged.keys() & reading.services.keys())
+        found = {name: outdated.pop(name) for name in reading.services if name in outdated}
+        found |= _changed_services(reading, file, judged)
+        found |= await _changed_values(context, file, judged.keys() & reading.services.keys())
         if not names:
-            changes |= {name: f"{name} is new in the files" for name in file.services if name not in applied_names}
-    for name, reason in _outdated_processes(context, judged, tables, shell).items():
-        changes.setdefault(name, f"{name} is outdated, because {reason}")
-    return f"{'; '.join(changes.values())}; {APPLY}" if changes else ""
+            found |= {name: f"{name} is new in the files" for name in file.services if name not in applied_names}
+        if found:
+            commands.append(_command_to_repeat(context, reading))
+        changes |= found
+    if outdated:  # no file has these services
+        changes |= outdated
+        commands.append(shlex.join(["swarmtui", "restart", *outdated]))
+    if not changes:
+        return ""
+    return f"{'; '.join(changes.values())}; apply that with: {' && '.join(dict.fromkeys(commands))}"
+
+
+def _command_to_repeat(context: Context, reading: Reading) -> str:
+    """Return the `up` that reads the same files. A plain one might give the services other values, or skip them."""
+    base = context.cluster.directory.parent
+    start = context.place.working_directory
+    files = _absolute(base, reading.files)
+    words = ["swarmtui"]
+    if files != select_files_of(context, context.cluster.directory).defaults:
+        words += option_words("-f", files, start)
+    words += option_words("--env-file", _absolute(base, reading.env_files), start)
+    words += [word for profile in reading.profiles for word in ("--profile", profile)]
+    words += ["up", "--wait"]
+    if reading.no_deps:
+        words.append("--no-deps")
+    return shlex.join([*words, *reading.named_services])
+
+
+def _absolute(base: Path, names: Sequence[str]) -> tuple[Path, ...]:
+    return tuple(Path(os.path.normpath(base / name)) for name in names)
 
 
 def _is_judged(service: Service, names: Collection[str]) -> bool:
@@ -124,13 +155,10 @@ def _shell_with_secrets(context: Context, directory: Path) -> dict[str, str]:
 def _read_again(context: Context, reading: Reading, shell: Mapping[str, str]) -> ClusterFile:
     """Raises CommandFailed."""
     base = context.cluster.directory.parent
-
-    def absolute(names: Sequence[str]) -> tuple[Path, ...]:
-        return tuple(Path(os.path.normpath(base / name)) for name in names)
-
-    variables = EnvFiles(reading.env_files, base, shell, absolute(reading.outer_directories))
+    variables = EnvFiles(reading.env_files, base, shell, _absolute(base, reading.outer_directories))
+    files = _absolute(base, reading.files)
     project = ResolvedProject(
-        absolute(reading.files), variables, reading.profiles, name=reading.project_name, entered=Path(reading.entered)
+        files, variables, reading.profiles, name=reading.project_name, entered=Path(reading.entered)
     )
     choice = Choice(services=reading.named_services, no_deps=reading.no_deps, may_be_empty=True)
     manifest = context.cluster.manifest

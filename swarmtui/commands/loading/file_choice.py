@@ -58,11 +58,11 @@ def refuse_other_files_for_run(context: Context, project: LoadedProject, options
     last_words = []
     own_words = []
     if not source.selection.is_named and not last.are_defaults and last.names and last.names != own.names:
-        last_words += _option_words("-f", _paths(last.names, project.base), start)
-        own_words += _option_words("-f", source.paths, start)
+        last_words += option_words("-f", _paths(last.names, project.base), start)
+        own_words += option_words("-f", source.paths, start)
     if not own.env_files and _paths(last.env_files, project.base) not in ([], [project.env_file]):
-        last_words += _option_words("--env-file", _paths(last.env_files, project.base), start)
-        own_words += _option_words("--env-file", [project.env_file if project.env_file.exists() else _NO_FILE], start)
+        last_words += option_words("--env-file", _paths(last.env_files, project.base), start)
+        own_words += option_words("--env-file", [project.env_file if project.env_file.exists() else _NO_FILE], start)
     if last_words:
         lines = [
             f"the latest up had {shlex.join(last_words)}, and this command would change its services without that",
@@ -87,11 +87,11 @@ def describe_other_default_files(context: Context, selection: Selection, typed: 
     if selection.is_named or not selection.files or not selection.has_other_defaults:
         return ""
     start = context.place.working_directory
-    own_words = _option_words("-f", selection.files, start)
+    own_words = option_words("-f", selection.files, start)
     if selection.piped:  # only the cluster has their text
         own_words = ["--cluster", os.path.relpath(selection.base, start)]
-    default_words = _option_words("-f", selection.defaults, start)
-    default_words += _option_words("--env-file", _env_files_to_name(context, selection.defaults[0]), start)
+    default_words = option_words("-f", selection.defaults, start)
+    default_words += option_words("--env-file", _env_files_to_name(context, selection.defaults[0]), start)
     use_default = f"to use the default: {typed.with_options(default_words)}"
     cluster = context.machine.manifest(selection.directory)
     default_selection = replace(selection, files=selection.defaults)
@@ -119,7 +119,7 @@ def _compose_file_line(context: Context, paths: Sequence[Path], base: Path) -> l
     return [f"to make the cluster's the default, put this into {env_file}: COMPOSE_FILE={shlex.quote(names)}"]
 
 
-def _option_words(flag: str, paths: Sequence[Path], start: Path) -> list[str]:
+def option_words(flag: str, paths: Sequence[Path], start: Path) -> list[str]:
     return [word for path in paths for word in (flag, short_path(path, start))]
 
 

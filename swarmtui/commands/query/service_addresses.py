@@ -33,8 +33,9 @@ def summarize_addresses(service: Service, table: PortTable = NO_MOVED_PORTS) -> 
 def describe_addresses(services: Sequence[Service], table: PortTable) -> Iterator[str]:
     """Yield the last lines of `up`, such as `db is at 127.0.0.1:14231 instead of 5432`."""
     services = sorted((service for service in services if not service.wants_none), key=lambda service: service.name)
+    names = {service.name for service in services}
     for service in services:
-        if calls := calls_of(service.spec.task_template.container_spec):
+        if calls := [call for call in calls_of(service.spec.task_template.container_spec) if call.service in names]:
             called = join_names(list(dict.fromkeys(call.service for call in calls)))
             settings = join_names(list(dict.fromkeys(call.setting for call in calls)))
             yield f"{service.name} reaches {called} through local addresses in {settings}"

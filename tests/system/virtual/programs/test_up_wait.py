@@ -217,3 +217,34 @@ async def test_each_failed_wait_prints_the_programs_error_once(world, restart):
         result = await world.run(line)
         assert result.code == 1
         assert (result.out + result.error).count("KeyError") == 1, line
+
+
+@pytest.mark.parametrize(
+    ("lines", "edited", "advice"),
+    [
+        (["up -d"], ".env", "swarmtui up --wait"),
+        (["--env-file test.env up -d"], "test.env", "swarmtui --env-file test.env up --wait"),
+        (["--profile tools up -d"], ".env", "swarmtui --profile tools up --wait"),
+        (["-f compose.yaml -f dev.yaml up -d"], ".env", "swarmtui -f compose.yaml -f dev.yaml up --wait"),
+        (["up -d", "up -d tool"], ".env", "swarmtui up --wait && swarmtui up --wait tool"),
+        (
+            ["up -d", "service create --name own -- sleep infinity"],
+            ".env",
+            "swarmtui up --wait && swarmtui restart own",
+        ),
+    ],
+)
+@simulated
+async def test_the_advice_applies_an_edit_as_the_service_was_started(world, lines, edited, advice):
+    compose(world, web={}, tool={"profiles": ["tools"]})
+    compose(world, "dev.yaml", web={"environment": ["MODE=dev"]})
+    for name in (".env", "test.env"):
+        world.write(name, "DB=old")
+    for line in lines:
+        await world.must(line)
+    world.write(edited, "DB=new")
+    assert (await world.must_fail("status --wait")).endswith(f"apply that with: {advice}\n")
+    for command in advice.split(" && "):
+        await world.must(command.removeprefix("swarmtui "))
+    await world.must("status --wait")
+    assert world.running("web")[0].environment["DB"] == "new"
