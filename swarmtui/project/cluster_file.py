@@ -96,6 +96,7 @@ class ClusterFile:
     sources: tuple[ValueSource, ...] = ()  # sources of the secrets and configs
     has_explicit_nodes: bool = True  # whether nodes were given, by name or by count; if not, the defaults apply
     inactive_services: tuple[str, ...] = ()  # defined but not selected, such as those of an inactive profile
+    disabled_services: tuple[str, ...] = ()  # those of them whose profiles are inactive
     jobs: Mapping[str, Job] = {}  # the services, also inactive ones, that the file has under `jobs`
     job_errors: Mapping[str, str] = {}  # why a manual job cannot run, by its name; its spec is then incomplete
     env_file_errors: Mapping[str, str] = {}  # the missing `env_file` of each service whose spec lacks its variables
@@ -212,6 +213,7 @@ def parse_project(
         cluster_file,
         sources=tuple(_with_variable_value(source, root) for source in sources),
         inactive_services=services.inactive,
+        disabled_services=services.inactive,
         jobs=jobs,
         job_errors=job_errors,
         env_file_errors=env_file_errors,

@@ -1,6 +1,7 @@
 """Knows which of the file's ports are meant for the project's own services, and records that for other clusters.
 
 The user asks for another server by scaling its service to 0. That lasts until the service is scaled up or reset.
+A service of an inactive profile has no port either, unless it runs or the project's ports have moved.
 """
 
 from __future__ import annotations
@@ -51,7 +52,9 @@ async def record_own_ports(context: Context, options: UpOptions, project: Loaded
         scaled_to_zero = await find_scaled_to_zero(context, options, project)
     services = all_services(project)
     scaled_to_zero -= {spec.name for spec in services if replicas_of(spec.mode) == 0} - named  # a file may change
-    ports = declared_ports(spec for spec in services if replicas_of(spec.mode) != 0)
+    still_running = {own.service for own in earlier.ports if is_running}
+    disabled = set(project.file.disabled_services) - still_running
+    ports = declared_ports(spec for spec in services if replicas_of(spec.mode) != 0 and spec.name not in disabled)
     served = set()
     if project.ports is not None:
         ports = {change.old: change.service for change in project.ports.table.tcp_changes}

@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 import trio
 
+from swarmtui.datadir.markers.own_ports import read_own_ports
 from tests.system.virtual.projects import compose, running
 from tests.system.virtual.world import World, simulated
 
@@ -167,3 +168,16 @@ async def test_run_follows_the_default_files_if_the_latest_up_has_named_no_other
     (world.project / "compose.override.yaml").unlink()
     await world.must("run web true")
     await world.must("up -d")
+
+
+@simulated
+async def test_the_port_of_an_inactive_profile_may_lead_to_another_clusters_server(world: World) -> None:
+    def guarded_ports() -> list[int]:
+        return sorted(own.port for own in read_own_ports(world.cluster_directory).ports)
+
+    compose(world, db={"ports": ["5432:auto"], "profiles": ["local"]}, cache={"ports": ["6379:auto"]}, worker={})
+    await world.must("up -d worker")
+    assert guarded_ports() == [6379]
+    await world.must("--profile local up -d")
+    await world.must("up -d")
+    assert guarded_ports() == [5432, 6379]
