@@ -106,7 +106,7 @@ def test_an_update_to_an_image_whose_own_check_fails_is_a_failure(tmp_path, one_
     assert "stopped it for failing its health check" in said
     assert "hunter2" not in said
     assert "check-output" not in said
-    assert "resumes the paused update of app_web" in project.deploy("--resolve-image=never", "--dry-run")
+    assert "app_web has failed, and stays paused" in project.deploy("--resolve-image=never", "--dry-run")
 
 
 @pytest.mark.release
