@@ -35,7 +35,8 @@ class FileStates:
         """Return the paths that were created, changed or deleted since they were last seen."""
         old_states = self._states
         self._states = self._read_all()
-        return {Path(path) for path, _ in old_states.items() ^ self._states.items()}
+        changed = (path for path, state in self._states.items() if old_states.get(path) != state)
+        return set(map(Path, (*changed, *(old_states.keys() - self._states.keys()))))
 
     def _read_all(self) -> dict[str, _State]:
         paths: list[str] = []

@@ -53,7 +53,9 @@ class WatchedDirectories:
 
     def watched_paths(self, real_path: Path) -> set[Path]:
         """Return the paths, as the rules name them, that lead to this real path."""
-        inside = {directory / real_path.name for directory in self.names.get(real_path.parent, ())}
+        parent = real_path.parent
+        # Most paths have no link, and a new Path would have to compute its text and hash again.
+        inside = {real_path if name == parent else name / real_path.name for name in self.names.get(parent, ())}
         return inside | {path for path, root in self.roots.items() if root.real == real_path}
 
     def changed_since(self, earlier: WatchedDirectories) -> set[Path]:

@@ -133,7 +133,7 @@ class KnownFiles:
         self._files: set[str] = set()
 
     def add(self, files: Iterable[Path]) -> None:
-        self._files.update(str(file) for file in files if os.path.lexists(file))
+        self._files.update(filter(os.path.lexists, set(map(str, files)) - self._files))
 
     def take_missing(self, changed: Sequence[Path]) -> set[Path]:
         """Forget and return the files below `changed` that no longer exist, with their missing directories."""
