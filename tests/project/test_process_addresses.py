@@ -133,3 +133,10 @@ def test_only_a_loopback_line_of_the_hosts_file_counts(tmp_path):
     assert not is_loopback_name("db", hosts)
     hosts.write_text("127.0.0.1\tlocalhost DB # cache\n::1 queue\n10.0.0.5 remote\n")
     assert [name for name in ("db", "cache", "queue", "remote") if is_loopback_name(name, hosts)] == ["db", "queue"]
+
+
+@pytest.mark.parametrize("network_mode", ["service:cache", "none"])
+def test_a_container_without_a_network_of_its_own_is_left_as_it_is(network_mode):
+    services = rewritten({"DB": "postgres://db/shop"}, db={"image": "postgres", "network_mode": network_mode})
+    assert container_of(services).env == ("DB=postgres://db/shop",)
+    assert find_unsafe_call(container_of(services), lambda port: True) is None

@@ -22,11 +22,15 @@ def find_unserved_call(context: Context, project: LoadedProject, callers: Iterab
     for spec in callers:
         if call := find_unsafe_call(spec.task_template.container_spec, has_listener):
             is_compose = any(is_yaml(path.name) for path in project.paths)
-            return PortProblem(describe_unsafe_call(spec.name, call), describe_remedy(spec.name, call, is_compose))
+            called = project.services.get(call.service)
+            ports = called.endpoint_spec.ports if called is not None else ()
+            is_published = any(port.published_port == call.port for port in ports)
+            remedy = _describe_remedy(spec.name, call, is_compose=is_compose, is_published=is_published)
+            return PortProblem(describe_unsafe_call(spec.name, call), remedy)
     return None
 
 
-def describe_remedy(name: str, call: ServiceCall, is_compose: bool) -> str:
+def _describe_remedy(name: str, call: ServiceCall, *, is_compose: bool, is_published: bool) -> str:
     """Compose must still be able to run the file, so an address of this machine goes under `x-swarmtui`."""
     port = call.port or "NUMBER"
     if call.kind is CallKind.UNDECLARED_PORT:
@@ -39,14 +43,17 @@ def describe_remedy(name: str, call: ServiceCall, is_compose: bool) -> str:
         lines = _lines_to_add(name, call.service, f"{other_port}:{port}", variables, is_compose)
         return f"stop that server, or if {name} does read {call.port_variable}, add:\n{lines}"
     port_line = f"{call.port_variable}: {port}" if is_compose else f'{call.port_variable} = "{port}"'
-    lines = _lines_to_add(name, call.service, f"{port}:{port}", {call.setting: LOOPBACK}, is_compose)
+    ports = "" if is_published else f"{port}:{port}"
+    lines = _lines_to_add(name, call.service, ports, {call.setting: LOOPBACK}, is_compose)
     return f"if it reads {call.port_variable}, add to its environment: {port_line}\notherwise add:\n{lines}"
 
 
 def _lines_to_add(caller: str, called: str, ports: str, variables: Mapping[str, str], is_compose: bool) -> str:
     if is_compose:
-        return (
-            f'  to {called}: ports: ["{ports}"]\n  to the x-swarmtui of {caller}: environment: {json.dumps(variables)}'
-        )
-    values = ", ".join(f'{name} = "{value}"' for name, value in variables.items())
-    return f'  to {called}: ports = ["{ports}"]\n  to the environment of {caller}: {values}'
+        to_called = f'  to {called}: ports: ["{ports}"]'
+        to_caller = f"  to the x-swarmtui of {caller}: environment: {json.dumps(variables)}"
+    else:
+        values = ", ".join(f'{name} = "{value}"' for name, value in variables.items())
+        to_called = f'  to {called}: ports = ["{ports}"]'
+        to_caller = f"  to the environment of {caller}: {values}"
+    return f"{to_called}\n{to_caller}" if ports else to_caller

@@ -65,3 +65,10 @@ def test_a_container_has_the_same_ports_whatever_is_selected(tmp_path):
     assert read(tmp_path)["db"].endpoint_spec.ports
     assert read(tmp_path)["db"] == read(tmp_path, services=("tool",))["db"]
     assert not read(tmp_path, is_stack=True)["db"].endpoint_spec.ports
+
+
+async def test_a_port_that_is_published_already_is_not_advised_again(run_command, empty, tmp_path):
+    write(tmp_path, {"DB_HOST": "db"}, {"image": "postgres", "ports": ["5432:5432"]})
+    with pytest.raises(CommandFailed, match="otherwise add:\n  to the x-swarmtui of web: ") as refused:
+        await run_command("up -d")
+    assert "to db" not in str(refused.value)
