@@ -5,6 +5,8 @@ are, so it can be behind a step or ahead of it. A card therefore has the newest 
 
 - the one that the steps so far have told, and
 - the last one that its node reported, up to the step's time and before anything that a later step tells.
+
+A node that has just been started has neither. Its card is that of the history, up to the term that is yet to start.
 """
 
 from __future__ import annotations
@@ -50,6 +52,7 @@ def with_roles(steps: Sequence[Step], events: Sequence[Event]) -> list[Step]:
     """Give each step the roles of all managers that are known, in place of those that it tells itself."""
     faults = [event for event in events if is_fault_or_repair(event) or ended_nodes(event) or started_node(event)]
     reported = [(event.node, role) for event in events if new_role(event) and (role := _role_after(event))]
+    contested_terms = {role.term for _, role in reported if role.condition is NodeCondition.CANDIDATE}
     told: dict[str, Role] = {}
     halted: dict[str, Role] = {}
     shown = []
@@ -58,10 +61,12 @@ def with_roles(steps: Sequence[Step], events: Sequence[Event]) -> list[Step]:
         roles = {name: role for name, role in reported if role.since <= step.moment and role.since < untold_at}
         own = {name: _dated(role, step.moment) for name, role in step.roles.items()}
         told = _newest(told, own)
+        newest_term = max((role.term for role in (*roles.values(), *told.values())), default=0)
+        next_term = min((term for term in contested_terms if term > newest_term), default=0)
         roles = _unless_disturbed(_newest(roles, told), step.moment, faults)
         roles |= {name: role for name, role in own.items() if role is told[name]}
         halted = _halted_nodes(halted, step, faults)
-        shown.append(attrs.evolve(step, roles=_with_one_leader(roles | halted)))
+        shown.append(attrs.evolve(step, roles=_with_one_leader(roles | halted), next_term=next_term))
     return shown
 
 

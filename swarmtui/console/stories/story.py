@@ -157,7 +157,7 @@ class Step:
     """One sentence (`text`), the rule behind it (`why`), its exchanges, and the scene once its messages have arrived.
 
     The cards show the history at `moment`. It is also the time of the step if `is_timed`. The managers' `roles`
-    replace those of the history.
+    replace those of the history. `next_term` is the first term that no candidate has started yet, or 0 if not known.
     """
 
     phase: Phase
@@ -168,6 +168,7 @@ class Step:
     scene: Scene = Scene()
     is_timed: bool = True
     roles: Mapping[str, Role] = attrs.field(factory=dict)
+    next_term: int = 0
 
     @property
     def is_animated(self) -> bool:
@@ -268,6 +269,10 @@ class StoryFrame:
     @property
     def roles(self) -> Mapping[str, Role]:
         return self._reached.roles
+
+    @property
+    def next_term(self) -> int:
+        return self._reached.next_term
 
     @property
     def _reached(self) -> Step:

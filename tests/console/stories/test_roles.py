@@ -5,13 +5,24 @@ from __future__ import annotations
 import attrs
 import pytest
 
+from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.panes.teaching.story_cards import node_in_frame, story_card
 from swarmtui.console.stories.catalogue import election_story
-from swarmtui.console.stories.story import Phase, Story, StoryFrame
+from swarmtui.console.stories.story import Phase, Role, Story, StoryFrame
 from swarmtui.objects.events import EventKind
+from swarmtui.raft.effects import Role as RaftRole
 from tests.console.support.late_stamps import late_history
 from tests.console.support.story_console import story_console
-from tests.console.support.story_roles import CANDIDATE, FOLLOWER, KILLED, LEADER, cards_and_header, check_roles
+from tests.console.support.story_roles import (
+    CANDIDATE,
+    FOLLOWER,
+    KILLED,
+    LEADER,
+    PRE_VOTE,
+    cards_and_header,
+    check_roles,
+)
+from tests.explain.facts import became
 from tests.system.virtual.world import World, simulated
 
 pytestmark = pytest.mark.slow
@@ -44,6 +55,43 @@ async def test_a_winner_that_stamps_its_win_after_its_followers_have_heard_of_it
         cards, header = cards_and_header(stands, timeline)
         assert (cards[winner].role, cards[winner].term) == (CANDIDATE, term)
         assert "ELECTING" in header
+
+
+@simulated
+async def test_a_restarted_voter_keeps_its_old_term_until_the_new_one_is_started(world: World):
+    """Such a voter has reported no role, so its card is that of the history, which can be ahead of the step."""
+    async with story_console(world, 3) as console:
+        old_term = console.reports.snapshot.leadership.term
+        await console.run("kill --yes n1 n2 n3")
+        await console.run("heal", 3)
+        _, timeline = late_history(console.console, lambda node: 0)
+        reports, _ = late_history(console.console, lambda node: 4 * LATE_S)
+        story = election_story(reports)
+        agreed = StoryFrame(story, position_of(story, "would vote"))
+        history = timeline.state_at(agreed.moment)[0].snapshot(agreed.moment)
+        assert any(node.term > old_term and node.name not in agreed.roles for node in history.managers)
+        cards, _ = cards_and_header(agreed, timeline)
+        assert {card.term for card in cards.values()} == {old_term}
+        assert sorted(card.role for card in cards.values()) == [FOLLOWER, FOLLOWER, PRE_VOTE]
+
+
+@simulated
+async def test_a_term_that_is_drawn_early_is_wrong_unless_an_untold_rival_has_started_it(world: World):
+    async with story_console(world, 3) as console:
+        await console.run("kill --yes n1", 3)
+        events = console.reports.events
+        story = election_story(console.reports)
+        term = console.reports.snapshot.leadership.term
+        (rival,) = {"n2", "n3"} - {world.leader}
+        steps = list(story.steps)
+        position = position_of(story, "started term") - 1
+        moment = steps[position].moment
+        steps[position] = attrs.evolve(steps[position], roles={rival: Role(NodeCondition.CANDIDATE, term, moment)})
+        story = attrs.evolve(story, steps=tuple(steps))
+        with pytest.raises(AssertionError, match="before it is started"):
+            check_roles(story, console.timeline, events)
+        candidacy = attrs.evolve(became(rival, RaftRole.CANDIDATE, term=term), time=moment)
+        check_roles(story, console.timeline, [*events, candidacy])
 
 
 @simulated

@@ -13,7 +13,7 @@ from swarmtui.console.panes.teaching.story_cards import node_in_frame, story_car
 from swarmtui.console.stories.story import Phase, Step, Story, StoryFrame
 from swarmtui.console.view import View
 from swarmtui.objects.events import Event, EventKind
-from swarmtui.objects.events.data import new_role
+from swarmtui.objects.events.data import RaftRole, new_role
 
 LEADER = "◆ LEADER"
 DOUBTED = "◆ LEADER?"
@@ -23,11 +23,12 @@ FOLLOWER = "follower"
 KILLED = "✗ KILLED"
 PAUSED = "‖ PAUSED"
 NAMES = r"(?P<names>n\d(?:(?:, | and | )n\d)*)"
+STARTED_TERM = rf"^{NAMES} (each )?started term (?P<term>\d+)"
 REPORT_S = 0.3  # a fault or its end can be reported this long after its effect
 
 SENTENCES = {
     rf"^{NAMES} (each )?asked who would vote": (PRE_VOTE, CANDIDATE),
-    rf"^{NAMES} (each )?started term (?P<term>\d+)": (CANDIDATE,),
+    STARTED_TERM: (CANDIDATE,),
     rf"^{NAMES} voted for (?P<candidate>n\d)": (FOLLOWER,),
     rf"^{NAMES} noticed that the leader's port": (FOLLOWER,),
     rf"{NAMES} won term (?P<term>\d+)": (LEADER,),
@@ -76,8 +77,9 @@ def _wrong_roles(story: Story, timeline: Timeline, events: Sequence[Event]) -> I
             continue
         cards, header = cards_and_header(StoryFrame(story, position), timeline)
         faults = [*_contradictions(cards, told), *_header_faults(cards, header)]
+        started_terms = _started_terms(step, story.steps[position + 1 :], events)
         for later in story.steps[position + 1 :]:
-            faults += _given_away(cards, later, story.steps[: position + 1])
+            faults += _given_away(cards, later, story.steps[: position + 1], started_terms)
         yield from (f"{story.title} / {step.text}: {fault}" for fault in faults)
 
 
@@ -112,9 +114,22 @@ def _contradictions(cards: Mapping[str, Card], told: Mapping[str, Told]) -> Iter
             yield f"{name} is drawn as {card.role} in term {card.term}, but was told as {told[name]}"
 
 
-def _given_away(cards: Mapping[str, Card], later: Step, so_far: Sequence[Step]) -> Iterator[str]:
+def _started_terms(step: Step, later_steps: Sequence[Step], events: Sequence[Event]) -> set[int]:
+    """Return the terms that have a candidate by this step, other than one whom a later step tells of.
+
+    A long run of split votes is not told in full, so a rival can have started a term without a step of its own.
+    """
+    starts = filter(None, (re.search(STARTED_TERM, later.text) for later in later_steps))
+    untold = {(name, int(start["term"])) for start in starts for name in re.findall(r"n\d", start["names"])}
+    candidacies = (event for event in events if new_role(event) == RaftRole.CANDIDATE and event.time <= step.moment)
+    return {event.term for event in candidacies if (event.node, event.term) not in untold}
+
+
+def _given_away(
+    cards: Mapping[str, Card], later: Step, so_far: Sequence[Step], started_terms: set[int]
+) -> Iterator[str]:
     if start := re.search(r"started term (\d+)", later.text):
-        is_new = not any(start[0] in step.text for step in so_far)
+        is_new = int(start[1]) not in started_terms and not any(start[0] in step.text for step in so_far)
         if is_new and any(card.term == int(start[1]) for card in cards.values()):
             yield f"a card has term {start[1]} before it is started"
     win = re.search(r"(n\d) won term (\d+)", later.text)

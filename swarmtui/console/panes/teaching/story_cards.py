@@ -74,13 +74,22 @@ ELECTION_ROLES = (
 
 def node_in_frame(node: NodeRow, frame: StoryFrame) -> NodeRow:
     """Return the node as the steps so far have told of it. The history shows that a moment earlier or later."""
-    shown = _node_in_scene(node, frame.scene)
+    shown = _node_in_scene(_before_term(node, frame.next_term), frame.scene)
     role = frame.roles.get(node.name)
     if role is None or node.name in frame.scene.conditions:
         return shown
     if not role.condition.is_responding:
         return shown if shown.condition.is_dead else attrs.evolve(shown, condition=role.condition, timer=None)
     return _with_role(shown, role)
+
+
+def _before_term(node: NodeRow, term: int) -> NodeRow:
+    """Take the node back to its previous term, if the history already has it in one that is yet to start."""
+    if not term or node.term < term:
+        return node
+    previous = max((change.term for change in node.role_history if change.term < term), default=0)
+    condition = NodeCondition.FOLLOWER if node.condition in ELECTION_ROLES else node.condition
+    return attrs.evolve(node, condition=condition, term=previous, votes=frozenset())
 
 
 def _with_role(node: NodeRow, role: Role) -> NodeRow:
