@@ -15,7 +15,7 @@ from swarmtui.console.stories.leader_steps import JUST_BEFORE_S
 from swarmtui.console.stories.reports import Reports
 from swarmtui.explain.faults import REPORT_DELAY_S, blocking_fault, is_fault_or_repair
 from swarmtui.objects.events import Event
-from swarmtui.objects.events.data import RaftRole
+from swarmtui.objects.events.data import RaftRole, new_role
 
 NOT_REMEMBERED = 0.0  # the time of something that is older than the history
 
@@ -37,7 +37,7 @@ def entry_marks(index: int, term: int, holders: Collection[str], reports: Report
     before, *marks = known
     first = next((seen for seen in marks if seen.mark.raft_role == RaftRole.LEADER), None)
     as_reported = EntryMarks(first.mark.time, marks[marks.index(first) :]) if first else EntryMarks()
-    halt = _halt_between(before, first, reports)
+    halt = _halt_between(before, first, term, reports)
     if halt is None:
         return as_reported
 
@@ -52,15 +52,21 @@ def entry_marks(index: int, term: int, holders: Collection[str], reports: Report
     return EntryMarks(appended_at, dated)
 
 
-def _halt_between(before: MarkSeen, first: MarkSeen | None, reports: Reports) -> Event | None:
+def _halt_between(before: MarkSeen, first: MarkSeen | None, term: int, reports: Reports) -> Event | None:
     """Return the fault that halted the leader after its last mark without the entry, and until its first with it."""
     leader = before.node
-    until = first.mark.time if first else reports.snapshot.now
+    until = first.mark.time if first else _led_until(leader, term, reports)
     faults = (event for event in reports.events if before.mark.time <= event.time < until and is_fault_or_repair(event))
     halt = next((fault for fault in faults if blocking_fault(leader, leader, fault.time, [fault])), None)
     if halt is None or first is None:
         return halt
     return halt if _lasts_until(halt, leader, until - REPORT_DELAY_S, reports) else None
+
+
+def _led_until(leader: str, term: int, reports: Reports) -> float:
+    """Return when the leader of `term` stepped down, or else the present. A later halt has cost none of its marks."""
+    events = (event for event in reports.events if event.node == leader and event.term >= term)
+    return next((event.time for event in events if new_role(event) == RaftRole.FOLLOWER), reports.snapshot.now)
 
 
 def _lasts_until(halt: Event, leader: str, moment: float, reports: Reports) -> bool:

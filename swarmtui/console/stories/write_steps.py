@@ -34,6 +34,7 @@ from swarmtui.objects.membership import majority
 
 APPEND_ENTRIES = "AppendEntries"
 STORED = "stored"
+SAME_REPAIR_S = 0.1  # followers that discard an entry this close together share their steps
 WITHOUT_COPY = (EntryState.MISSING, EntryState.UNKNOWN, EntryState.UNANSWERED)
 
 
@@ -92,8 +93,8 @@ class _Narrator:
             self._wait_for_majority()
             self._election()
             self._conflict()
-            for term in sorted({event.term for event in entry.discards}):
-                self._overwrite([event for event in entry.discards if event.term == term])
+            for discards in _by_repair(entry.discards):
+                self._overwrite(discards)
         return self._steps
 
     def _add(
@@ -404,7 +405,7 @@ class _Narrator:
         self._add(Phase.CONFLICT, text, why, committed, conflicts)
 
     def _overwrite(self, discards: Sequence[Event]) -> None:
-        """Tell how the leader of one term made followers discard the entry."""
+        """Tell how the leader of one term made followers discard the entry at about the same time."""
         entry = self._entry
         term = discards[0].term
         names = tuple(natural_order(event.node for event in discards))
@@ -457,6 +458,18 @@ class _Narrator:
             self._moment = min(end.time, repaired_at)
             step = fault_step(same_command(end, events), self._moment)
             self._add(Phase.HEAL, step.text, "Now the leader's messages get through again.", *step.exchanges)
+
+
+def _by_repair(discards: Iterable[Event]) -> list[list[Event]]:
+    """Group the discards that one leader caused at about the same time, the earliest first."""
+    groups: list[list[Event]] = []
+    for discard in sorted(discards, key=lambda event: (event.term, event.time)):
+        first = groups[-1][0] if groups else None
+        if first is not None and first.term == discard.term and discard.time - first.time <= SAME_REPAIR_S:
+            groups[-1].append(discard)
+        else:
+            groups.append([discard])
+    return groups
 
 
 def _first_discarded(discard: Event) -> int:

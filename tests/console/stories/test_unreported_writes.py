@@ -9,6 +9,7 @@ import pytest
 
 from swarmtui.console.drawing.log_boxes import EntryState
 from swarmtui.console.stories.catalogue import election_story, entry_story
+from swarmtui.console.stories.entry_marks import NOT_REMEMBERED, entry_marks
 from swarmtui.console.stories.story import Kind, Phase, TaskStage
 from tests.console.support.story_actors import impossible_actions
 from tests.console.support.story_console import StoryConsole, story_console
@@ -43,6 +44,47 @@ def test_the_write_is_shown_before_the_fault(fault, monkeypatch):
             story = entry_story(index, console.reports)
             assert story.steps[0].moment - written_at == pytest.approx(0, abs=0.05)
             check_story(story, world, tap)
+            assert not list(impossible_actions(story, console.timeline))
+
+    simulate(scenario, 1)
+
+
+def test_a_write_that_its_leader_never_reported_is_not_dated_by_a_pause_in_a_later_term(monkeypatch):
+    tap = Wiretap(monkeypatch)
+
+    async def scenario(world: World) -> None:
+        async with story_console(world) as console:
+            await world.must("partition --yes n1")
+            await console.run("offer n1 colour red", 4)
+            entry = console.own_story.steps[0].scene.entry
+            await console.run("heal", 3)
+            await console.run("pause --yes n1")
+            reports = console.reports
+            before, *marks = reports.marks_since(entry.term, entry.index)
+            # As if n1 had stepped down before its next mark, which was the first with the entry.
+            as_follower = [attrs.evolve(seen, mark=attrs.evolve(seen.mark, raft_role="follower")) for seen in marks]
+            reports = attrs.evolve(reports, marks_since=lambda term, index: [before, *as_follower])
+            dated = entry_marks(entry.index, entry.term, {"n1"}, reports)
+            assert dated.appended_at == NOT_REMEMBERED
+            check_story(entry_story(entry.index, reports, entry.term), world, tap)
+
+    simulate(scenario, 1)
+
+
+def test_followers_that_discard_an_entry_at_different_times_have_their_own_steps(monkeypatch):
+    tap = Wiretap(monkeypatch)
+
+    async def scenario(world: World) -> None:
+        async with story_console(world, 5) as console:
+            await world.must("partition --yes n1 n2")
+            await console.run("offer n1 colour red", 4)
+            entry = console.own_story.steps[0].scene.entry
+            await console.run("heal n1", 3)
+            await console.run("heal", 3)
+            story = entry_story(entry.index, console.reports, entry.term)
+            check_story(story, world, tap)
+            replaced = [step.text.partition(" replaced ")[0] for step in story.steps if " replaced " in step.text]
+            assert replaced == ["n1", "n2"]
             assert not list(impossible_actions(story, console.timeline))
 
     simulate(scenario, 1)
