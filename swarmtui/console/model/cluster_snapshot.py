@@ -78,6 +78,7 @@ class CurrentLeader:
     term: int = 0
     since: float | None = None
     claims: tuple[tuple[str, int], ...] = ()
+    awaits_first_commit: bool = False  # it has won, but has not committed an entry of its term yet
 
 
 class ConnectionState(enum.Enum):

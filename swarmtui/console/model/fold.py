@@ -10,10 +10,12 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Iterable
 
+import attrs
+
 from swarmtui.console.model import observations
 from swarmtui.console.model.capabilities import DOCKER_SWARM, LOCAL_CLUSTER
 from swarmtui.console.model.cluster_assessment import ClusterAssessment
-from swarmtui.console.model.cluster_snapshot import Banner, ClusterSnapshot, ConnectionState
+from swarmtui.console.model.cluster_snapshot import Banner, ClusterSnapshot, ConnectionState, CurrentLeader
 from swarmtui.console.model.connection_history import ConnectionHistory
 from swarmtui.console.model.event_buffer import EventBuffer
 from swarmtui.console.model.happened.changes import Changes
@@ -374,6 +376,12 @@ class Model:
     def locks(self, now: float) -> LocksSeen:
         return self._locks.shown_at(now, self._expired_leases)
 
+    def _current_leader(self, assessment: ClusterAssessment) -> CurrentLeader:
+        mark = assessment.leader and assessment.leader.mark
+        if mark and mark.commit < mark.last and self.leaderships.awaits_first_commit(mark.term):
+            return attrs.evolve(assessment.leadership, awaits_first_commit=True)
+        return assessment.leadership
+
     def snapshot(self, now: float) -> ClusterSnapshot:
         assessment = self.assessment(now)
         table = self._service_table.get(assessment, self.names, self.host.report)
@@ -400,7 +408,7 @@ class Model:
             connection_since=connection_since,
             connection_reason=connection_reason,
             quorum=assessment.quorum,
-            leadership=assessment.leadership,
+            leadership=self._current_leader(assessment),
             nodes=node_rows(assessment, table, self.leaderships),
             voters=assessment.voters,
             reachable=assessment.reachable_voters,

@@ -103,6 +103,11 @@ class Leaderships:
                 cast_at[voter] = moment
         return split_votes(span.votes, cast_at, span.won_at)
 
+    def awaits_first_commit(self, term: int) -> bool:
+        """Whether the win of `term` was seen, and no commit since. With the win unseen, a commit may be missed too."""
+        span = self._leaderships.get(term)
+        return span is not None and span.won_at < math.inf and span.wrote_at is None
+
     def voters_in(self, term: int) -> tuple[str, ...]:
         span = self._leaderships.get(term)
         return () if span is None else span.voters

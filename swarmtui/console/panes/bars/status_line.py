@@ -203,14 +203,21 @@ def _cluster_clauses(snapshot: ClusterSnapshot) -> list[Clause]:
     if quorum.health.stops_writes:
         needed = [f"{count}, {quorum.needed} needed" for count in counts if quorum.health is QuorumHealth.NO_QUORUM]
         return [WRITES_STOPPED, _clause(*needed, *counts)]
-    writes = _clause("its disk has no room", ink="bad") if quorum.refuses_writes else WRITES_WORK
-    clauses = [_current_leader_clause(snapshot), writes, _clause(*counts)]
+    clauses = [_current_leader_clause(snapshot), _writes_clause(snapshot), _clause(*counts)]
     if quorum.risk and (quorum.health is QuorumHealth.AT_RISK or snapshot.connectivity.has_cuts):
         clauses.append(_clause(quorum.risk, ink="warn"))
     elif quorum.may_fail:
         noun = "failures" if quorum.may_fail > 1 else "failure"
         clauses.append(_clause(f"survives {quorum.may_fail} more {noun}", ink="quiet"))
     return clauses
+
+
+def _writes_clause(snapshot: ClusterSnapshot) -> Clause:
+    if snapshot.quorum.refuses_writes:
+        return _clause("its disk has no room", ink="bad")
+    if snapshot.leadership.awaits_first_commit:
+        return _clause("writes wait for its first commit", "writes wait", ink="warn")
+    return WRITES_WORK
 
 
 def _current_leader_clause(snapshot: ClusterSnapshot) -> Clause:

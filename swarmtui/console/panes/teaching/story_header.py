@@ -33,6 +33,7 @@ def told_state(frame: StoryFrame, snapshot: ClusterSnapshot) -> ToldState | None
     running = sum(node.name in snapshot.voters and node.condition.is_responding for node in managers)
     if leader is not None:
         is_known = (leader.name, leader.term) == (snapshot.leadership.name, snapshot.leadership.term)
+        is_known &= not snapshot.leadership.awaits_first_commit  # the step may already tell of that commit
         return None if is_known and snapshot.quorum.working <= running else ToldState(leader)
     has_candidate = any(node.condition in CAMPAIGNING for node in managers)
     quorum = replace(snapshot.quorum, up=min(snapshot.quorum.up, running), held=False, has_candidate=has_candidate)
