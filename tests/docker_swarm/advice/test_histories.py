@@ -82,13 +82,15 @@ def test_the_advice_after_two_failures_brings_the_good_release_back(operator, hi
     wait_for_update_to_end(operator)
     status = operator.type("status")
     good_release = next(filter(is_good, releases), None)
+    specs = list(dict.fromkeys(releases))  # a repeated release is not sent, so it overwrites no spec
+    can_roll_back = good_release is not None and specs[-2] == good_release
     for text in (said, status):
-        assert ("service rollback" in text) is (releases[-2] == good_release), text
+        assert ("service rollback" in text) is can_roll_back, text
         assert text.count("resume with") == text.count("once the cause is fixed, resume with"), text
     if good_release is None:
         assert "still serves" not in said + status
         return
-    if releases[-2] == good_release:
+    if can_roll_back:
         operator.follow(said, "roll back with:")
     elif healthy_count(operator):
         for text in (said, status):
