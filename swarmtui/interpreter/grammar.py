@@ -43,6 +43,8 @@ DOCKER_COMMANDS = (
 """The commands that work only through `swarmtui docker`."""
 SWARM_ONLY_COMMANDS = ("swarm join-token",)
 """The commands that docker has only for a real swarm."""
+STACK_FILE_COMMANDS = (("stack", "deploy"), ("stack", "config"))
+"""The commands that read a project's files, but take the project options only before their name."""
 DockerAdvice = Callable[[str, Sequence[str]], str]
 """Given the value of `--docker` and a command's words, returns the docker command to run, or "" for a local cluster."""
 
@@ -158,7 +160,7 @@ def parse(words: Sequence[str], advise: DockerAdvice = _advise_first_context) ->
         raise UsageProblem("--write needs --docker CONTEXT")
     if parsed.docker and (parsed.cluster is not None or parsed.project.keys() - {"env_file"}):
         raise UsageProblem("--docker cannot be combined with --cluster or with project options such as -f and -p")
-    if parsed.docker and parsed.project and parsed.name not in (("stack", "deploy"), ("stack", "config")):
+    if parsed.docker and parsed.project and parsed.name not in STACK_FILE_COMMANDS:
         raise UsageProblem("with --docker, only stack deploy and stack config read an --env-file; leave it out")
     return parsed
 
@@ -434,6 +436,8 @@ def _unsupported_message(word: str, reason: str) -> str:
 def _unknown_option_message(command: IndexedCommand, error: click.NoSuchOption, line: _Line) -> str:
     if BY_FLAG.get(error.option_name) in DOCKER_OPTIONS:
         return f"{error.option_name} goes before the command: {PROGRAM} --docker CONTEXT [--write] {command.words}"
+    if error.option_name == "--env-file" and command.name in STACK_FILE_COMMANDS:
+        return f"--env-file goes before the command: {PROGRAM} --env-file FILE {command.words}"
     if command.foreign.get(error.option_name) == USE_DOCKER_COMMAND:
         return _unsupported_message(error.option_name, line.refer_to_docker(command.words))
     reason = command.foreign.get(error.option_name)

@@ -26,8 +26,10 @@ from swarmtui.commands.loading.shell import shell_of_cluster
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.query.views import TableSnapshot, fetch
 from swarmtui.commands.resources.secrets import non_external_sources, plan_value
-from swarmtui.commands.selection.project import select_files_of
+from swarmtui.commands.selection.files import with_override
+from swarmtui.commands.selection.project import Selection, select_files_of
 from swarmtui.commands.selection.resolved import ResolvedProject
+from swarmtui.commands.selection.surroundings import Surroundings
 from swarmtui.commands.selection.variables import EnvFiles
 from swarmtui.datadir.host_info import host_environment
 from swarmtui.datadir.markers.applied_files import AppliedService, Reading, read_readings, write_readings
@@ -42,7 +44,9 @@ from swarmtui.project.compose.secrets import ValueSource
 from swarmtui.project.file_text import is_yaml
 
 
-def record_applied(project: LoadedProject, options: UpOptions, accepted: Sequence[ServiceSpec]) -> None:
+def record_applied(
+    context: Context, project: LoadedProject, options: UpOptions, accepted: Sequence[ServiceSpec]
+) -> None:
     """Record the services that a command has applied. Those from a pipe cannot be compared later, and are forgotten."""
     source = project.source
     if not isinstance(source, SelectedFiles):
@@ -54,9 +58,17 @@ def record_applied(project: LoadedProject, options: UpOptions, accepted: Sequenc
     other_names = {*file.services, *file.inactive_services} - services.keys()
     readings = [_with_only(reading, other_names) for reading in read_readings(project.directory)]
     if not source.resolved.piped and not has_read_pipe():
-        readings.append(_describe_reading(source.resolved, project.base, options, services))
+        reading = _describe_reading(source.resolved, project.base, options, services)
+        readings.append(attrs.evolve(reading, finds_override=_finds_override(context, source.selection)))
     with suppress(OSError):  # `up` reports a directory that is not writable
         write_readings(project.directory, [reading for reading in readings if reading.services])
+
+
+def _finds_override(context: Context, selection: Selection) -> bool:
+    """Whether the same command would read the override file that the directory has then, because it names no files."""
+    if selection.is_named or selection.files != selection.defaults:
+        return False
+    return Surroundings(context, context.place.project.env_files).listed_files(selection.base) is None
 
 
 def _with_only(reading: Reading, names: Collection[str]) -> Reading:
@@ -98,7 +110,8 @@ async def find_unapplied(context: Context, names: Collection[str]) -> str:
         if judged.keys().isdisjoint(reading.services):
             continue
         try:
-            file = _read_again(context, reading, shell)
+            files = _current_files(reading, directory.parent)
+            file = _read_again(context, reading, files, shell)
         except CommandFailed as error:
             return f"the project's files are not applied: {error}"
         found = {name: outdated.pop(name) for name in reading.services if name in outdated}
@@ -107,7 +120,7 @@ async def find_unapplied(context: Context, names: Collection[str]) -> str:
         if not names:
             found |= {name: f"{name} is new in the files" for name in file.services if name not in applied_names}
         if found:
-            commands.append(_command_to_repeat(context, reading))
+            commands.append(_command_to_repeat(context, reading, files))
         changes |= found
     if outdated:  # no file has these services
         changes |= outdated
@@ -117,11 +130,16 @@ async def find_unapplied(context: Context, names: Collection[str]) -> str:
     return f"{'; '.join(changes.values())}; apply that with: {' && '.join(dict.fromkeys(commands))}"
 
 
-def _command_to_repeat(context: Context, reading: Reading) -> str:
+def _current_files(reading: Reading, base: Path) -> tuple[Path, ...]:
+    """Return the files that the same command would read now. Raises CommandFailed."""
+    files = _absolute(base, reading.files)
+    return with_override(files[0]) if reading.finds_override and files[0].exists() else files
+
+
+def _command_to_repeat(context: Context, reading: Reading, files: tuple[Path, ...]) -> str:
     """Return the `up` that reads the same files. A plain one might give the services other values, or skip them."""
     base = context.cluster.directory.parent
     start = context.place.working_directory
-    files = _absolute(base, reading.files)
     words = ["swarmtui"]
     if files != select_files_of(context, context.cluster.directory).defaults:
         words += option_words("-f", files, start)
@@ -152,11 +170,10 @@ def _shell_with_secrets(context: Context, directory: Path) -> dict[str, str]:
     return {name: others[name] for name in withheld_names(directory) if name in others} | dict(saved)
 
 
-def _read_again(context: Context, reading: Reading, shell: Mapping[str, str]) -> ClusterFile:
+def _read_again(context: Context, reading: Reading, files: tuple[Path, ...], shell: Mapping[str, str]) -> ClusterFile:
     """Raises CommandFailed."""
     base = context.cluster.directory.parent
     variables = EnvFiles(reading.env_files, base, shell, _absolute(base, reading.outer_directories))
-    files = _absolute(base, reading.files)
     project = ResolvedProject(
         files, variables, reading.profiles, name=reading.project_name, entered=Path(reading.entered)
     )

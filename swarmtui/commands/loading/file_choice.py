@@ -26,6 +26,7 @@ from swarmtui.commands.selection.files import PIPED_NAME
 from swarmtui.commands.selection.identity import defaults_are_another_project, stated_name
 from swarmtui.commands.selection.project import Selection, explicit_selector
 from swarmtui.commands.selection.surroundings import Surroundings, outer_dot_envs
+from swarmtui.commands.selection.variables import EnvFiles
 from swarmtui.datadir.layout import CLUSTER_FILE_NAME
 from swarmtui.datadir.markers.for_run import run_marker
 from swarmtui.datadir.markers.kept_files import KeptFiles, read_kept_files, write_kept_files
@@ -112,11 +113,19 @@ def describe_other_default_files(context: Context, selection: Selection, typed: 
 def _compose_file_line(context: Context, paths: Sequence[Path], base: Path) -> list[str]:
     if not all(is_yaml(path.name) for path in paths):
         return []
-    listed = Surroundings(context, ()).listed_files(base)
-    directory = listed.listed_in if listed is not None and listed.listed_in else base
-    names = os.pathsep.join(os.path.relpath(path, directory) for path in paths)
-    env_file = short_path(directory / ".env", context.place.working_directory)
-    return [f"to make the cluster's the default, put this into {env_file}: COMPOSE_FILE={shlex.quote(names)}"]
+    start = context.place.working_directory
+    named_env_files = EnvFiles(context.place.project.env_files, start, context.place.environment).paths(is_compose=True)
+    if named_env_files:  # they replace `.env`, and their COMPOSE_FILE starts at the working directory
+        directory = start
+        env_file = named_env_files[-1]
+        if not env_file.is_file():
+            return []
+    else:
+        listed = Surroundings(context, ()).listed_files(base)
+        directory = listed.listed_in if listed is not None and listed.listed_in else base
+        env_file = directory / ".env"
+    names = shlex.quote(os.pathsep.join(os.path.relpath(path, directory) for path in paths))
+    return [f"to make the cluster's the default, put this into {short_path(env_file, start)}: COMPOSE_FILE={names}"]
 
 
 def option_words(flag: str, paths: Sequence[Path], start: Path) -> list[str]:

@@ -31,6 +31,7 @@ class Reading:
     named_services: tuple[str, ...]
     no_deps: bool
     services: Mapping[str, AppliedService]  # those that no later command has applied
+    finds_override: bool = False  # no file was named, so an override file counts for as long as it exists
 
 
 @attrs.frozen

@@ -66,6 +66,17 @@ async def test_each_way_out_of_the_refusal_works(run_command, up_again, tmp_path
     assert await up_again() == DEFAULT
 
 
+async def test_compose_file_is_advised_for_the_env_file_that_replaces_dot_env(run_command, up_again, tmp_path):
+    (tmp_path / ".env").write_text("COMPOSE_FILE=compose.yaml:prod.yaml")
+    (tmp_path / "other.env").touch()
+    await run_command("up -d")
+    assert "COMPOSE_FILE" not in "".join(await refusal_of(run_command, "--env-file /dev/null up -d"))
+    *_, variable = await refusal_of(run_command, "--env-file other.env up -d")
+    assert variable.endswith("into other.env: COMPOSE_FILE=compose.yaml:prod.yaml")
+    (tmp_path / "other.env").write_text(variable.rpartition(" ")[2])
+    assert await up_again("--env-file other.env") == PRODUCTION
+
+
 async def test_without_default_files_the_clusters_own_apply(run_command, up_again, tmp_path):
     await run_command("up -d -f prod.yaml")
     for name in ("compose.yaml", "compose.override.yaml"):

@@ -98,6 +98,29 @@ async def test_status_fails_until_an_edit_is_applied(world, file, old, new, said
 
 
 @simulated
+async def test_status_fails_until_a_new_or_deleted_override_file_is_applied(world):
+    compose(world, web={})
+    await world.must("up -d")
+    compose(world, "compose.override.yaml", web={"environment": ["MODE=dev"]})
+    for _ in ("new", "deleted"):
+        said = await world.must_fail("status --wait")
+        assert "web has changed in the files; apply that with: swarmtui up --wait\n" in said + "\n"
+        await world.must("up --wait")
+        await world.must("status --wait")
+        (world.project / "compose.override.yaml").unlink(missing_ok=True)
+
+
+@pytest.mark.parametrize(("options", "dot_env"), [("-f compose.yaml", ""), ("", "COMPOSE_FILE=compose.yaml")])
+@simulated
+async def test_an_override_file_is_no_edit_of_files_that_were_named(world, options, dot_env):
+    compose(world, web={})
+    world.write(".env", dot_env)
+    await world.must(f"{options} up -d")
+    compose(world, "compose.override.yaml", web={"environment": ["MODE=dev"]})
+    await world.must("status --wait")
+
+
+@simulated
 async def test_a_comment_another_shell_and_changes_by_hand_are_no_edits(world):
     compose(world, web={"environment": ["V=${V:?}"]}, db={}, tool={"profiles": ["tools"]})
     compose(world, "dev.yaml", web={"environment": ["MODE=dev"]})
