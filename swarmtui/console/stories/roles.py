@@ -52,7 +52,7 @@ def with_roles(steps: Sequence[Step], events: Sequence[Event]) -> list[Step]:
     """Give each step the roles of all managers that are known, in place of those that it tells itself."""
     faults = [event for event in events if is_fault_or_repair(event) or ended_nodes(event) or started_node(event)]
     reported = [(event.node, role) for event in events if new_role(event) and (role := _role_after(event))]
-    contested_terms = {role.term for _, role in reported if role.condition is NodeCondition.CANDIDATE}
+    candidacies = [role for _, role in reported if role.condition is NodeCondition.CANDIDATE]
     told: dict[str, Role] = {}
     halted: dict[str, Role] = {}
     shown = []
@@ -61,8 +61,7 @@ def with_roles(steps: Sequence[Step], events: Sequence[Event]) -> list[Step]:
         roles = {name: role for name, role in reported if role.since <= step.moment and role.since < untold_at}
         own = {name: _dated(role, step.moment) for name, role in step.roles.items()}
         told = _newest(told, own)
-        newest_term = max((role.term for role in (*roles.values(), *told.values())), default=0)
-        next_term = min((term for term in contested_terms if term > newest_term), default=0)
+        next_term = _next_term([*roles.values(), *told.values()], candidacies, step.moment)
         roles = _unless_disturbed(_newest(roles, told), step.moment, faults)
         roles |= {name: role for name, role in own.items() if role is told[name]}
         halted = _halted_nodes(halted, step, faults)
@@ -72,6 +71,13 @@ def with_roles(steps: Sequence[Step], events: Sequence[Event]) -> list[Step]:
 
 def _first_report_time(steps: Iterable[Step]) -> float:
     return min((role.since for step in steps for role in step.roles.values() if role.since), default=math.inf)
+
+
+def _next_term(known: Iterable[Role], candidacies: Iterable[Role], moment: float) -> int:
+    """Return the term that starts so soon after the `known` roles that the history can have it already, or 0."""
+    newest_term = max((role.term for role in known), default=0)
+    imminent = (role.term for role in candidacies if role.since < moment + STAMP_DELAY_MAX_S)
+    return min((term for term in imminent if term > newest_term), default=0)
 
 
 def _dated(role: Role, moment: float) -> Role:

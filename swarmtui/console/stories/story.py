@@ -157,7 +157,7 @@ class Step:
     """One sentence (`text`), the rule behind it (`why`), its exchanges, and the scene once its messages have arrived.
 
     The cards show the history at `moment`. It is also the time of the step if `is_timed`. The managers' `roles`
-    replace those of the history. `next_term` is the first term that no candidate has started yet, or 0 if not known.
+    replace those of the history. `next_term` is a term that is about to start, which no card may show yet, or 0.
     """
 
     phase: Phase
