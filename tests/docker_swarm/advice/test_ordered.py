@@ -21,6 +21,7 @@ MIGRATE = (
 SERVE = "echo $$RELEASE on $$(cat /db/schema) >> /db/served; exec sleep 1000"
 NOT_RETRIED = {"restart_policy": {"condition": "none"}}
 RETRIED = {"restart_policy": {"condition": "on-failure", "delay": "1s"}}
+RETRIED_LATER = {"restart_policy": {"condition": "on-failure", "delay": "60s"}}  # a second deploy sees no exit
 JOB = RETRIED | {"mode": "replicated-job"}
 COMPLETED = {"condition": "service_completed_successfully"}
 HEALTHY = {"condition": "service_healthy"}
@@ -82,7 +83,7 @@ def shop(swarm, tmp_path):
     assert all(line.split()[0] == line.split()[-1] for line in shop.lines("served"))
 
 
-@pytest.mark.parametrize("migration", [NOT_RETRIED, RETRIED, JOB], ids=["not-retried", "retried", "job"])
+@pytest.mark.parametrize("migration", [NOT_RETRIED, RETRIED_LATER, JOB], ids=["not-retried", "retried", "job"])
 def test_a_failed_migration_holds_web_back_until_its_correction(shop, migration):
     shop.release(1, migration)
     result, _ = shop.result()
@@ -96,7 +97,7 @@ def test_a_failed_migration_holds_web_back_until_its_correction(shop, migration)
         result, errors = shop.result(expect=1)
         assert [problem["subject"] for problem in result["Problems"]] == ["app_migrate"]
         assert (result["Updated"], result["NotUpdated"]) == (["app_db", "app_worker"], ["app_web"])
-        assert "| the table is locked" in errors
+        assert "| the table is locked" in errors, errors
         assert "deploy again to update app_web" in errors
         assert shop.state_of("app_web") == web
 

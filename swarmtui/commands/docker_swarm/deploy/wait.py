@@ -254,11 +254,12 @@ class StackWatch:
         return self._services[name].stopped_run or self._exits.last_exit(name) or self._find_earlier_failure(name)
 
     def _find_earlier_failure(self, name: str) -> Task | None:
-        """Return a task that has failed for good before this deploy, if that is what holds a stage back."""
-        slots = (slot for verdict in self._verdicts if verdict.service.name == name for slot in verdict.slots)
-        release_ids = {task.id for task in self._tasks_of_release()}
-        failed = (slot.final for slot in slots if slot.final and slot.final.status.state is TaskState.FAILED)
-        return next((task for task in failed if task.id in release_ids), None) if self._held else None
+        """Return the newest task that has failed before this deploy, if that is what holds a stage back."""
+        if not self._held:
+            return None
+        tasks = (task for task in self._tasks_of_release() if task.service_name == name)
+        failed = (task for task in tasks if task.status.state is TaskState.FAILED)
+        return max(failed, key=lambda task: task.created_at, default=None)
 
     def _tasks_of_release(self) -> Iterator[Task]:
         for verdict in self._verdicts:
