@@ -37,7 +37,7 @@ ENABLE_IPV4_MINOR = 48  # API versions before 1.48 ignore EnableIPv4
 async def find_network(
     engine: Engine, spec: NetworkSpec, manifest: Manifest | None, stack: str
 ) -> dict[str, Any] | None:
-    """Return a network's description, or None if it must be created. `manifest` is None if no cluster is running.
+    """Return a network's description, or None if it must be created. `manifest` is None if the cluster has none.
 
     Raises EngineRefused if an external network is missing, or if the cluster created this one with other settings.
     """

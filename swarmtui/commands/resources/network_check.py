@@ -61,11 +61,11 @@ def _with_networks(service: ServiceSpec, replacements: Mapping[str, NetworkSpec]
 
 
 async def find_network_problem(
-    context: Context, services: Iterable[ServiceSpec], running_manifest: Manifest | None, stack: str = ""
+    context: Context, services: Iterable[ServiceSpec], manifest: Manifest | None, stack: str = ""
 ) -> str:
     """Return an error if an external network is missing or an existing one has different settings, or else "".
 
-    `running_manifest` is None if the cluster is not running. Only the external networks are checked then.
+    `manifest` is None if the cluster has no networks, as after `down`. Only the external networks are checked then.
     """
     networks = {}
     for service in services:
@@ -73,7 +73,7 @@ async def find_network_problem(
             continue
         for attachment in service.task_template.container_spec.attachments:
             network = attachment.network
-            if running_manifest or network.external:
+            if manifest or network.external:
                 networks[network.key, network.name] = network
     if not networks:
         return ""
@@ -84,7 +84,7 @@ async def find_network_problem(
     try:
         async with contextlib.aclosing(Engine(find_engine(context.place.environment))) as engine:
             for network in networks.values():
-                await find_network(engine, network, running_manifest, stack)
+                await find_network(engine, network, manifest, stack)
     except (NoEngine, EngineAway):
         pass  # each task reports an unreachable engine and repeats the check later
     except EngineRefused as error:

@@ -243,7 +243,9 @@ def _fail_for_handmade_secrets(context: Context, arguments: Arguments, tables: T
         words = ["--stale"] if arguments.get_flag("stale") else []
         words += ["--force", "--with-secrets", arguments.get_text("file")]
         problem = f"the backup cannot restore the value of {join_names(names)}, which no file supplies"
-        advice = f"accept that with --without-secrets, or run: swarmtui raft snapshot save {shlex.join(words)}"
+        advice = (
+            f"accept that next time with --without-secrets, or run: swarmtui raft snapshot save {shlex.join(words)}"
+        )
         raise CommandFailed(f"{problem}; {advice}")
 
 

@@ -82,6 +82,20 @@ networks:
     cluster.run("down")
 
 
+def test_an_edit_of_a_kept_network_is_refused_before_the_start(cluster: RealCluster, engine: OwnEngine) -> None:
+    text = "services: {db: *box, tool: {<<: *box, depends_on: [db]}}\n"
+    write_project(cluster, engine, text)
+    for _ in range(2):
+        cluster.run("run", "tool", "true")
+    write_project(cluster, engine, text + "networks: {default: {internal: true}}")
+    refusal = cluster.run("up", "-d", expect=1).stderr
+    assert refusal.endswith("cannot change the settings of the existing network default; first run: swarmtui down\n")
+    cluster.run("status", expect=4)
+    cluster.run("down")
+    cluster.run("up", "-d")
+    cluster.run("down")
+
+
 def test_a_shared_network_follows_its_service(cluster: RealCluster, engine: OwnEngine) -> None:
     write_project(cluster, engine, 'services: {db: *server, sidecar: {<<: *box, network_mode: "service:db"}}')
     cluster.run("up", "-d")
