@@ -44,7 +44,7 @@ def catch_up_steps(caught_up: Sequence[CaughtUp], reports: Reports) -> list[Step
         sent = _sent_entries(manager)
         stored = messages(STORED, [Arrow(node, manager.leader)], "good")
         done = Exchange("caught up", ink="good", nodes=(node,), glyph="✓")
-        scene = _scene(caught_up, {later.node for later in caught_up[position + 1 :]}, reports)
+        scene = _scene(caught_up, {later.node for later in caught_up[position + 1 :]}, reports, are_back=True)
         rows = (sent, stored, done)
         steps.append(Step(Phase.CATCH_UP, manager.steps[-1], manager.time, rows, why, scene, is_timed=False))
     return steps
@@ -63,14 +63,17 @@ def with_log_before_catch_up(steps: Sequence[Step], caught_up: Sequence[CaughtUp
         return list(steps)
     first, *later = steps
     behind = [manager.node for manager in caught_up]
-    before = _scene(caught_up, behind, reports)
+    before = _scene(caught_up, behind, reports, are_back=False)
     scene = attrs.evolve(first.scene, entry=before.entry, applied=before.applied)
     why = first.why or f"Meanwhile, the others have committed entries without {join_names(behind)}."
     return [attrs.evolve(first, scene=scene, why=why), *later]
 
 
-def _scene(caught_up: Sequence[CaughtUp], still_behind: Collection[str], reports: Reports) -> Scene:
-    """Return the chips, and each log's copy of one missed entry."""
+def _scene(caught_up: Sequence[CaughtUp], still_behind: Collection[str], reports: Reports, *, are_back: bool) -> Scene:
+    """Return the chips, and each log's copy of one missed entry.
+
+    Managers that `are_back` catch up side by side, so one whose step is still to come may have the entry already.
+    """
     applied = {manager.leader: manager.goal for manager in caught_up}
     for manager in caught_up:
         applied[manager.node] = manager.commit_before if manager.node in still_behind else manager.goal
@@ -79,7 +82,9 @@ def _scene(caught_up: Sequence[CaughtUp], still_behind: Collection[str], reports
     if entry is None:
         return Scene(applied=applied)
     states = {name: EntryState.COMMITTED for name, log in reports.log.nodes.items() if log.commit >= index}
-    states |= {manager.node: _state_before(manager, index) for manager in caught_up if manager.node in still_behind}
+    for manager in caught_up:
+        if manager.node in still_behind:
+            states[manager.node] = EntryState.UNKNOWN if are_back else _state_before(manager, index)
     return Scene(entry=EntryCopies(index, entry.term, entry.proposed, states, contents=entry.contents), applied=applied)
 
 

@@ -399,6 +399,16 @@ async def test_the_end_of_a_fault_shows_the_manager_catching_up(world: World, fa
         assert caught_up.text in console.reports.snapshot.banner.parts
 
 
+@simulated
+async def test_a_returned_manager_is_not_said_to_lack_an_entry_while_another_catches_up(world: World):
+    async with story_console(world, 5) as console:
+        await console.run("pause --yes n2 n3")
+        await console.run("kv put colour red")
+        await console.run("heal", 3)
+        states = [{step.scene.entry.states[name] for name in ("n2", "n3")} for step in console.own_story.steps]
+        assert states == [{EntryState.MISSING}, {EntryState.COMMITTED, EntryState.UNKNOWN}, {EntryState.COMMITTED}]
+
+
 @pytest.mark.parametrize(("first", "second"), [("kill n4", "partition n4"), ("partition n4", "kill n4")])
 @simulated
 async def test_a_second_fault_does_not_claim_the_moves_of_the_first(world: World, first, second):
