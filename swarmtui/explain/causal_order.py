@@ -154,6 +154,8 @@ def _message_links(events: Sequence[Event]) -> Iterator[Link]:
             first = bisect_left(positions, event.time - STAMP_DELAY_MAX_S, key=lambda sender: events[sender].time)
             if first == len(positions):
                 continue
+            if message[0] is Topic.VOTE_REQUEST and first and events[positions[first - 1]].term > event.term:
+                continue  # a voter that was paused is still refusing the requests of an older candidacy
             sender = positions[first]
             yield sender, position
             if message[0] is Topic.REFUSAL and abs(events[sender].time - event.time) < SAME_REFUSAL_S:

@@ -77,6 +77,17 @@ def test_the_answers_of_a_voter_that_was_paused_are_to_the_old_requests():
     assert in_causal_order(events) == events
 
 
+def test_a_voter_that_was_paused_refuses_the_old_candidacy_and_not_the_next_one():
+    events = [
+        at(90.0, became("n1", Role.CANDIDATE, term=5)),
+        at(100.0, narrated("n2", "vote refused", term=3, to="n1")),
+        at(100.01, narrated("n2", "pre-vote refused", term=5, to="n1")),
+        at(100.02, narrated("n1", "pre-vote refused", term=5, by="n2")),
+        at(100.08, became("n1", Role.CANDIDATE, term=6)),
+    ]
+    assert in_causal_order(events) == events
+
+
 @pytest.mark.parametrize("apart_s", [0.2, 0.6, 0.98])
 def test_each_repeated_refusal_is_sent_before_it_is_received(apart_s):
     events = []
