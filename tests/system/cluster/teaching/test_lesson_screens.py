@@ -45,7 +45,7 @@ CLAIMS = {
     "compare-and-swap": {
         "a lost update": ["(n[1-3]: 120 +){{3}}", "A: .*110: acknowledged.*B: .*120: acknowledged"],
         ANSWER: [r"{0} t\d+ +put balance = 100"],
-        "Both are in the log": ["no change: put balance = 120", "(n[1-3]: 110 +){{3}}", "120: refused"],
+        "Both are in the log": ["no change: put balance = 120", "(n[1-3]: 110 +){{3}}", r"120 if version \d+: refused"],
         "both payments count": ["(n[1-3]: 130 +){{3}}"],
         r"at version (\d+),.* is now (\d+)": [r"{0} t\d+ +create service web", r"{1} t\d+ +service web replicas 1"],
         "their entries in one order": ["put balance = 130", "service web replicas 1", "task web.1 running"],
