@@ -161,5 +161,7 @@ def test_a_failed_hook_fails_up_as_in_compose_and_its_output_is_in_logs(project:
     with pytest.raises(AssertionError, match="hook exited with status 3"):
         project.compose("up", "-d")
     project.compose("down")
-    assert "hook sh exited with code 3: giving up" in project.run("up", "-d", expect=1).stderr
+    said = project.run("up", "-d", expect=1).stderr
+    assert "post_start hook sh exited with code 3" in said
+    assert said.count("giving up") == 1
     assert "no such table" in project.run("logs", "web").stdout
