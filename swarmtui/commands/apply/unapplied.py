@@ -66,7 +66,7 @@ def record_applied(
 
 def _finds_override(context: Context, selection: Selection) -> bool:
     """Whether the same command would read the override file that the directory has then, because it names no files."""
-    if selection.is_named or selection.files != selection.defaults:
+    if selection.is_named or selection.files != selection.defaults or not is_yaml(selection.files[0].name):
         return False
     return Surroundings(context, context.place.project.env_files).listed_files(selection.base) is None
 

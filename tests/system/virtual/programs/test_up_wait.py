@@ -121,6 +121,14 @@ async def test_an_override_file_is_no_edit_of_files_that_were_named(world, optio
 
 
 @simulated
+async def test_a_stale_compose_file_variable_does_not_fail_the_up_of_a_procfile(world):
+    world.write("Procfile", "worker: sleep infinity")
+    await world.must("up -d")
+    world.write(".env", "COMPOSE_FILE=gone.yaml")
+    await world.must("up --wait")
+
+
+@simulated
 async def test_a_comment_another_shell_and_changes_by_hand_are_no_edits(world):
     compose(world, web={"environment": ["V=${V:?}"]}, db={}, tool={"profiles": ["tools"]})
     compose(world, "dev.yaml", web={"environment": ["MODE=dev"]})
