@@ -437,7 +437,8 @@ def _unknown_option_message(command: IndexedCommand, error: click.NoSuchOption, 
     if BY_FLAG.get(error.option_name) in DOCKER_OPTIONS:
         return f"{error.option_name} goes before the command: {PROGRAM} --docker CONTEXT [--write] {command.words}"
     if error.option_name == "--env-file" and command.name in STACK_FILE_COMMANDS:
-        return f"--env-file goes before the command: {PROGRAM} --env-file FILE {command.words}"
+        program = PROGRAM if line.is_local else f"{PROGRAM} --docker CONTEXT [--write]"
+        return f"--env-file goes before the command: {program} --env-file FILE {command.words}"
     if command.foreign.get(error.option_name) == USE_DOCKER_COMMAND:
         return _unsupported_message(error.option_name, line.refer_to_docker(command.words))
     reason = command.foreign.get(error.option_name)

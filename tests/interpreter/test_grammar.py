@@ -74,6 +74,7 @@ def test_valid_command_lines_are_parsed(line, name, values):
         ("kill -9 web", "no such option '-9'; kill always sends SIGKILL. To stop gracefully: swarmtui stop TARGET."),
         ("stack deploy --env-file a", "--env-file goes before the command: swarmtui --env-file FILE stack deploy."),
         ("stack config --env-file=a", "--env-file goes before the command: swarmtui --env-file FILE stack config."),
+        ("--docker m1 stack deploy --env-file a", "swarmtui --docker CONTEXT [--write] --env-file FILE stack deploy."),
         ("ps --env-file a", "no such option '--env-file'"),
         ("kill -TERM web", "kill always sends SIGKILL"),
         ("logs -5 web", "no such option '-5'. See"),
