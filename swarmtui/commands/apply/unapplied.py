@@ -27,9 +27,8 @@ from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.query.views import TableSnapshot, fetch
 from swarmtui.commands.resources.secrets import non_external_sources, plan_value
 from swarmtui.commands.selection.files import with_override
-from swarmtui.commands.selection.project import Selection, select_files_of
+from swarmtui.commands.selection.project import select_files_of
 from swarmtui.commands.selection.resolved import ResolvedProject
-from swarmtui.commands.selection.surroundings import Surroundings
 from swarmtui.commands.selection.variables import EnvFiles
 from swarmtui.datadir.host_info import host_environment
 from swarmtui.datadir.markers.applied_files import AppliedService, Reading, read_readings, write_readings
@@ -59,16 +58,9 @@ def record_applied(
     readings = [_with_only(reading, other_names) for reading in read_readings(project.directory)]
     if not source.resolved.piped and not has_read_pipe():
         reading = _describe_reading(source.resolved, project.base, options, services)
-        readings.append(attrs.evolve(reading, finds_override=_finds_override(context, source.selection)))
+        readings.append(attrs.evolve(reading, finds_override=source.selection.finds_override))
     with suppress(OSError):  # `up` reports a directory that is not writable
         write_readings(project.directory, [reading for reading in readings if reading.services])
-
-
-def _finds_override(context: Context, selection: Selection) -> bool:
-    """Whether the same command would read the override file that the directory has then, because it names no files."""
-    if selection.is_named or selection.files != selection.defaults or not is_yaml(selection.files[0].name):
-        return False
-    return Surroundings(context, context.place.project.env_files).listed_files(selection.base) is None
 
 
 def _with_only(reading: Reading, names: Collection[str]) -> Reading:

@@ -70,6 +70,7 @@ class Selection(Struct, frozen=True):
     piped: Mapping[Path, str] = {}  # the texts of the files that came from standard input or other pipes
     defaults: tuple[Path, ...] = ()  # the directory's default project files
     origin: FileOrigin = FileOrigin.FOUND
+    finds_override: bool = False  # whether the same command would also read an override file that is added later
 
     @property
     def is_named(self) -> bool:
@@ -231,20 +232,24 @@ class _Selector:
     def _found_project(self, project: FoundFiles) -> Selection:
         """Select the files that a search has found, which are the directory's default files."""
         paths = project.trusted_paths(self._start)
-        return Selection(project.base / DIRECTORY_NAME, paths, self._read_piped(paths), defaults=paths)
+        piped = self._read_piped(paths)
+        finds_override = project.is_compose and not project.is_listed
+        return Selection(project.base / DIRECTORY_NAME, paths, piped, defaults=paths, finds_override=finds_override)
 
     def _cluster_project(self, directory: Path) -> Selection:
         """Select an existing cluster with the files that it keeps, unless this command's COMPOSE_FILE names others."""
         project, piped = self._surroundings.cluster_files(directory)
         start = directory.parent if self._context.place.selector else self._start
         paths = project.trusted_paths(start) if project else ()
-        listed = self._surroundings.listed_files(directory.parent) if paths and is_yaml(paths[0].name) else None
+        is_compose = bool(paths) and is_yaml(paths[0].name)
+        listed = self._surroundings.listed_files(directory.parent) if is_compose else None
         if listed is not None and listed.listed_in is None and listed.paths != paths:
             # Without `defaults`, the cluster does not switch to these files for later commands.
             listed_paths = listed.trusted_paths(start)
             return Selection(directory, listed_paths, self._read_piped(listed.paths), origin=FileOrigin.NAMED)
         defaults = self._surroundings.default_paths(directory.parent)
-        return Selection(directory, paths, piped, defaults)
+        finds_override = is_compose and listed is None and paths == defaults
+        return Selection(directory, paths, piped, defaults, finds_override=finds_override)
 
     def _read_piped(self, paths: Sequence[Path]) -> dict[Path, str]:
         """Return the text on standard input for each of the paths that stands for it. Raises CommandFailed."""
