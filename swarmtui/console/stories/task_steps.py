@@ -27,6 +27,7 @@ from swarmtui.console.stories.task_facts import (
 )
 from swarmtui.explain.event_fields import is_replacement
 from swarmtui.explain.explanation import join_names, natural_order
+from swarmtui.explain.faults import REPORT_DELAY_S, is_dropped
 from swarmtui.explain.services import placement_counts
 from swarmtui.explain.tasks import tasks_in_slot, why_waiting
 from swarmtui.health.update_progress import Generation
@@ -199,7 +200,7 @@ def progress_steps(task: NewTask, record: Task | None, stopping: StoppingTasks, 
     if started:
         yield _start(task, started, reports)
     if recorded and node and (end is None or recorded.time < end.time):
-        yield _report(task, node, recorded)
+        yield _report(task, node, recorded, reports)
     elif end is not None:
         yield _early_end(task, end)
     else:
@@ -273,17 +274,26 @@ def _start(task: NewTask, started: Event, reports: Reports) -> Step:
     exchanges = [event_at(node, f"started {task.label}", "good")]
     text = f"{node} started {task.label}"
     if is_same_leader and node != leader:
-        exchanges.insert(0, messages(f"run {task.label}", [Arrow(leader, node)], "key"))
+        if not _is_cut(leader, node, started.time, reports):
+            exchanges.insert(0, messages(f"run {task.label}", [Arrow(leader, node)], "key"))
         text = f"{leader} sent {task.label} to {node}, which started it"
     why = "Each node runs the tasks that the leader assigns to it."
     scene = Scene(tasks=(task.shown(node, TaskStage.RUNNING),))
     return Step(Phase.RUN, text, started.time, tuple(exchanges), why, scene)
 
 
-def _report(task: NewTask, node: str, recorded: Event) -> Step:
+def _is_cut(leader: str, node: str, moment: float, reports: Reports) -> bool:
+    """Whether the two had no direct connection around this time. A node can reach the leader through any manager."""
+    return all(
+        is_dropped(leader, node, time, reports.events) or is_dropped(node, leader, time, reports.events)
+        for time in (moment - REPORT_DELAY_S, moment)
+    )
+
+
+def _report(task: NewTask, node: str, recorded: Event, reports: Reports) -> Step:
     leader = recorded.node
     exchanges = [event_at(leader, "recorded", "good", glyph="✓")]
-    if node != leader:
+    if node != leader and not _is_cut(leader, node, recorded.time, reports):
         exchanges.insert(0, messages("running", [Arrow(node, leader)], "good"))
     text = f"{task.label} runs again, on {node}" if task.replacement else f"{task.label} runs on {node}"
     why = f"{node} reported that, and the leader committed it as entry {recorded.index}."

@@ -386,6 +386,20 @@ def test_a_write_that_is_reported_after_a_fault_is_shown_before_it(fault):
     simulate(scenario, 1)
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("cut", ["n1 n4", "n1 n4 --one-way", "n4 n1 --one-way"])
+def test_a_worker_that_reaches_the_leader_through_another_manager_has_no_arrow_across_the_cut(cut):
+    async def scenario(world: World) -> None:
+        async with story_console(world, 3) as console:
+            await console.run(f"cut --yes {cut}", 8)
+            await console.run("service create --detach --name job --constraint node.hostname==n4 -- sleep 60")
+            story = console.own_story
+            assert story.steps[-1].text == "job.1 runs on n4"
+            assert not list(impossible_actions(story, console.timeline))
+
+    simulate(scenario, 1)
+
+
 @pytest.mark.soak
 @pytest.mark.parametrize("seed", range(60))
 def test_the_stories_of_a_fault_beside_a_write_are_true(seed):

@@ -152,3 +152,22 @@ def test_the_chosen_node_shows_the_task_that_the_dead_leader_had_just_given_it()
             check_cards(story, console.timeline)
 
     simulate(scenario, 1)
+
+
+def test_a_manager_whose_rival_entry_a_snapshot_has_replaced_is_not_shown_without_one(monkeypatch):
+    tap = Wiretap(monkeypatch)
+
+    async def scenario(world: World) -> None:
+        async with story_console(world) as console:
+            await world.must("partition --yes n1")
+            await console.run("offer n1 colour red", 4)
+            index = console.own_story.steps[0].scene.entry.index
+            await console.run("fill 40")
+            await console.run("raft snapshot")
+            await console.run("heal", 3)
+            assert console.reports.log.nodes["n1"].first > index
+            story = entry_story(index, console.reports)
+            assert story.steps[0].scene.entry.states["n1"] is EntryState.UNKNOWN
+            check_story(story, world, tap)
+
+    simulate(scenario, 1)

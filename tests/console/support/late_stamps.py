@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import random
 import re
 from collections import defaultdict
@@ -11,6 +12,7 @@ import attrs
 
 from swarmtui.console.history.timeline import Timeline
 from swarmtui.console.model.observations import EventSeen, MarkSeen
+from swarmtui.console.stories.fault_steps import ended_nodes
 from swarmtui.console.stories.reports import Reports
 from swarmtui.console.stories.story import Phase, Story
 from swarmtui.console.stories.task_facts import end_reports, is_stop, start_reports
@@ -18,6 +20,7 @@ from swarmtui.objects.events import Event
 from tests.console.support.virtual_console import VirtualConsole
 
 DELAY_MAX_S = 0.05  # of each node, and again of each event
+BEFORE_KILL_S = 0.001  # leaves room for the reports that were due at the same time
 
 
 def with_late_stamps(reports: Reports, dice: random.Random) -> Reports:
@@ -37,12 +40,15 @@ def with_late_stamps(reports: Reports, dice: random.Random) -> Reports:
 def late_history(console: VirtualConsole, delay_s: Callable[[str], float]) -> tuple[Reports, Timeline]:
     """Return what the console would have if each event and status update were stamped late, as by real processes.
 
-    `delay_s` gives the delay of a node's next report. Each node's reports keep their order.
+    `delay_s` gives the delay of a node's next report. Each node's reports keep their order, and precede its kill.
     """
     latest = defaultdict(float)
+    ends = [(node, event.time) for event in console.model.events.events for node in ended_nodes(event)]
 
     def stamp(node: str, time: float) -> float:
-        latest[node] = max(time + delay_s(node), latest[node] + 1e-5)
+        killed_at = min((at for ended, at in ends if ended == node and at >= time), default=math.inf)
+        late_time = min(time + delay_s(node), killed_at - BEFORE_KILL_S)
+        latest[node] = max(time, late_time, latest[node] + 1e-5)
         return latest[node]
 
     observed = []

@@ -44,6 +44,7 @@ class Wiretap:
         self.led_terms = set()
         self.depositions = []
         self._log_ends = {}
+        self._names = {}  # by Raft ID; a manager that is behind does not know the name of a new member
         feed = RaftCore.feed
         drain = RaftCore.drain
 
@@ -96,9 +97,10 @@ class Wiretap:
         timed = self.received[follower, leader]
         return any(at < by and acknowledges(message, index, term) for at, message in timed)
 
-    @staticmethod
-    def _note(table, core, message) -> None:
-        table[core.name(message.source), core.name(message.target)].append((time.time(), message))
+    def _note(self, table, core, message) -> None:
+        self._names |= core.members.names
+        source, target = (self._names.get(id, id) for id in (message.source, message.target))
+        table[source, target].append((time.time(), message))
 
 
 def carries(message, index: int, term: int) -> bool:
