@@ -218,7 +218,8 @@ class _Selector:
             paths = tuple(path.resolve() for path in paths)
         defaults = self._surroundings.default_paths(base)
         piped = self._read_piped(paths) | files.read_pipes(self._options.files, base)
-        return Selection(base / DIRECTORY_NAME, paths, piped, defaults, origin=origin)
+        finds_override = origin is FileOrigin.NAMED and not self._options.files and not listed
+        return Selection(base / DIRECTORY_NAME, paths, piped, defaults, origin, finds_override)
 
     def _listed_files(self, base: Path) -> tuple[Path, ...]:
         """Return the files that COMPOSE_FILE names for the directory of --project-directory."""
@@ -243,6 +244,8 @@ class _Selector:
         paths = project.trusted_paths(start) if project else ()
         is_compose = bool(paths) and is_yaml(paths[0].name)
         listed = self._surroundings.listed_files(directory.parent) if is_compose else None
+        if listed is not None and project is not None and listed.paths == project.paths:
+            paths = listed.paths  # COMPOSE_FILE leaves out an override file
         if listed is not None and listed.listed_in is None and listed.paths != paths:
             # Without `defaults`, the cluster does not switch to these files for later commands.
             listed_paths = listed.trusted_paths(start)

@@ -170,6 +170,20 @@ async def test_run_follows_the_default_files_if_the_latest_up_has_named_no_other
     await world.must("up -d")
 
 
+@pytest.mark.parametrize("is_override_new", [False, True])
+@simulated
+async def test_an_override_file_that_compose_file_leaves_out_stays_out(world: World, is_override_new: bool) -> None:
+    compose(world, web={})
+    world.write(".env", "COMPOSE_FILE=compose.yaml")
+    if is_override_new:
+        await world.must("up -d")
+    compose(world, "compose.override.yaml", extra={})
+    for line in ("up -d", "up -d", "run web true", "down", "up -d", "--cluster . up -d"):
+        await world.must(line)
+    assert running(world) == ["web"]
+    await world.must("down --volumes --yes")
+
+
 @simulated
 async def test_the_port_of_an_inactive_profile_may_lead_to_another_clusters_server(world: World) -> None:
     def guarded_ports() -> list[int]:

@@ -97,15 +97,16 @@ async def test_status_fails_until_an_edit_is_applied(world, file, old, new, said
     await world.must("status --wait")
 
 
+@pytest.mark.parametrize("options", ["", "--project-directory ."])
 @simulated
-async def test_status_fails_until_a_new_or_deleted_override_file_is_applied(world):
+async def test_status_fails_until_a_new_or_deleted_override_file_is_applied(world, options):
     compose(world, web={})
-    await world.must("up -d")
+    await world.must(f"{options} up -d")
     compose(world, "compose.override.yaml", web={"environment": ["MODE=dev"]})
     for _ in ("new", "deleted"):
         said = await world.must_fail("status --wait")
         assert "web has changed in the files; apply that with: swarmtui up --wait\n" in said + "\n"
-        await world.must("up --wait")
+        await world.must(f"{options} up --wait")
         await world.must("status --wait")
         (world.project / "compose.override.yaml").unlink(missing_ok=True)
 
