@@ -5,7 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from typing import ClassVar
 
-from swarmtui.manager.orchestrator.budget import fit_into_transaction
+from msgspec.structs import replace
+
+from swarmtui.manager.orchestrator.budget import Portion, fit_into_transaction, has_room_for_service
 from swarmtui.manager.orchestrator.dependents import restart_dependents
 from swarmtui.manager.orchestrator.slots import Slots, SlotStep
 from swarmtui.manager.orchestrator.update_and_rollback import UpdatePlan, Updater, idle_plan
@@ -105,8 +107,10 @@ class Orchestrator(Reconciler):
         for deadline in (*portion.deadlines, plan.deadline):
             if deadline is not None:
                 self.requeue_at(service.id, deadline)
+        if plan.service is not None and not has_room_for_service(portion, plan.service):
+            portion = Portion(portion.restarts, more=True) if plan.begins else replace(portion, more=True)
         operations = portion.operations
-        # The start of an update is recorded with its first steps. Any other change to the service waits for the last.
+        # The start of an update is recorded no later than its first steps. Any other change waits for the last.
         if plan.service is not None and (plan.begins or not portion.more):
             operations.append(Update(plan.service, version=service.version))
         elif operations:

@@ -11,8 +11,10 @@ from swarmtui.manager.reconciler import (
     Narration,
 )
 from swarmtui.manager.sizes import SPARE_OPERATIONS, tasks_per_transaction
-from swarmtui.objects.operations import OPERATIONS_MAX, Create, Operation
+from swarmtui.objects.encoding import codec
+from swarmtui.objects.operations import OPERATIONS_MAX, Create, Operation, Transaction, Update
 from swarmtui.objects.records import Service
+from swarmtui.objects.service_size import SERVICE_BYTES_MAX
 
 OPERATIONS_PER_TASK = 2  # to replace a task: shut down the old one and create the new one
 SERVICE_OPERATIONS = 2  # the room that is left for the check or the update of the service itself
@@ -68,3 +70,11 @@ def fit_into_transaction(service: Service, steps: Sequence[SlotStep], restarts: 
         portion.operations += step.operations[:room]
         portion.narrations += step.narrations
     return portion
+
+
+def has_room_for_service(portion: Portion, service: Service) -> bool:
+    """Whether the service's record fits beside the steps. It has up to three copies of the spec, and a task another."""
+    if not portion.operations:
+        return True
+    operations = (*portion.operations, Update(service, version=service.version), *portion.restarts)
+    return len(codec.encode(Transaction(operations=operations))) <= SERVICE_BYTES_MAX

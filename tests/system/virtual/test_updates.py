@@ -15,6 +15,7 @@ from swarmtui.objects.records import Service, Task
 from swarmtui.objects.specs import ReplicatedMode, ServiceSpec
 from swarmtui.objects.updates import with_spec
 from swarmtui.wire.node_calls import Fate, Propose
+from tests.system.virtual.projects import compose
 from tests.system.virtual.tasks import TaskProcess
 from tests.system.virtual.world import World, simulated
 
@@ -244,3 +245,17 @@ async def test_a_change_of_constraints_that_replaces_no_task_is_a_completed_upda
     (inspected,) = json.loads(await world.must("service inspect shop"))
     assert inspected["UpdateStatus"]["State"] == "completed"
     assert running(world) == before
+
+
+@pytest.mark.parametrize(("kilobytes", "parallelism"), [(500, 1), (340, 2)])
+@simulated
+async def test_services_near_the_size_limit_are_updated_and_rolled_back(world: World, kilobytes, parallelism):
+    world.write("large.env", "".join(f"PART{number}={'x' * 10_000}\n" for number in range(kilobytes // 10)))
+    deploy = {"replicas": 2, "update_config": {"parallelism": parallelism}}
+    for version in ("1", "2"):
+        service = {"env_file": "large.env", "environment": {"V": version}, "deploy": deploy}
+        compose(world, web=service, api=service)
+        await world.must("up --wait --wait-timeout 60")
+    await world.must("service rollback web")
+    versions = sorted((task.service, task.environment["V"]) for task in world.running())
+    assert versions == [("api", "2")] * 2 + [("web", "1")] * 2
