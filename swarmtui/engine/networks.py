@@ -9,7 +9,7 @@ from __future__ import annotations
 import hashlib
 import json
 import secrets
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import Any
 
@@ -26,12 +26,21 @@ from swarmtui.engine.labels import (
     network_name,
 )
 from swarmtui.objects.manifest import Manifest
-from swarmtui.objects.networks import NetworkSpec
+from swarmtui.objects.networks import NetworkAttachment, NetworkSpec
 
 DEFINITION = "swarmtui.definition"  # a label with the digest of the network's settings; absent for default settings
 FIXED_SUBNET = "swarmtui.fixed-subnet"  # a label; see `has_fixed_subnet`
 SUBNET_ATTEMPTS_MAX = 4
 ENABLE_IPV4_MINOR = 48  # API versions before 1.48 ignore EnableIPv4
+ALL_NETWORKS_MINOR = 44  # from this API version on, a container can be created with several networks
+
+
+async def enable_mac_addresses(engine: Engine, service: str, attachments: Sequence[NetworkAttachment]) -> None:
+    """Use an API version that takes the MAC addresses of these networks. Raises EngineRefused if there is none."""
+    has_later_mac = any(attachment.mac_address for attachment in attachments[1:])
+    if has_later_mac and not await engine.use_version(ALL_NETWORKS_MINOR):
+        problem = f"{service}: mac_address on a second network needs Docker Engine 25 or later"
+        raise EngineRefused(400, f"{problem}; set it on one network only, and give that the highest priority")
 
 
 async def find_network(

@@ -25,7 +25,13 @@ from swarmtui.engine.hosts_file import (
     wait_for_bridge_listener,
 )
 from swarmtui.engine.labels import CLUSTER, NODE, SERVICE, compose_container_name
-from swarmtui.engine.networks import ensure_network, find_network, has_fixed_subnet, without_empty_values
+from swarmtui.engine.networks import (
+    enable_mac_addresses,
+    ensure_network,
+    find_network,
+    has_fixed_subnet,
+    without_empty_values,
+)
 from swarmtui.engine.virtual_machine import local_bridge_address
 from swarmtui.objects.compose_containers import is_compose_container
 from swarmtui.objects.networks import CONTAINER_MODE, DEFAULT_NETWORK, NetworkAttachment, network_owner
@@ -35,7 +41,6 @@ from swarmtui.storage.files import replace_file
 
 HOSTS = "/etc/hosts"
 PEER_POLL_S = 1.0
-ALL_NETWORKS_MINOR = 44  # from this API version on, a container can be created with several networks
 
 
 class NamespaceOwner(Struct, frozen=True):
@@ -156,8 +161,8 @@ async def prepare_networking(
     if bridge:
         hosts = await _create_hosts_file(bridge, env, plan)
     networking = Networking(next(iter(endpoints)), endpoints, hosts, discovery_endpoints=discovery_endpoints)
-    if networking.has_later_mac and not await engine.use_version(ALL_NETWORKS_MINOR):
-        raise EngineRefused(400, "mac_address on a second network needs Docker Engine 25 or later")
+    if networking.has_later_mac:
+        await enable_mac_addresses(engine, plan.task.service_name, spec.attachments)
     return networking
 
 

@@ -63,28 +63,34 @@ def _with_networks(service: ServiceSpec, replacements: Mapping[str, NetworkSpec]
 async def find_network_problem(
     context: Context, services: Iterable[ServiceSpec], manifest: Manifest | None, stack: str = ""
 ) -> str:
-    """Return an error if an external network is missing or an existing one has different settings, or else "".
+    """Return an error if the services cannot join their networks as they are declared, or else "".
 
-    `manifest` is None if the cluster has no networks, as after `down`. Only the external networks are checked then.
+    `manifest` is None if the cluster has no networks, as after `down`. Only the external networks are looked up then.
     """
     networks = {}
+    with_mac_address = {}
     for service in services:
         if not service.task_template.is_container:
             continue
-        for attachment in service.task_template.container_spec.attachments:
+        attachments = service.task_template.container_spec.attachments
+        for attachment in attachments:
             network = attachment.network
             if manifest or network.external:
                 networks[network.key, network.name] = network
-    if not networks:
+            if attachment.mac_address:
+                with_mac_address[service.name] = attachments
+    if not networks and not with_mac_address:
         return ""
     # This module is imported late, because it loads an HTTP client.
     from swarmtui.engine.api import Engine, EngineAway, EngineRefused
-    from swarmtui.engine.networks import find_network
+    from swarmtui.engine.networks import enable_mac_addresses, find_network
 
     try:
         async with contextlib.aclosing(Engine(find_engine(context.place.environment))) as engine:
             for network in networks.values():
                 await find_network(engine, network, manifest, stack)
+            for name, attachments in with_mac_address.items():
+                await enable_mac_addresses(engine, name, attachments)
     except (NoEngine, EngineAway):
         pass  # each task reports an unreachable engine and repeats the check later
     except EngineRefused as error:

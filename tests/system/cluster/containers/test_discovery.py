@@ -151,11 +151,24 @@ def test_a_task_keeps_its_mac_address_when_it_becomes_healthy(project: RealClust
 
 def test_a_mac_address_applies_on_every_network_or_is_refused(project: RealCluster) -> None:
     macs = {"front": "02:11:22:33:44:55", "back": "02:11:22:33:44:66"}
-    app = box(networks={name: {"mac_address": mac} for name, mac in macs.items()})
-    compose(project, {"app": app}, networks={name: {} for name in macs})
+
+    def write(**networks: dict) -> None:
+        compose(project, {"app": box(networks=networks)}, networks={name: {} for name in macs})
+
+    def addresses() -> set[str]:
+        return set(project.run("exec", "app", "sh", "-c", "cat /sys/class/net/eth*/address").stdout.split())
+
+    write(back={"mac_address": macs["back"]}, front={})
+    project.run("up", "-d")
+    before = project.running("app")
+    write(back={"mac_address": macs["back"]}, front={"mac_address": macs["front"]})
     started = project.run("up", "-d", expect=None)
-    if started.returncode:
-        assert "mac_address on a second network needs Docker Engine 25 or later" in started.stderr
-    else:
-        found = project.run("exec", "app", "sh", "-c", "cat /sys/class/net/eth*/address").stdout
-        assert set(found.split()) == set(macs.values())
+    if not started.returncode:
+        assert addresses() == set(macs.values())
+        return
+    assert "mac_address on a second network needs Docker Engine 25 or later" in started.stderr
+    assert project.running("app") == before
+    assert "the highest priority" in started.stderr
+    write(back={}, front={"mac_address": macs["front"], "priority": 1})
+    project.run("up", "-d")
+    assert macs["front"] in addresses()
