@@ -21,7 +21,8 @@ from swarmtui.console.stories.election_messages import (
     elections_in,
     notices_closed_port,
 )
-from swarmtui.console.stories.fault_steps import by_command, ends_fault, exited_node, fault_step, same_command
+from swarmtui.console.stories.fault_order import with_fault_steps
+from swarmtui.console.stories.fault_steps import ends_fault, exited_node, fault_step, same_command
 from swarmtui.console.stories.quorum_steps import STEP_DOWN_RULE, Outage, find_outages, outage_steps, steps_down
 from swarmtui.console.stories.roles import roles_after
 from swarmtui.console.stories.story import Phase, Scene, Step
@@ -132,7 +133,7 @@ def _after_fault(
     cause = _cause(faults, first)
     causes = same_command(cause, faults) if cause is not None else []
     later_faults = [fault for fault in faults if fault.time > first.time and fault not in causes]
-    steps = _with_faults(_campaign_steps(campaign, win, events), later_faults)
+    steps = with_fault_steps(_campaign_steps(campaign, win, events), later_faults, events)
     if cause is not None:
         steps = _with_timers(steps, campaign, cause)
         steps.insert(0, fault_step(causes, min(cause.time, first.time - BEFORE_S)))
@@ -142,17 +143,12 @@ def _after_fault(
 def _after_outage(campaign: Sequence[Event], win: Event, outage: Outage, events: Sequence[Event]) -> ElectionSummary:
     """Summarise a lost quorum, and the election that followed its return."""
     later_faults = [event for event in events if outage.ended_at < event.time < win.time and is_fault_or_repair(event)]
-    steps = _with_faults(_campaign_steps(campaign, win, events), later_faults)
+    steps = with_fault_steps(_campaign_steps(campaign, win, events), later_faults, events)
     *without_quorum, back = outage_steps(outage, events, math.inf)
     # The host can report a repair after the election that it allowed, which the cards must not show yet.
     stood_at = next((event.time for event in campaign if new_role(event) == RaftRole.CANDIDATE), win.time)
     back = attrs.evolve(back, moment=min(back.moment, stood_at - BEFORE_S))
     return ElectionSummary([*without_quorum, back, *steps], win, [*outage.faults, *later_faults], outage)
-
-
-def _with_faults(steps: Sequence[Step], faults: Sequence[Event]) -> list[Step]:
-    fault_steps = [fault_step(command, command[-1].time) for command in by_command(faults)]
-    return sorted([*steps, *fault_steps], key=lambda step: step.moment)
 
 
 def _outage_before(win: Event, previous_win: Event | None, events: Sequence[Event]) -> Outage | None:

@@ -11,14 +11,34 @@ from collections.abc import Iterator, Sequence
 import attrs
 
 from swarmtui.console.model.exchange import Delivery
+from swarmtui.console.stories.fault_steps import by_command, ends_fault, fault_step
 from swarmtui.console.stories.leader_steps import JUST_BEFORE_S
 from swarmtui.console.stories.reports import Reports
 from swarmtui.console.stories.story import Phase, Step
 from swarmtui.explain.faults import REPORT_DELAY_S, blocking_fault, is_fault_or_repair
 from swarmtui.objects.events import Event
+from swarmtui.objects.events.data import HostFault
 
 FAULT_PHASES = (Phase.FAULT, Phase.HEAL, Phase.QUORUM)
 STATE_PHASES = (Phase.MEMBERS, Phase.CONFLICT)  # their rows say what a node is, not what it does
+
+
+def with_fault_steps(steps: Sequence[Step], faults: Sequence[Event], events: Sequence[Event]) -> list[Step]:
+    """Add a step for each command of these faults and repairs. A node's return precedes what it then did."""
+    added = []
+    for command in by_command(faults):
+        moment = command[-1].time
+        recent = (step for step in steps if moment - REPORT_DELAY_S < step.moment <= moment)
+        allowed = [step.moment - JUST_BEFORE_S for step in recent if _was_allowed_by(command, step, events)]
+        added.append(fault_step(command, min(allowed, default=moment)))
+    return sorted([*steps, *added], key=lambda step: step.moment)
+
+
+def _was_allowed_by(command: Sequence[Event], step: Step, events: Sequence[Event]) -> bool:
+    """Whether the command ends the halt of a node that takes a role in this step."""
+    ended_ids = {fault.id for fault in map(HostFault.from_event, filter(ends_fault, command)) if fault}
+    halts = (blocking_fault(name, name, step.moment - JUST_BEFORE_S, events) for name in step.roles)
+    return any(halt is not None and halt.details.id in ended_ids for halt in halts)
 
 
 def in_order_with_faults(steps: Sequence[Step], reports: Reports) -> list[Step]:

@@ -61,10 +61,18 @@ def with_new_terms(steps: Sequence[Step], until: float, reports: Reports) -> lis
             continue
         # The host can report the end of the pause after its effect.
         delays_s = {Phase.FAULT: REPORT_DELAY_S, Phase.QUORUM: REPORT_DELAY_S}
-        is_earlier = [step.moment <= new_term.moment + delays_s.get(step.phase, 0.0) for step in told]
+        is_earlier = [
+            step.moment <= new_term.moment + delays_s.get(step.phase, 0.0) and not _acts_in_term(step, new_term)
+            for step in told
+        ]
         position = max((number + 1 for number, earlier in enumerate(is_earlier) if earlier), default=0)
         told.insert(position, new_term)
     return told
+
+
+def _acts_in_term(step: Step, new_term: Step) -> bool:
+    """Whether the old leader has the new term in this step, as when it votes on the request that told it of that."""
+    return any(name in step.roles and step.roles[name].term >= role.term for name, role in new_term.roles.items())
 
 
 def with_resumed_leader(steps: Sequence[Step]) -> list[Step]:

@@ -371,6 +371,11 @@ def test_a_paused_leader_takes_no_part_in_the_election_that_it_answers_afterward
 
 
 @pytest.mark.slow
+def test_a_resumed_leader_learns_of_the_new_term_before_it_votes_in_it():
+    assert check_seed(14, quorum_commands, situation=story_situations.a_resumed_leader_votes_at_once)
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize("fault", ["partition --yes n1", "kill --yes n2 n3", "pause --yes n2 n3"])
 def test_a_write_that_is_reported_after_a_fault_is_shown_before_it(fault):
     async def scenario(world: World) -> None:
