@@ -7,7 +7,7 @@ from typing import ClassVar
 
 from msgspec.structs import replace
 
-from swarmtui.manager.orchestrator.budget import Portion, fit_into_transaction, has_room_for_service
+from swarmtui.manager.orchestrator.budget import Portion, fit_into_transaction, has_room_for_services
 from swarmtui.manager.orchestrator.dependents import restart_dependents
 from swarmtui.manager.orchestrator.slots import Slots, SlotStep
 from swarmtui.manager.orchestrator.update_and_rollback import UpdatePlan, Updater, idle_plan
@@ -107,14 +107,16 @@ class Orchestrator(Reconciler):
         for deadline in (*portion.deadlines, plan.deadline):
             if deadline is not None:
                 self.requeue_at(service.id, deadline)
-        if plan.service is not None and not has_room_for_service(portion, plan.service):
-            portion = Portion(portion.restarts, more=True) if plan.begins else replace(portion, more=True)
+        guard = Require(Service.TABLE, service.id, spec_version=service.spec_version)
+        if not has_room_for_services(portion, plan.service):
+            if portion.restarts:  # a dependent may be restarted early, because it waits for the new tasks
+                return Decision((service.id,), (guard, portion.restarts[0]), more=True)
+            portion = Portion((), more=True) if plan.begins else replace(portion, more=True)
         operations = portion.operations
         # The start of an update is recorded no later than its first steps. Any other change waits for the last.
         if plan.service is not None and (plan.begins or not portion.more):
             operations.append(Update(plan.service, version=service.version))
         elif operations:
-            guard = Require(Service.TABLE, service.id, spec_version=service.spec_version)
             operations.insert(0, guard)
         else:
             return None

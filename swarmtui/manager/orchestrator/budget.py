@@ -72,9 +72,15 @@ def fit_into_transaction(service: Service, steps: Sequence[SlotStep], restarts: 
     return portion
 
 
-def has_room_for_service(portion: Portion, service: Service) -> bool:
-    """Whether the service's record fits beside the steps. It has up to three copies of the spec, and a task another."""
-    if not portion.operations:
+def has_room_for_services(portion: Portion, changed: Service | None) -> bool:
+    """Whether the records of the changed service and of the restarted ones fit beside the steps.
+
+    A record has up to three copies of its spec, so one near the size limit needs a transaction of its own.
+    """
+    records = list(portion.restarts)
+    if changed is not None:
+        records.append(Update(changed, version=changed.version))
+    operations = (*portion.operations, *records)
+    if not records or len(operations) == 1:
         return True
-    operations = (*portion.operations, Update(service, version=service.version), *portion.restarts)
     return len(codec.encode(Transaction(operations=operations))) <= SERVICE_BYTES_MAX

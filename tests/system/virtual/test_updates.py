@@ -259,3 +259,18 @@ async def test_services_near_the_size_limit_are_updated_and_rolled_back(world: W
     await world.must("service rollback web")
     versions = sorted((task.service, task.environment["V"]) for task in world.running())
     assert versions == [("api", "2")] * 2 + [("web", "1")] * 2
+
+
+@pytest.mark.parametrize("line", ["service update --env-add V=2 db", "restart db"])
+@simulated
+async def test_large_dependents_are_each_restarted_once(world: World, line: str):
+    world.write("large.env", "".join(f"PART{number}={'x' * 10_000}\n" for number in range(40)))
+    large = {"env_file": "large.env"}
+    dependent = {**large, "depends_on": {"db": {"condition": "service_started", "restart": True}}}
+    compose(world, db=large, api=dependent, web=dependent)
+    await world.must("up --wait")
+    with trio.fail_after(60):
+        await world.must(line)
+    await world.must("status --wait")
+    assert sorted(task.service for task in world.tasks) == ["api", "api", "db", "db", "web", "web"]
+    assert min(world.running(), key=lambda task: task.started_at).service == "db"
