@@ -26,7 +26,7 @@ from swarmtui.commands.loading.shell import shell_of_cluster
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.query.views import TableSnapshot, fetch
 from swarmtui.commands.resources.secrets import non_external_sources, plan_value
-from swarmtui.commands.selection.files import with_override
+from swarmtui.commands.selection.files import COMPOSE_FILE, find_project_files, with_override
 from swarmtui.commands.selection.project import select_files_of
 from swarmtui.commands.selection.resolved import ResolvedProject
 from swarmtui.commands.selection.variables import EnvFiles
@@ -58,7 +58,7 @@ def record_applied(
     readings = [_with_only(reading, other_names) for reading in read_readings(project.directory)]
     if not source.resolved.piped and not has_read_pipe():
         reading = _describe_reading(source.resolved, project.base, options, services)
-        readings.append(attrs.evolve(reading, finds_override=source.selection.finds_override))
+        readings.append(attrs.evolve(reading, follows_directory=source.selection.follows_directory))
     with suppress(OSError):  # `up` reports a directory that is not writable
         write_readings(project.directory, [reading for reading in readings if reading.services])
 
@@ -102,7 +102,7 @@ async def find_unapplied(context: Context, names: Collection[str]) -> str:
         if judged.keys().isdisjoint(reading.services):
             continue
         try:
-            files = _current_files(reading, directory.parent)
+            files = _current_files(reading, directory.parent, shell)
             file = _read_again(context, reading, files, shell)
         except CommandFailed as error:
             return f"the project's files are not applied: {error}"
@@ -122,10 +122,16 @@ async def find_unapplied(context: Context, names: Collection[str]) -> str:
     return f"{'; '.join(changes.values())}; apply that with: {' && '.join(dict.fromkeys(commands))}"
 
 
-def _current_files(reading: Reading, base: Path) -> tuple[Path, ...]:
+def _current_files(reading: Reading, base: Path, shell: Mapping[str, str]) -> tuple[Path, ...]:
     """Return the files that the same command would read now. Raises CommandFailed."""
     files = _absolute(base, reading.files)
-    return with_override(files[0]) if reading.finds_override and files[0].exists() else files
+    if not reading.follows_directory:
+        return files
+    variables = {name: value for name, value in shell.items() if name != COMPOSE_FILE}  # a later command has set it
+    found = find_project_files([base], EnvFiles(reading.env_files, base, variables))
+    if found is None or found.paths[0] != files[0]:
+        return files
+    return found.paths if found.is_listed else with_override(files[0])
 
 
 def _command_to_repeat(context: Context, reading: Reading, files: tuple[Path, ...]) -> str:

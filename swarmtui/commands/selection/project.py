@@ -70,7 +70,7 @@ class Selection(Struct, frozen=True):
     piped: Mapping[Path, str] = {}  # the texts of the files that came from standard input or other pipes
     defaults: tuple[Path, ...] = ()  # the directory's default project files
     origin: FileOrigin = FileOrigin.FOUND
-    finds_override: bool = False  # whether the same command would also read an override file that is added later
+    follows_directory: bool = False  # whether a new override file or COMPOSE_FILE in `.env` would change the files
 
     @property
     def is_named(self) -> bool:
@@ -218,8 +218,9 @@ class _Selector:
             paths = tuple(path.resolve() for path in paths)
         defaults = self._surroundings.default_paths(base)
         piped = self._read_piped(paths) | files.read_pipes(self._options.files, base)
-        finds_override = origin is FileOrigin.NAMED and not self._options.files and not listed
-        return Selection(base / DIRECTORY_NAME, paths, piped, defaults, origin, finds_override)
+        is_found = origin is FileOrigin.NAMED and not self._options.files and not listed
+        follows = is_found and is_yaml(paths[0].name)
+        return Selection(base / DIRECTORY_NAME, paths, piped, defaults, origin, follows_directory=follows)
 
     def _listed_files(self, base: Path) -> tuple[Path, ...]:
         """Return the files that COMPOSE_FILE names for the directory of --project-directory."""
@@ -234,8 +235,8 @@ class _Selector:
         """Select the files that a search has found, which are the directory's default files."""
         paths = project.trusted_paths(self._start)
         piped = self._read_piped(paths)
-        finds_override = project.is_compose and not project.is_listed
-        return Selection(project.base / DIRECTORY_NAME, paths, piped, defaults=paths, finds_override=finds_override)
+        follows = project.is_compose and project.follows_directory
+        return Selection(project.base / DIRECTORY_NAME, paths, piped, defaults=paths, follows_directory=follows)
 
     def _cluster_project(self, directory: Path) -> Selection:
         """Select an existing cluster with the files that it keeps, unless this command's COMPOSE_FILE names others."""
@@ -244,15 +245,15 @@ class _Selector:
         paths = project.trusted_paths(start) if project else ()
         is_compose = bool(paths) and is_yaml(paths[0].name)
         listed = self._surroundings.listed_files(directory.parent) if is_compose else None
-        if listed is not None and project is not None and listed.paths == project.paths:
-            paths = listed.paths  # COMPOSE_FILE leaves out an override file
+        if listed is not None and project is not None and listed.paths != paths:
+            paths = project.paths  # with COMPOSE_FILE, an override file counts only if that names it
         if listed is not None and listed.listed_in is None and listed.paths != paths:
             # Without `defaults`, the cluster does not switch to these files for later commands.
             listed_paths = listed.trusted_paths(start)
             return Selection(directory, listed_paths, self._read_piped(listed.paths), origin=FileOrigin.NAMED)
         defaults = self._surroundings.default_paths(directory.parent)
-        finds_override = is_compose and listed is None and paths == defaults
-        return Selection(directory, paths, piped, defaults, finds_override=finds_override)
+        follows = is_compose and paths == defaults and (listed is None or listed.follows_directory)
+        return Selection(directory, paths, piped, defaults, follows_directory=follows)
 
     def _read_piped(self, paths: Sequence[Path]) -> dict[Path, str]:
         """Return the text on standard input for each of the paths that stands for it. Raises CommandFailed."""

@@ -31,7 +31,7 @@ class Reading:
     named_services: tuple[str, ...]
     no_deps: bool
     services: Mapping[str, AppliedService]  # those that no later command has applied
-    finds_override: bool = False  # no file was named, so an override file counts for as long as it exists
+    follows_directory: bool = False  # no file was named, so an override file or `.env` can change the list
 
 
 @attrs.frozen

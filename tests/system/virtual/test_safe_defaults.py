@@ -185,6 +185,20 @@ async def test_an_override_file_that_compose_file_leaves_out_stays_out(world: Wo
 
 
 @simulated
+async def test_a_changed_compose_file_brings_back_no_override_file(world: World) -> None:
+    compose(world, web={})
+    compose(world, "compose.override.yaml", extra={})
+    compose(world, "prod.yaml", db={})
+    world.write(".env", "COMPOSE_FILE=compose.yaml")
+    await world.must("up -d")
+    world.write(".env", "COMPOSE_FILE=compose.yaml:prod.yaml")
+    assert "db is new in the files" in await world.must_fail("status --wait")
+    assert "override" not in await world.must_fail("up -d")
+    await world.must("--cluster . up -d")
+    assert running(world) == ["web"]
+
+
+@simulated
 async def test_the_port_of_an_inactive_profile_may_lead_to_another_clusters_server(world: World) -> None:
     def guarded_ports() -> list[int]:
         return sorted(own.port for own in read_own_ports(world.cluster_directory).ports)

@@ -122,6 +122,28 @@ async def test_an_override_file_is_no_edit_of_files_that_were_named(world, optio
 
 
 @simulated
+async def test_status_advises_the_files_that_dot_env_names_now(world):
+    compose(world, web={})
+    await world.must("up -d")
+    compose(world, "compose.override.yaml", web={"environment": ["MODE=dev"]})
+    for dot_env, mode in (("COMPOSE_FILE=compose.yaml", None), ("", "dev")):
+        world.write(".env", dot_env)
+        assert "apply that with: swarmtui up --wait\n" in await world.must_fail("status --wait")
+        await world.must("up --wait")
+        await world.must("status --wait")
+        assert [task.environment.get("MODE") for task in world.running()] == [mode]
+
+
+@simulated
+async def test_a_compose_file_variable_that_uses_the_shell_is_no_edit(world):
+    compose(world, web={})
+    compose(world, "dev.yaml", db={})
+    world.write(".env", "COMPOSE_FILE=compose.yaml:${STAGE}.yaml")
+    await world.must("up -d", environment={"STAGE": "dev"})
+    await world.must("status --wait", environment={"STAGE": "dev"})
+
+
+@simulated
 async def test_a_stale_compose_file_variable_does_not_fail_the_up_of_a_procfile(world):
     world.write("Procfile", "worker: sleep infinity")
     await world.must("up -d")
