@@ -16,7 +16,7 @@ from swarmtui.engine.address import NoEngine, find_engine
 from swarmtui.engine.labels import network_name
 from swarmtui.objects.manifest import Manifest
 from swarmtui.objects.networks import BUILT_IN_NETWORKS, NetworkSpec
-from swarmtui.objects.specs import ServiceSpec
+from swarmtui.objects.specs import ServiceSpec, replicas_of
 
 
 async def with_cluster_networks(
@@ -77,7 +77,7 @@ async def find_network_problem(
             network = attachment.network
             if manifest or network.external:
                 networks[network.key, network.name] = network
-            if attachment.mac_address:
+            if attachment.mac_address and replicas_of(service.mode) != 0:
                 with_mac_address[service.name] = attachments
     if not networks and not with_mac_address:
         return ""

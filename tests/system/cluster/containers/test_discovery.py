@@ -169,6 +169,7 @@ def test_a_mac_address_applies_on_every_network_or_is_refused(project: RealClust
     assert "mac_address on a second network needs Docker Engine 25 or later" in started.stderr
     assert project.running("app") == before
     assert "the highest priority" in started.stderr
+    project.run("up", "-d", "--scale", "app=0")
     write(back={}, front={"mac_address": macs["front"], "priority": 1})
-    project.run("up", "-d")
+    project.run("up", "-d", "--reset", "app")
     assert macs["front"] in addresses()
