@@ -182,7 +182,7 @@ def _since_return(events: Sequence[Event], outage: Outage) -> list[Event]:
     kept = []
     for event in events:
         is_told = steps_down(event) and event.time < outage.ended_at
-        since = outage.ended_at if starts_pre_vote(event) else returned_at
+        since = outage.ended_at if starts_pre_vote(event) or notices_closed_port(event) else returned_at
         if event_name(event) == EventName.PRE_VOTE_GRANTED:
             since = min(since, counted_since.get(recipient(event), since))
         led_nowhere = pre_vote_asker(event) not in ("", *counted_since)

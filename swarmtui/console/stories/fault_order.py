@@ -53,7 +53,7 @@ def in_order_with_faults(steps: Sequence[Step], reports: Reports) -> list[Step]:
             fault = blocking_fault(source, target, moment, faults)
             ends = managers & {source, target}
             if fault is None:
-                shown[-1] = _with_returned(shown[-1], {name for name in ends if _was_just_dead(name, moment, faults)})
+                shown[-1] = _with_returned(shown[-1], {name for name in ends if _is_just_back(name, moment, faults)})
             elif _may_precede(fault.event, shown):
                 shown = [_not_after(fault.event.time - JUST_BEFORE_S, earlier) for earlier in shown]
             elif blocking_fault(source, target, moment + REPORT_DELAY_S, faults) is None:
@@ -79,10 +79,9 @@ def _may_precede(fault: Event, steps: Sequence[Step]) -> bool:
     return earlier[-1].moment - REPORT_DELAY_S < fault.time
 
 
-def _was_just_dead(name: str, moment: float, faults: Sequence[Event]) -> bool:
-    """Whether the node has only just been started, so that the history may still show it as dead."""
-    fault = blocking_fault(name, name, moment - REPORT_DELAY_S, faults)
-    return fault is not None and fault.traits.ends_process
+def _is_just_back(name: str, moment: float, faults: Sequence[Event]) -> bool:
+    """Whether the node has only just been started or resumed, so that the history may still show it as halted."""
+    return blocking_fault(name, name, moment - REPORT_DELAY_S, faults) is not None
 
 
 def _not_after(moment: float, step: Step) -> Step:

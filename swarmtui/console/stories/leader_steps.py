@@ -10,6 +10,7 @@ import attrs
 from swarmtui.console.model.exchange import Arrow, event_at, messages
 from swarmtui.console.model.node_condition import NodeCondition
 from swarmtui.console.stories.election_messages import REQUEST_VOTE
+from swarmtui.console.stories.fault_steps import ends_fault
 from swarmtui.console.stories.reports import Reports
 from swarmtui.console.stories.roles import roles_after
 from swarmtui.console.stories.story import Phase, Scene, Step
@@ -57,17 +58,23 @@ def with_new_terms(steps: Sequence[Step], until: float, reports: Reports) -> lis
     """Insert the step of each paused leader that learned of a newer term between the first step and `until`."""
     told = list(steps)
     for new_term in new_term_steps(reports).values():
-        if not steps[0].moment - REPORT_DELAY_S < new_term.moment < until:
+        repaired_at = _repair_reported_at(new_term.moment, reports.events)
+        if repaired_at < steps[0].moment or new_term.moment >= until:
             continue
-        # The host can report the end of the pause after its effect.
-        delays_s = {Phase.FAULT: REPORT_DELAY_S, Phase.QUORUM: REPORT_DELAY_S}
+        latest = {Phase.FAULT: repaired_at, Phase.QUORUM: repaired_at}
         is_earlier = [
-            step.moment <= new_term.moment + delays_s.get(step.phase, 0.0) and not _acts_in_term(step, new_term)
+            step.moment <= latest.get(step.phase, new_term.moment) and not _acts_in_term(step, new_term)
             for step in told
         ]
         position = max((number + 1 for number, earlier in enumerate(is_earlier) if earlier), default=0)
         told.insert(position, new_term)
     return told
+
+
+def _repair_reported_at(effect_at: float, events: Sequence[Event]) -> float:
+    """Return a time by which the host had reported the repair with this effect, which it can do afterwards."""
+    times = (event.time for event in events if ends_fault(event) and 0 <= event.time - effect_at <= REPORT_DELAY_S)
+    return max(times, default=effect_at)
 
 
 def _acts_in_term(step: Step, new_term: Step) -> bool:

@@ -107,6 +107,7 @@ class _Narrator:
 
     def _scene(self) -> Scene:
         entry = self._entry
+        states = dict(self._states)
         rivals = {}
         for rival in self._rivals:
             for name in rival.copies:
@@ -114,10 +115,10 @@ class _Narrator:
                     is_committed = rival.is_known_committed(name, self._moment)
                     state = EntryState.COMMITTED if is_committed else EntryState.UNCOMMITTED
                     rivals[name] = Copy(state, rival.term, rival.text, rival.contents)
+                elif states.get(name) is EntryState.MISSING and self._may_have_unreported(name, rival):
+                    states[name] = EntryState.UNKNOWN
         applied_by = frozenset(self._applied_by)
-        copies = EntryCopies(
-            entry.index, entry.term, entry.text, dict(self._states), rivals, entry.contents, applied_by
-        )
+        copies = EntryCopies(entry.index, entry.term, entry.text, states, rivals, entry.contents, applied_by)
         return Scene(dict(self._notes), copies)
 
     def _has_rival(self, name: str, rival: EntryFacts) -> bool:
@@ -130,6 +131,12 @@ class _Narrator:
         # The leader's mark can be later than the discard that its entry caused.
         is_caused = discard.term == self._entry.term and _first_discarded(discard) == rival.index
         return is_caused and not self._steps
+
+    def _may_have_unreported(self, name: str, rival: EntryFacts) -> bool:
+        """Whether the manager was halted just after the other entry was sent, so that it reported its copy late."""
+        halt = blocking_fault(name, name, rival.appended_at + REPORT_DELAY_S, self._reports.events)
+        is_halted_after = halt is not None and halt.event.time >= rival.appended_at
+        return is_halted_after and rival.appended_at <= self._moment < rival.stored_by[name]
 
     def _mark(self, names: Iterable[str], state: EntryState, note: str = "", ink: str = "") -> None:
         for name in names:
