@@ -26,7 +26,7 @@ from swarmtui.commands.loading.shell import shell_of_cluster
 from swarmtui.commands.options.up import UpOptions
 from swarmtui.commands.query.views import TableSnapshot, fetch
 from swarmtui.commands.resources.secrets import non_external_sources, plan_value
-from swarmtui.commands.selection.files import COMPOSE_FILE, find_project_files, with_override
+from swarmtui.commands.selection.files import find_project_files, with_override
 from swarmtui.commands.selection.project import select_files_of
 from swarmtui.commands.selection.resolved import ResolvedProject
 from swarmtui.commands.selection.variables import EnvFiles
@@ -58,9 +58,26 @@ def record_applied(
     readings = [_with_only(reading, other_names) for reading in read_readings(project.directory)]
     if not source.resolved.piped and not has_read_pipe():
         reading = _describe_reading(source.resolved, project.base, options, services)
-        readings.append(attrs.evolve(reading, follows_directory=source.selection.follows_directory))
+        readings.append(attrs.evolve(reading, follows_directory=_follows_directory(context, reading, project.base)))
     with suppress(OSError):  # `up` reports a directory that is not writable
         write_readings(project.directory, [reading for reading in readings if reading.services])
+
+
+def _follows_directory(context: Context, reading: Reading, base: Path) -> bool:
+    """Whether the directory alone has chosen the Compose files, and neither -f nor the shell."""
+    if context.place.project.files or not is_yaml(reading.files[0]):
+        return False
+    with suppress(CommandFailed):
+        return _files_of_directory(reading, base) == _absolute(base, reading.files)
+    return False
+
+
+def _files_of_directory(reading: Reading, base: Path) -> tuple[Path, ...]:
+    """Return the default files for a shell without variables. Raises CommandFailed."""
+    found = find_project_files([base], EnvFiles(reading.env_files, base, shell={}))
+    if found is None:
+        return ()
+    return found.paths if found.is_listed else with_override(found.paths[0])
 
 
 def _with_only(reading: Reading, names: Collection[str]) -> Reading:
@@ -102,7 +119,7 @@ async def find_unapplied(context: Context, names: Collection[str]) -> str:
         if judged.keys().isdisjoint(reading.services):
             continue
         try:
-            files = _current_files(reading, directory.parent, shell)
+            files = _current_files(context, reading)
             file = _read_again(context, reading, files, shell)
         except CommandFailed as error:
             return f"the project's files are not applied: {error}"
@@ -122,16 +139,14 @@ async def find_unapplied(context: Context, names: Collection[str]) -> str:
     return f"{'; '.join(changes.values())}; apply that with: {' && '.join(dict.fromkeys(commands))}"
 
 
-def _current_files(reading: Reading, base: Path, shell: Mapping[str, str]) -> tuple[Path, ...]:
+def _current_files(context: Context, reading: Reading) -> tuple[Path, ...]:
     """Return the files that the same command would read now. Raises CommandFailed."""
-    files = _absolute(base, reading.files)
-    if not reading.follows_directory:
+    directory = context.cluster.directory
+    files = _absolute(directory.parent, reading.files)
+    if not reading.follows_directory or files == select_files_of(context, directory).defaults:
         return files
-    variables = {name: value for name, value in shell.items() if name != COMPOSE_FILE}  # a later command has set it
-    found = find_project_files([base], EnvFiles(reading.env_files, base, variables))
-    if found is None or found.paths[0] != files[0]:
-        return files
-    return found.paths if found.is_listed else with_override(files[0])
+    found = _files_of_directory(reading, directory.parent)
+    return found if found[:1] == files[:1] else files
 
 
 def _command_to_repeat(context: Context, reading: Reading, files: tuple[Path, ...]) -> str:
@@ -139,7 +154,7 @@ def _command_to_repeat(context: Context, reading: Reading, files: tuple[Path, ..
     base = context.cluster.directory.parent
     start = context.place.working_directory
     words = ["swarmtui"]
-    if files != select_files_of(context, context.cluster.directory).defaults:
+    if not _plain_up_reads(context, files):
         words += option_words("-f", files, start)
     words += option_words("--env-file", _absolute(base, reading.env_files), start)
     words += [word for profile in reading.profiles for word in ("--profile", profile)]
@@ -147,6 +162,13 @@ def _command_to_repeat(context: Context, reading: Reading, files: tuple[Path, ..
     if reading.no_deps:
         words.append("--no-deps")
     return shlex.join([*words, *reading.named_services])
+
+
+def _plain_up_reads(context: Context, files: tuple[Path, ...]) -> bool:
+    """Whether these are the default files, and also the cluster's own. Otherwise an `up` without -f is refused."""
+    selection = select_files_of(context, context.cluster.directory)
+    own = selection.files
+    return files == selection.defaults and (files == own or (len(own) == 1 and files == with_override(own[0])))
 
 
 def _absolute(base: Path, names: Sequence[str]) -> tuple[Path, ...]:

@@ -55,11 +55,6 @@ class FoundFiles(Struct, frozen=True):
     def is_compose(self) -> bool:
         return self.is_listed or self.paths[0].name in COMPOSE_FILES
 
-    @property
-    def follows_directory(self) -> bool:
-        """Whether the project's directory alone has chosen the files, by their names or in its `.env`."""
-        return not self.is_listed or self.listed_in == self.base
-
     def trusted_paths(self, start: Path) -> tuple[Path, ...]:
         """Return the files to read, including the override file. Raises CommandFailed if one has an untrusted owner."""
         for path in self.paths:

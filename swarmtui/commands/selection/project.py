@@ -70,7 +70,6 @@ class Selection(Struct, frozen=True):
     piped: Mapping[Path, str] = {}  # the texts of the files that came from standard input or other pipes
     defaults: tuple[Path, ...] = ()  # the directory's default project files
     origin: FileOrigin = FileOrigin.FOUND
-    follows_directory: bool = False  # whether a new override file or COMPOSE_FILE in `.env` would change the files
 
     @property
     def is_named(self) -> bool:
@@ -218,9 +217,7 @@ class _Selector:
             paths = tuple(path.resolve() for path in paths)
         defaults = self._surroundings.default_paths(base)
         piped = self._read_piped(paths) | files.read_pipes(self._options.files, base)
-        is_found = origin is FileOrigin.NAMED and not self._options.files and not listed
-        follows = is_found and is_yaml(paths[0].name)
-        return Selection(base / DIRECTORY_NAME, paths, piped, defaults, origin, follows_directory=follows)
+        return Selection(base / DIRECTORY_NAME, paths, piped, defaults, origin=origin)
 
     def _listed_files(self, base: Path) -> tuple[Path, ...]:
         """Return the files that COMPOSE_FILE names for the directory of --project-directory."""
@@ -234,17 +231,14 @@ class _Selector:
     def _found_project(self, project: FoundFiles) -> Selection:
         """Select the files that a search has found, which are the directory's default files."""
         paths = project.trusted_paths(self._start)
-        piped = self._read_piped(paths)
-        follows = project.is_compose and project.follows_directory
-        return Selection(project.base / DIRECTORY_NAME, paths, piped, defaults=paths, follows_directory=follows)
+        return Selection(project.base / DIRECTORY_NAME, paths, self._read_piped(paths), defaults=paths)
 
     def _cluster_project(self, directory: Path) -> Selection:
         """Select an existing cluster with the files that it keeps, unless this command's COMPOSE_FILE names others."""
         project, piped = self._surroundings.cluster_files(directory)
         start = directory.parent if self._context.place.selector else self._start
         paths = project.trusted_paths(start) if project else ()
-        is_compose = bool(paths) and is_yaml(paths[0].name)
-        listed = self._surroundings.listed_files(directory.parent) if is_compose else None
+        listed = self._surroundings.listed_files(directory.parent) if paths and is_yaml(paths[0].name) else None
         if listed is not None and project is not None and listed.paths != paths:
             paths = project.paths  # with COMPOSE_FILE, an override file counts only if that names it
         if listed is not None and listed.listed_in is None and listed.paths != paths:
@@ -252,8 +246,7 @@ class _Selector:
             listed_paths = listed.trusted_paths(start)
             return Selection(directory, listed_paths, self._read_piped(listed.paths), origin=FileOrigin.NAMED)
         defaults = self._surroundings.default_paths(directory.parent)
-        follows = is_compose and paths == defaults and (listed is None or listed.follows_directory)
-        return Selection(directory, paths, piped, defaults, follows_directory=follows)
+        return Selection(directory, paths, piped, defaults)
 
     def _read_piped(self, paths: Sequence[Path]) -> dict[Path, str]:
         """Return the text on standard input for each of the paths that stands for it. Raises CommandFailed."""

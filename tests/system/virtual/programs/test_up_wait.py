@@ -111,14 +111,22 @@ async def test_status_fails_until_a_new_or_deleted_override_file_is_applied(worl
         (world.project / "compose.override.yaml").unlink(missing_ok=True)
 
 
-@pytest.mark.parametrize(("options", "dot_env"), [("-f compose.yaml", ""), ("", "COMPOSE_FILE=compose.yaml")])
+@pytest.mark.parametrize(
+    ("line", "dot_env", "shell"),
+    [
+        ("-f compose.yaml up -d", "", {}),
+        ("up -d -f compose.yaml", "", {}),
+        ("up -d", "COMPOSE_FILE=compose.yaml", {}),
+        ("up -d", "", {"COMPOSE_FILE": "compose.yaml"}),
+    ],
+)
 @simulated
-async def test_an_override_file_is_no_edit_of_files_that_were_named(world, options, dot_env):
+async def test_an_override_file_is_no_edit_of_files_that_were_named(world, line, dot_env, shell):
     compose(world, web={})
     world.write(".env", dot_env)
-    await world.must(f"{options} up -d")
+    await world.must(line, environment=shell)
     compose(world, "compose.override.yaml", web={"environment": ["MODE=dev"]})
-    await world.must("status --wait")
+    await world.must("status --wait", environment=shell)
 
 
 @simulated
@@ -141,6 +149,31 @@ async def test_a_compose_file_variable_that_uses_the_shell_is_no_edit(world):
     world.write(".env", "COMPOSE_FILE=compose.yaml:${STAGE}.yaml")
     await world.must("up -d", environment={"STAGE": "dev"})
     await world.must("status --wait", environment={"STAGE": "dev"})
+
+
+@simulated
+async def test_status_advises_no_other_stage_after_an_up_from_another_shell(world):
+    for file in ("compose.yaml", "dev.yaml", "prod.yaml"):
+        compose(world, file, web={"environment": [f"FILE={file}"]}, db={})
+    world.write(".env", "COMPOSE_FILE=compose.yaml:${STAGE:-dev}.yaml")
+    await world.must("up -d", environment={"STAGE": "prod"})
+    await world.must("-f compose.yaml -f prod.yaml up -d db")
+    assert "-f compose.yaml -f prod.yaml up" in await world.must_fail("status --wait")
+
+
+@pytest.mark.parametrize("listed", ["compose.yaml", "compose.yaml:prod.yaml"])
+@simulated
+async def test_the_advice_after_a_change_of_compose_file_works_as_printed(world, listed):
+    compose(world, web={})
+    compose(world, "compose.override.yaml", web={"environment": ["MODE=dev"]})
+    compose(world, "prod.yaml", web={})
+    await world.must("up -d")
+    world.write(".env", f"COMPOSE_FILE={listed}")
+    said = await world.must_fail("status --wait")
+    await world.must(said.partition("apply that with: swarmtui ")[2].strip())
+    await world.must("status --wait")
+    await world.must("up --wait")
+    assert [task.environment.get("MODE") for task in world.running()] == [None]
 
 
 @simulated
