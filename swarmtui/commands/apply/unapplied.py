@@ -64,7 +64,7 @@ def record_applied(
 
 
 def _follows_directory(context: Context, reading: Reading, base: Path) -> bool:
-    """Whether the directory alone has chosen the Compose files, and neither -f nor the shell."""
+    """Whether the command had no -f, and read the Compose files that the directory gives without the shell."""
     if context.place.project.files or not is_yaml(reading.files[0]):
         return False
     with suppress(CommandFailed):
@@ -167,8 +167,12 @@ def _command_to_repeat(context: Context, reading: Reading, files: tuple[Path, ..
 def _plain_up_reads(context: Context, files: tuple[Path, ...]) -> bool:
     """Whether these are the default files, and also the cluster's own. Otherwise an `up` without -f is refused."""
     selection = select_files_of(context, context.cluster.directory)
-    own = selection.files
-    return files == selection.defaults and (files == own or (len(own) == 1 and files == with_override(own[0])))
+    if files != selection.defaults:
+        return False
+    kept = selection.files
+    if files == kept:
+        return True
+    return len(kept) == 1 and files == with_override(kept[0])
 
 
 def _absolute(base: Path, names: Sequence[str]) -> tuple[Path, ...]:

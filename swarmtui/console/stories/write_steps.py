@@ -183,8 +183,8 @@ class _Narrator:
         managers = {node.name for node in self._reports.snapshot.managers}
         for name in self._absent_followers():
             log = self._reports.log.nodes.get(name)
-            is_unfetched = log is not None and entry.index <= log.last and entry.index not in log.lines
-            if is_unfetched or name not in managers:
+            lacks_line = log is not None and entry.index <= log.last and entry.index not in log.lines
+            if lacks_line or name not in managers:
                 self._mark([name], EntryState.UNKNOWN)  # a rival may be unfetched, or replaced by a snapshot
         text = f"the leader {self._leader} appended entry {entry.index} to its log: {entry.text}"
         why = "The leader and its followers, the managers, each keep a log of changes. This one is not safe yet."
