@@ -75,9 +75,12 @@ SERVICE_FILTERS: Mapping[str, Match[Service]] = {
 
 def task_filters(task_names: Mapping[str, str], node_names: Mapping[str, str]) -> Mapping[str, Match[Task]]:
     """Return the filters for tasks. The arguments map task IDs and node IDs to names."""
+    known_names = set(node_names.values())
 
     def on_node(task: Task, value: str) -> bool:
-        return value in (task.node_id, node_names.get(task.node_id)) or bool(value and task.node_id.startswith(value))
+        if value in known_names:  # another node's ID may begin with this name
+            return value == node_names.get(task.node_id)
+        return value == task.node_id or bool(value and task.node_id.startswith(value))
 
     return {
         "id": lambda task, value: task.id.startswith(value),
