@@ -220,7 +220,8 @@ def test_node_roles_and_labels_can_be_changed(api):
 
 
 def test_past_events_end_at_until(api):
-    output = api.docker("events", "--since", "1h", "--until", "0s", "--filter", "service=db", "--format", "{{json .}}")
+    only_db = "service=" + api.docker("service", "inspect", "db", "--format", "{{.ID}}")
+    output = api.docker("events", "--since", "1h", "--until", "0s", "--filter", only_db, "--format", "{{json .}}")
     assert [json.loads(line)["Action"] for line in output.splitlines()] == ["create"]
 
 

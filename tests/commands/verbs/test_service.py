@@ -243,7 +243,7 @@ async def test_ps_indents_older_tasks_of_a_slot(run_command, cluster):
 async def test_ps_of_a_missing_service_shows_the_others_and_fails(run_command):
     await run_command("service create -d --name web -- sleep 1")
     with pytest.raises(SomeFailed):
-        await run_command("service ps web wbe")
+        await run_command("service ps web missing")
 
 
 async def test_ps_filters_by_node_and_desired_state(run_command, cluster):
@@ -424,7 +424,7 @@ async def test_scale_continues_with_other_services_after_a_failure(run_command, 
     await run_command("service create -d --name web -- sleep 1")
     await run_command("service create -d --name agent --mode global -- sleep 1")
     with pytest.raises(SomeFailed) as failed:
-        await run_command("service scale -d agent=2 web=5 nope=1")
+        await run_command("service scale -d agent=2 web=5 missing=1")
     assert failed.value.exit_code == 1
     assert cluster.service("web").spec.mode == ReplicatedMode(5)
 
@@ -457,7 +457,7 @@ async def test_rm_of_several_services_fails_if_one_is_missing(run_command):
     await run_command("service create -d --name web -- sleep 1")
     recorder = None
     try:
-        await run_command("service rm nope web")
+        await run_command("service rm missing web")
     except SomeFailed as error:
         recorder = error
     assert recorder is not None

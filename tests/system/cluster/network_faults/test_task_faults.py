@@ -190,8 +190,8 @@ def test_the_python_client_accepts_the_same_targets_as_the_commands(shop: Shop) 
     assert shop.is_cut_off("web")
     assert shop.real.ask(lambda cluster: cluster.host.heal(["db"])) == "healed: cut web.1 db"
     assert shop.real.ask(lambda cluster: cluster.host.link("leader", "n2", delay_ms=1)) == "link n1 n2 delay=1ms"
-    with pytest.raises(Refused, match="no such node, task or service: wbe; did you mean web"):
-        shop.real.ask(lambda cluster: cluster.host.partition([["wbe"]]))
+    with pytest.raises(Refused, match="no such node, task or service: web_; did you mean web"):
+        shop.real.ask(lambda cluster: cluster.host.partition([["web_"]]))
 
 
 def test_a_service_is_healed_by_name_after_it_was_removed(shop: Shop) -> None:

@@ -41,7 +41,7 @@ def test_the_output_and_the_files_of_processes_can_be_read_until_down(cluster: R
     cluster.run("cp", "tests:junit.xml", "copy.xml")
     assert (cluster.directory / "copy.xml").read_text() == "report\n"
     cluster.run("stop")
-    assert "no such service: nope" in cluster.run("stop", "nope", expect=1).stderr
+    assert "no such service: missing" in cluster.run("stop", "missing", expect=1).stderr
     assert cluster.run("down").stdout.endswith(" is down\n")
     cluster.run("logs", expect=4)
     cluster.run("stop", expect=4)
@@ -78,14 +78,14 @@ def test_stopped_containers_stay_until_rm_or_down(cluster: RealCluster, engine: 
 
 
 def test_after_run_stop_and_rm_act_as_in_a_project_that_is_down(cluster: RealCluster) -> None:
-    text = "services: {db: {command: sleep 300}, web: {command: sleep 300, depends_on: [db]}}"
+    text = "services: {db: {command: sleep 300}, website: {command: sleep 300, depends_on: [db]}}"
     (cluster.directory / "compose.yaml").write_text(text)
-    cluster.run("run", "web", "true")
+    cluster.run("run", "website", "true")
     for command in (["stop"], ["rm"], ["rm", "-f"]):
-        for names in ([], ["web"], ["web", "db"]):
+        for names in ([], ["website"], ["website", "db"]):
             assert cluster.run(*command, *names).stdout == ""
-        cluster.run(*command, "web", "wbe", expect=4)
+        cluster.run(*command, "website", "missing", expect=4)
     cluster.run("logs", "db")
     cluster.run("logs")
-    for command in ("ps", "ps -a", "ps db", "ps web", "logs web", "cp db:file ."):
+    for command in ("ps", "ps -a", "ps db", "ps website", "logs website", "cp db:file ."):
         cluster.run(*command.split(), expect=4)

@@ -64,7 +64,10 @@ def test_an_updated_service_gets_new_tasks_slot_by_slot(healed: RealCluster):
     after = healed.wait_running("old", 2)
     assert not {task.id for task in before.values()} & {task.id for task in after.values()}
     healed.run("service", "rm", "old")
-    wait_for(lambda: "old" not in healed.run("ps", "--format", "json").stdout, "no task of it left")
+    wait_for(
+        lambda: all(task["Service"] != "old" for task in healed.run("ps", "--format", "json").json),
+        "no task of it left",
+    )
 
 
 @pytest.mark.any_user
