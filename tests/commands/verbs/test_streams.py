@@ -66,12 +66,14 @@ async def test_each_service_has_a_colour(run_command, with_output):
     assert shades == {("web.1", 0), ("web.2", 0), ("api.1", 1)}
 
 
-async def test_service_logs_accepts_only_services_and_tasks(run_command, cluster, with_output):
-    await run_command("service logs web")
-    await run_command("service logs web.1")
-    node_id = cluster.find_node("n1").id
-    with pytest.raises(CommandFailed, match=f"^no such task or service: {node_id}"):
-        await run_command(f"service logs {node_id}")
+async def test_service_logs_accepts_services_and_tasks(run_command, with_output):
+    assert (await run_command("service logs web")).items
+    assert (await run_command("service logs web.1")).items
+
+
+async def test_service_logs_refuses_a_node(run_command):
+    with pytest.raises(CommandFailed, match=r"^no such task or service: n1"):
+        await run_command("service logs n1")
 
 
 async def test_logs_selects_a_task_a_node_or_everything(run_command, with_output):
