@@ -80,7 +80,9 @@ def task_filters(task_names: Mapping[str, str], node_names: Mapping[str, str]) -
     def on_node(task: Task, value: str) -> bool:
         if value in known_names:  # another node's ID may begin with this name
             return value == node_names.get(task.node_id)
-        return value == task.node_id or bool(value and task.node_id.startswith(value))
+        if not value:
+            return not task.node_id
+        return task.node_id.startswith(value)
 
     return {
         "id": lambda task, value: task.id.startswith(value),

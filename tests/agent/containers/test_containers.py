@@ -28,6 +28,7 @@ from swarmtui.objects.specs import (
 from swarmtui.objects.states import MountType, PublishMode, Runtime
 from tests.agent.containers.helpers import container, executor, stored_lines
 from tests.agent.fakes import make_task
+from tests.agent.health_checks import wait_until_healthy
 from tests.objects.project_files import project
 from tests.support.real_engine.container_engine import IMAGE, OwnEngine, why_unavailable
 from tests.support.real_engine.container_registry import own_registry
@@ -190,9 +191,7 @@ async def test_a_health_check_command_runs_inside_the_container(tmp_path: Path, 
         nursery.start_soon(workload.wait)
         assert await workload.probe() == "not yet"
         (tmp_path / "data" / "go").touch()
-        with trio.fail_after(PATIENCE_S):
-            while await workload.probe():
-                await trio.sleep(0.01)
+        await wait_until_healthy(workload.probe)
         await workload.stop()
 
 

@@ -145,9 +145,7 @@ async def test_an_attach_socket_is_single_use_and_bad_frames_are_harmless(link: 
     assert found.directory == os.fsencode(tmp_path)
     async with await trio.open_unix_socket(found.socket) as stream:
         await stream.send_all(pack({"size": [1]}) + pack({"type": 7}) + pack({}))  # These invalid frames are ignored.
-        with trio.fail_after(PATIENCE_S):
-            while Path(found.socket).parent.name in os.listdir(Path(found.socket).parent.parent):
-                await trio.sleep(0.01)
+        await until(lambda: not Path(found.socket).parent.exists(), "the removal of the socket")
         await stream.send_all(b"\xff\xff\xff\xff")  # An oversized length ends the connection.
         with trio.fail_after(PATIENCE_S):
             assert await stream.receive_some() == b""

@@ -49,13 +49,13 @@ name = "api"
 managers = 3
 workers = 0
 
-[services.db]
+[services.database]
 command = ["sleep", "1000"]
 
 [services.web]
 command = ["sh", "-c", "echo ready; exec sleep 1000"]
 environment = { B = "2", A = "1" }
-depends_on = ["db"]
+depends_on = ["database"]
 volumes = ["z:/z", "a:/a"]
 deploy.update_config.monitor = "100ms"
 
@@ -220,8 +220,8 @@ def test_node_roles_and_labels_can_be_changed(api):
 
 
 def test_past_events_end_at_until(api):
-    only_db = "service=" + api.docker("service", "inspect", "db", "--format", "{{.ID}}")
-    output = api.docker("events", "--since", "1h", "--until", "0s", "--filter", only_db, "--format", "{{json .}}")
+    past_hour = ("--since", "1h", "--until", "0s")
+    output = api.docker("events", *past_hour, "--filter", "service=database", "--format", "{{json .}}")
     assert [json.loads(line)["Action"] for line in output.splitlines()] == ["create"]
 
 

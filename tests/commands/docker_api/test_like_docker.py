@@ -227,7 +227,8 @@ def test_a_stack_runs_and_deploying_it_again_changes_nothing(ours):
     assert "in use" in ours.docker("network", "rm", "shop_back", expect=1)
 
     ours.docker("stack", "rm", "shop")
-    assert all("shop_" not in ours.docker(kind, "ls") for kind in ("service", "secret", "network"))
+    for kind in ("service", "secret", "network"):
+        assert "shop" not in ours.docker(kind, "ls", "--format", "{{.Name}}")
 
 
 def test_our_own_service_create_runs_an_image_in_a_container(ours):
