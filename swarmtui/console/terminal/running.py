@@ -25,6 +25,12 @@ STANDARD_ERROR = 2
 class TolerantDriver(WindowSizeDriver):
     """Survives SIGSTOP and stray input."""
 
+    def start_application_mode(self) -> None:
+        # Any thread may receive SIGCONT, but its handler runs only once the main thread wakes. asyncio wakes for every
+        # signal as soon as it handles one, and SIGURG is otherwise ignored.
+        asyncio.get_running_loop().add_signal_handler(signal.SIGURG, lambda: None)
+        super().start_application_mode()  # type: ignore[no-untyped-call]
+
     def resume_application_mode(self) -> None:
         """Set the terminal up again, for example after SIGCONT.
 

@@ -114,6 +114,15 @@ def test_the_terminal_is_restored_after_the_program_was_stopped_and_continued(te
     assert termios.tcgetattr(terminal.descriptor)[3] & termios.ECHO
 
 
+@pytest.mark.skipif(sys.platform != "linux", reason="only Linux sends a signal to a thread by its ID")
+def test_an_idle_application_handles_a_signal_that_another_thread_receives(terminal: Terminal) -> None:
+    main_thread = terminal.process.pid
+    other_thread = next(thread.id for thread in terminal.process.threads() if thread.id != main_thread)
+    terminal.output = b""
+    os.kill(other_thread, signal.SIGCONT)
+    terminal.type_until(b"", ENTER_ALTERNATE_SCREEN)
+
+
 def test_with_standard_error_redirected_the_screen_is_on_the_terminal(tmp_path: Path) -> None:
     with running(str(tmp_path / "errors")) as terminal:
         os.write(terminal.descriptor, b"x")
