@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable
 from typing import Any
 
 import pytest
+from syrupy.extensions.single_file import SingleFileSnapshotExtension, WriteMode
 
 from swarmtui.console.app import ConsoleApp
 from tests.console.support.fake_cluster import ScriptedCluster
@@ -25,20 +27,30 @@ from tests.console.support.scenes import (
 )
 
 SMALL, NORMAL, LARGE = (80, 24), (120, 36), (160, 48)
+SVG_ID = re.compile(r"terminal-\d+-")  # Rich's prefix for the names of styles, which the snapshots leave out
+
+
+class SvgFile(SingleFileSnapshotExtension):
+    file_extension = "svg"
+    _write_mode = WriteMode.TEXT
 
 
 @pytest.fixture
-def snapshot(snap_compare: Any) -> Callable[..., None]:
-    """Return a function that runs a scene and compares the screen with its snapshot."""
+def snapshot(snapshot: Any) -> Callable[..., None]:
+    """Return a function that runs a scene and compares the screen with its snapshot. It wraps syrupy's fixture."""
 
     def compare(scene: Scene, size: tuple[int, int] = SMALL, *, theme: str = "dark", **options: Any) -> None:
         app, cluster = scripted(**options)
 
-        async def before(pilot: Any) -> None:
+        async def take_screenshot(pilot: Any) -> None:
             app.theme = theme
             await play(scene, app, cluster, pilot)
+            await pilot.wait_for_scheduled_animations()
+            await pilot.pause()
+            app.exit(app.export_screenshot(title=app.title, simplify=True))
 
-        assert snap_compare(app, terminal_size=size, run_before=before)
+        svg = app.run(headless=True, auto_pilot=take_screenshot, size=size)
+        assert SVG_ID.sub("terminal-", svg) == snapshot(extension_class=SvgFile)
 
     return compare
 

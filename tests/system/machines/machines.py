@@ -181,7 +181,8 @@ def lowest_versions(directory: Path) -> None:
 
 def lowest_requirements() -> list[str]:
     """Pin each dependency to the lowest version that `pyproject.toml` allows."""
-    return [re.split(r"[;,]", text)[0].replace(">=", "==").strip() for text in PROJECT["dependencies"]]
+    # pip skips a requirement whose marker names another platform.
+    return [re.sub(r">=([\w.]+)(,<[\w.]+)?", r"==\1", text) for text in PROJECT["dependencies"]]
 
 
 def _pythons() -> Iterator[str]:
