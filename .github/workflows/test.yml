@@ -23,14 +23,14 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: ${{ (matrix.stage == 'release' || matrix.stage == 'mutations') && 240 || 60 }}
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # the upgrade tests run earlier releases from the history
           persist-credentials: false
-      - uses: actions/setup-python@v6
+      - uses: actions/setup-python@v7
         with:
-          python-version: "3.11"
-      - uses: mamba-org/setup-micromamba@v2
+          python-version-file: .python-version
+      - uses: mamba-org/setup-micromamba@v3
         with:
           micromamba-binary-path: ${{ runner.temp }}/bin/micromamba
           init-shell: none
@@ -48,24 +48,18 @@ jobs:
         # sudo resets PATH and CI. Without CI=true, a test whose server is missing would be skipped.
         run: sudo env --ignore-environment HOME=/root LANG=C.UTF-8 PATH="$RUNNER_TEMP/bin:$PATH" CI=true /srv/swarmtui/.ci/run ${{ matrix.stage }}
 
-  readme:
-    strategy:
-      fail-fast: false
-      matrix:
-        os: [ubuntu-latest, macos-latest]
-        python: ["3.11", "3.14", "3.15"]
-        exclude:
-          - { os: ubuntu-latest, python: "3.11" } # .ci/run runs the README's commands there
-    runs-on: ${{ matrix.os }}
+  # On Linux, .ci/run runs the README's commands.
+  readme-on-macos:
+    runs-on: macos-latest
     timeout-minutes: 45
     env:
       # With CI=true, tests fail where they would skip for want of root or a container engine. .ci/run covers those.
       CI: "false"
     steps:
-      - uses: actions/checkout@v5
-      - uses: actions/setup-python@v6
+      - uses: actions/checkout@v7
+      - uses: actions/setup-python@v7
         with:
-          python-version: ${{ matrix.python }}
+          python-version-file: .python-version
       - name: Run the demo, without a console
         run: |
           python3 -m venv .venv && .venv/bin/pip install -q -e . && .venv/bin/swarmtui up -d
@@ -85,5 +79,5 @@ jobs:
         if: ${{ !cancelled() }}
         run: .venv/bin/swarmtui down --volumes
       - name: Run the demo with its console and faults
-        if: ${{ !cancelled() && runner.os == 'macOS' }}
+        if: ${{ !cancelled() }}
         run: .venv/bin/python -m pytest -q -m slow tests/platforms

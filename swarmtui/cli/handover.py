@@ -78,8 +78,8 @@ def _warm_sockets() -> list[str]:
 
 def _is_being_debugged() -> bool:
     """Whether a debugger, a profiler, `python -i` or `-X` is in use. If so, the command must run in this process."""
-    monitoring = getattr(sys, "monitoring", None)  # from Python 3.12 on, cProfile and debuggers use this instead
-    if monitoring and (monitoring.get_tool(monitoring.PROFILER_ID) or monitoring.get_tool(monitoring.DEBUGGER_ID)):
+    monitoring = sys.monitoring
+    if monitoring.get_tool(monitoring.PROFILER_ID) or monitoring.get_tool(monitoring.DEBUGGER_ID):
         return True
     return bool(sys.flags.inspect or sys._xoptions or sys.gettrace() or sys.getprofile())
 

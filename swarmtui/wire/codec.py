@@ -21,7 +21,7 @@ from collections.abc import Callable
 from functools import cache
 from itertools import groupby
 from operator import attrgetter
-from typing import Any, TypeAlias, get_args
+from typing import Any, get_args
 
 import attrs
 import msgspec
@@ -40,8 +40,9 @@ from swarmtui.wire.key_calls import Attestation, KeyRows
 from swarmtui.wire.messages import Cancel, Ended, Failed, Goodbye, Hello, More, Reply, Request
 from swarmtui.wire.node_calls import Fate, Outcome, Propose, Proposed
 
-_BareMessage: TypeAlias = AnyMessage | AgentMessage | Ended | Failed | Cancel | More | Hello | Goodbye
-Message: TypeAlias = _BareMessage | Request | Reply
+# These unions are read at run time, which a `type` statement would prevent.
+_BareMessage = AnyMessage | AgentMessage | Ended | Failed | Cancel | More | Hello | Goodbye
+Message = _BareMessage | Request | Reply
 
 OUTCOMES_MAX = 100_000  # in one answer
 REASON_OPERANDS_MAX = 20

@@ -20,8 +20,7 @@ ENDING_SIGNALS = (signal.SIGTERM, signal.SIGINT, signal.SIGHUP)
 def release_memory() -> None:
     """Release caches and free memory before forking."""
     # Clear the type cache now: evicting an entry in a fork would change a refcount and copy a shared page.
-    clear_caches = getattr(sys, "_clear_internal_caches", None) or sys._clear_type_cache
-    clear_caches()
+    sys._clear_internal_caches()
     with contextlib.suppress(AttributeError):  # only glibc has malloc_trim
         ctypes.CDLL(None).malloc_trim(0)
 

@@ -186,9 +186,9 @@ def lowest_requirements() -> list[str]:
 
 
 def _pythons() -> Iterator[str]:
-    """Yield the path of each installed Python from 3.11 on."""
+    """Yield the path of each installed Python from 3.15 on."""
     versions = Path(os.environ.get("PYENV_ROOT", Path.home() / ".pyenv")) / "versions"
-    for minor in range(11, 30):
+    for minor in range(15, 30):
         name = f"python3.{minor}"
         found = [*versions.glob(f"3.{minor}.*/bin/{name}"), *filter(None, [shutil.which(name)])]
         for path in map(str, found):

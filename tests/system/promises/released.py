@@ -61,7 +61,6 @@ class StoredCluster:
         prefixes = tuple(f"{self.name}/.swarmtui/{name}" for name in only) or ""
         with tarfile.open(DATA / f"{self.archive}.tar.xz") as archive:
             members = [member for member in archive.getmembers() if member.name.startswith(prefixes)]
-            archive.extraction_filter = getattr(tarfile, "data_filter", None)  # new in Python 3.11.4
             archive.extractall(into, members)
         data = into / self.name / ".swarmtui"
         for output in data.parent.glob("state/swarmtui/output/*"):

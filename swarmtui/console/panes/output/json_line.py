@@ -15,7 +15,6 @@ import json
 import re
 from collections.abc import Container, Iterator, Sequence
 from functools import lru_cache
-from typing import TypeAlias
 
 import attrs
 
@@ -58,8 +57,8 @@ class _Object:
     fields: list[_Field]
 
 
-_Value: TypeAlias = "str | bool | _Number | _Object | list[_Value] | None"
-_Field: TypeAlias = "tuple[str, _Value]"
+type _Value = str | bool | _Number | _Object | list[_Value] | None
+type _Field = tuple[str, _Value]
 
 
 @lru_cache(maxsize=LINES_CACHED)
