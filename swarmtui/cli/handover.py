@@ -54,7 +54,7 @@ def run_in_warm_process(argv: list[str]) -> int | None:
         for path in paths:
             if (fork := _request_fork(path, argv, deadline)) is not None:
                 return _run_in_fork(*fork)
-    except (EOFError, OSError):
+    except EOFError, OSError:
         pass  # The command was declined, or we are out of descriptors. Another warm process would not help.
     except KeyboardInterrupt:
         return INTERRUPTED

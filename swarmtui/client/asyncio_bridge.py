@@ -93,7 +93,7 @@ class _AsyncioBridge:
         await asyncio.wrap_future(hold.job.done)
 
 
-class _AsyncioGenerator(AsyncGenerator[Any, None]):
+class _AsyncioGenerator(AsyncGenerator[Any]):
     """A stream as an async generator. Unlike an ordinary one, it outlasts a cancelled read."""
 
     def __init__(self, stream: BlockingStream, check_locks: Callable[[], None]) -> None:

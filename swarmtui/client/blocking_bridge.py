@@ -96,7 +96,7 @@ class _BlockingBridge:
             raise error
 
 
-class _BlockingGenerator(Generator[Any, None, None]):
+class _BlockingGenerator(Generator[Any]):
     """A stream as a generator. Unlike an ordinary one, it outlasts Ctrl-C, and another thread can close it."""
 
     def __init__(self, stream: BlockingStream, wait_for_item: Callable[[Future[Any]], None]) -> None:

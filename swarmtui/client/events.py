@@ -129,7 +129,7 @@ async def _buffered_events(connections: NodeConnections) -> list[Event]:
         try:
             async for event in _observe_source(connections, source, -1, follow=False):
                 buffered.append(event)  # noqa: PERF401 - keep the events of a source that then stops responding
-        except (ClientError, CallFailed):
+        except ClientError, CallFailed:
             return
 
     async def collect_until_silent(source: str) -> None:
@@ -208,7 +208,7 @@ async def _follow_source(
                     async for event in events:
                         seq = event.seq
                         await send.send(event)
-            except (ClientError, CallFailed):
+            except ClientError, CallFailed:
                 pass  # retry
             await trio.sleep(RETRY_S)
 

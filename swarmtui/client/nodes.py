@@ -207,7 +207,7 @@ class Nodes:
         """
         try:
             answer = await self._cluster.ask(leader, MayLeave(node_id))
-        except (NotReached, Unknown):
+        except NotReached, Unknown:
             return None
         except Refused as error:
             if error.rule in (NOT_LEADER, NOT_A_MANAGER):
@@ -246,7 +246,7 @@ class Nodes:
             return None
         try:
             answer = await self._cluster.ask(status.leader, GetStatus())
-        except (NotReached, Refused, Unknown):
+        except NotReached, Refused, Unknown:
             return None
         return answer if isinstance(answer, NodeReport) else None
 
@@ -403,7 +403,7 @@ class Nodes:
         """
         try:
             report = await self._cluster.host.report()
-        except (NoHost, Refused, Unknown):
+        except NoHost, Refused, Unknown:
             return False
         process = next((process for process in report.nodes if process.node_id == node.id), None)
         return process is not None and process.power not in (Power.RUNNING, Power.PAUSED)

@@ -41,7 +41,7 @@ class BlockingStream:
     A job goes on when its reader is interrupted, and the next read gets its item. Only one reader may use it at a time.
     """
 
-    def __init__(self, thread: TrioThread, items: AsyncGenerator[Any, None]) -> None:
+    def __init__(self, thread: TrioThread, items: AsyncGenerator[Any]) -> None:
         self.is_closed = False
         self._thread = thread
         self._items = items

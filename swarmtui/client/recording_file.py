@@ -121,7 +121,7 @@ class RecordingReader:
                     yield timed_object
         except EOFError:
             self.damage = f"{self.path.name} is truncated; showing it up to the last complete event"
-        except (MalformedObject, zlib.error):  # gzip's only checksum is at the end, so the damage may be anywhere
+        except MalformedObject, zlib.error:  # gzip's only checksum is at the end, so the damage may be anywhere
             self.damage = (
                 f"{self.path.name} is damaged; showing it up to the last complete event, and parts may be wrong"
             )

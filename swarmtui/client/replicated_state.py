@@ -155,7 +155,7 @@ class ReplicatedState:
         """Read from one manager. Return None if it does not respond."""
         try:
             answer = await self.connections.ask(name, call)
-        except (NotReached, Unknown):
+        except NotReached, Unknown:
             return None
         except Refused as error:
             if error.rule == NOT_A_MANAGER:

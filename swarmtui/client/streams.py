@@ -21,7 +21,7 @@ from swarmtui.client.routing.connections import NodeConnections
 T = TypeVar("T")
 
 
-class Stream(AsyncGenerator[T, None]):
+class Stream(AsyncGenerator[T]):
     """Yields the items of `batches`. Dropping the last reference to it closes it."""
 
     def __init__(self, connections: NodeConnections, batches: AsyncGenerator[Sequence[T]]) -> None:

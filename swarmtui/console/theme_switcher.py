@@ -89,7 +89,7 @@ def _choice_file() -> Path:
 def _load_choice() -> str:
     try:
         return _choice_file().read_text(encoding="utf-8").strip()
-    except (OSError, UnicodeDecodeError):
+    except OSError, UnicodeDecodeError:
         return ""
 
 

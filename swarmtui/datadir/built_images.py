@@ -74,7 +74,7 @@ def _make_parents(path: Path) -> None:
 def _builders(name: str, image_id: str) -> tuple[_Builder, ...]:
     try:
         record = decode_json(_record_path(name).read_bytes(), _Record)
-    except (OSError, MalformedObject):
+    except OSError, MalformedObject:
         return ()
     return record.builders if image_id and record.image_id == image_id else ()
 

@@ -187,5 +187,5 @@ def _record_path(cluster_id: str) -> Path:
 def _read(path: Path) -> ClusterRecord | None:
     try:
         return decode_json(path.read_bytes(), ClusterRecord)
-    except (OSError, MalformedObject):
+    except OSError, MalformedObject:
         return None

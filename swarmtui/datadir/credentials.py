@@ -22,7 +22,7 @@ def load_role_credentials(directory: Path, role: str, *, now: float | None = Non
         credentials = load_credentials(layout.certificate(role), layout.authority_certificate)
         if credentials.identity.until > (wall_time() if now is None else now):
             return credentials
-    except (OSError, NotCertified):
+    except OSError, NotCertified:
         if not _can_issue_certificate(layout, role):
             raise
     else:

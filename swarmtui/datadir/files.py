@@ -53,7 +53,7 @@ def last_line(path: Path) -> str:
 def read_text_or_empty(file: Path) -> str:
     try:
         return file.read_text(encoding="utf-8")
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return ""
 
 

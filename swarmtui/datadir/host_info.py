@@ -65,7 +65,7 @@ def read_info(layout: Layout) -> HostInfo | None:
         # Two early releases wrote no version, so it is inferred from the keys in the file.
         version = fields.get("version", "0.5.0" if "command_socket" in fields else FIRST_RELEASE)
         return attrs.evolve(info, version=str(version), shutdown_limit_s=float(fields.get("shutdown_limit_s", 0)))
-    except (OSError, ValueError, KeyError, TypeError, AttributeError):
+    except OSError, ValueError, KeyError, TypeError, AttributeError:
         return None
 
 

@@ -69,7 +69,7 @@ def _rebuild_from_nodes(directory: Path) -> Manifest | None:
     for path in sorted(Layout(directory).nodes.glob("*/node.json")):
         try:
             birth = decode_json(path.read_bytes(), NodeBirth)
-        except (OSError, MalformedObject):
+        except OSError, MalformedObject:
             continue  # the node reports its unreadable file when it starts
         node = birth.manifest.node(birth.node_id)
         if node is not None and node.name == path.parent.name:  # skip a misplaced or half-created node directory

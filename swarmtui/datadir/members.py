@@ -45,5 +45,5 @@ def _newest_snapshot(raft: Path) -> SnapshotMark | None:
 
     try:
         return SnapshotFiles(raft).newest()
-    except (StorageError, OSError):
+    except StorageError, OSError:
         return None

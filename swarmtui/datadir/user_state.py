@@ -35,5 +35,5 @@ def registered_directory(cluster_id: str) -> Path | None:
     """Return the `.swarmtui/` in which `up` last started this cluster."""
     try:
         return Path(json.loads((registry_directory() / f"{cluster_id}.json").read_text())["directory"])
-    except (OSError, ValueError, KeyError, TypeError):
+    except OSError, ValueError, KeyError, TypeError:
         return None

@@ -24,7 +24,7 @@ async def main() -> None:
                         record = await cluster.kv.get(KEY)
                         count, version = (int(record.value), record.version) if record else (0, 0)
                     version = await cluster.kv.cas(KEY, version, str(count + 1))
-            except (ClientError, trio.TooSlowError):
+            except ClientError, trio.TooSlowError:
                 version, attempts = -1, attempts + 1
                 await trio.sleep(RETRY_S)
                 continue

@@ -272,7 +272,7 @@ class SwarmEngine:
     async def _read_json(self, response: httpcore.Response, shape: Any = Any) -> Any:
         try:
             return msgspec.json.decode(await self._read_body(response) or b"null", type=shape)
-        except (msgspec.DecodeError, UnicodeError, RecursionError):
+        except msgspec.DecodeError, UnicodeError, RecursionError:
             raise SwarmUnreachable(f"{self.context} did not return a valid Engine API response") from None
 
     async def _read_body(self, response: httpcore.Response) -> bytearray:

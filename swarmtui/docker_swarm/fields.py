@@ -86,5 +86,5 @@ def parse_time(text: str) -> float:
     """Convert RFC 3339 to seconds since the epoch. Go's zero time and invalid text give 0."""
     try:
         return max(0.0, datetime.fromisoformat(text).timestamp())
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         return 0.0

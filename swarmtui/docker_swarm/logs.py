@@ -168,7 +168,7 @@ async def open_logs(
         yield lines
 
 
-async def _parse_lines(chunks: AsyncIterator[bytes], follow: bool) -> AsyncGenerator[SwarmLogLine | LogGap, None]:
+async def _parse_lines(chunks: AsyncIterator[bytes], follow: bool) -> AsyncGenerator[SwarmLogLine | LogGap]:
     """Parse the stream. Without `follow`, time out on silence, because Docker keeps waiting for a dead node."""
     parser = LogParser()
     while True:

@@ -246,6 +246,6 @@ async def _receive(stream: trio.SocketStream, max_bytes: int, limit_s: float) ->
     with trio.move_on_after(limit_s):
         try:
             return bytes(await stream.receive_some(max_bytes))
-        except (trio.BrokenResourceError, trio.ClosedResourceError):
+        except trio.BrokenResourceError, trio.ClosedResourceError:
             return b""
     raise httpcore.ReadTimeout

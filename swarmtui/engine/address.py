@@ -110,7 +110,7 @@ def _read_json_object(path: Path) -> dict[str, Any]:
     try:
         with open(path, encoding="utf-8") as file:
             parsed = json.loads(file.read(CONFIG_BYTES_MAX))
-    except (OSError, ValueError, RecursionError):
+    except OSError, ValueError, RecursionError:
         return {}
     return parsed if isinstance(parsed, dict) else {}
 
@@ -120,7 +120,7 @@ def host_of_context(name: str, environment: Mapping[str, str]) -> str:
     meta = _read_json_object(config_directory(environment) / "contexts" / "meta" / folder / "meta.json")
     try:
         return str(meta["Endpoints"]["docker"]["Host"])
-    except (KeyError, TypeError):
+    except KeyError, TypeError:
         raise NoEngine(f"the docker context {name} does not exist; see: docker context ls") from None
 
 

@@ -43,7 +43,7 @@ def read_bridges(directory: Path, stack: str) -> list[ipaddress.IPv4Interface]:
         return [
             ipaddress.IPv4Interface(word) for word in stack_file_path(directory, BRIDGE_NAME, stack).read_text().split()
         ]
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return []
 
 

@@ -82,7 +82,7 @@ def variable_logins(environment: Mapping[str, str]) -> dict[str, dict[str, str]]
     """Return the valid credentials in DOCKER_AUTH_CONFIG, which has the format of config.json, by registry."""
     try:
         entries = json.loads(environment[AUTH_VARIABLE])["auths"].items()
-    except (KeyError, ValueError, TypeError, AttributeError, RecursionError):
+    except KeyError, ValueError, TypeError, AttributeError, RecursionError:
         return {}
     logins = {}
     for key, entry in entries:
@@ -160,7 +160,7 @@ def _run_helper(helper: str, server: str, environment: Mapping[str, str]) -> dic
         raise _HelperFailed(f"no response within {HELPER_TIMEOUT_S:g} s") from None
     except OSError as error:
         raise _HelperFailed(error.strerror) from None
-    except (ValueError, KeyError, TypeError):
+    except ValueError, KeyError, TypeError:
         # The response is not quoted, since it may contain the password.
         raise _HelperFailed("invalid response") from None
     return {"identitytoken": secret} if name == _TOKEN_USER else {"username": name, "password": secret}

@@ -100,7 +100,7 @@ async def read_body(response: httpcore.Response) -> bytes:
     return data
 
 
-async def read_lines(response: httpcore.Response) -> AsyncGenerator[bytes, None]:
+async def read_lines(response: httpcore.Response) -> AsyncGenerator[bytes]:
     rest = b""
     async for chunk in read_chunks(response):
         *whole_lines, rest = (rest + chunk).split(b"\n")
@@ -112,7 +112,7 @@ async def read_lines(response: httpcore.Response) -> AsyncGenerator[bytes, None]
         yield rest
 
 
-async def demultiplex(chunks: AsyncIterator[bytes]) -> AsyncGenerator[tuple[int, bytes], None]:
+async def demultiplex(chunks: AsyncIterator[bytes]) -> AsyncGenerator[tuple[int, bytes]]:
     """Split multiplexed output into (stream, bytes) pairs, yielding data without waiting for the end of its frame."""
     head = b""
     stream = 0

@@ -134,7 +134,7 @@ def pack_tar(files: SyncedFiles, archive: IO[bytes]) -> list[str]:
                 continue  # A parent directory has since been replaced by a symbolic link.
             try:
                 tar.add(path, place, recursive=False, filter=lambda entry: None if entry.isdir() else entry)
-            except (FileNotFoundError, NotADirectoryError):
+            except FileNotFoundError, NotADirectoryError:
                 missing_places.append(place)
     archive.seek(0)
     return missing_places

@@ -83,7 +83,7 @@ def describe_reason(event: Event, requester: str = "") -> str:
             if key.endswith("_ms")
         }
         return REASON_TEXTS[_text_key(event)].format_map({**reason.operands, **durations, "other": requester})
-    except (KeyError, TypeError):  # an event from another swarmtui version may lack the fields that the text needs
+    except KeyError, TypeError:  # an event from another swarmtui version may lack the fields that the text needs
         return event_reason(event.text)
 
 

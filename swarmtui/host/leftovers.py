@@ -33,7 +33,7 @@ def read_processes(layout: Layout) -> dict[str, ProcessName]:
     try:
         names_by_id = json.loads(layout.processes.read_bytes())
         return {str(id): ProcessName.from_json(name, layout.directory) for id, name in names_by_id.items()}
-    except (OSError, ValueError, KeyError, TypeError, AttributeError):
+    except OSError, ValueError, KeyError, TypeError, AttributeError:
         return {}
 
 

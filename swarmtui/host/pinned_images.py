@@ -78,7 +78,7 @@ class PinnedImages:
                 if not surplus:
                     return True
                 return await self._remove_tags(engine, surplus)
-        except (EngineAway, EngineRefused):
+        except EngineAway, EngineRefused:
             return False
 
     async def _remove_tags(self, engine: Engine, tags: set[str]) -> bool:

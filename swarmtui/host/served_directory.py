@@ -52,7 +52,7 @@ class ServedDirectory:
         """Whether `path` leads to the directory that this object holds open."""
         try:
             return os.path.samestat(os.stat(path), self._stat)
-        except (FileNotFoundError, NotADirectoryError):
+        except FileNotFoundError, NotADirectoryError:
             return False
 
 

@@ -249,7 +249,7 @@ class NodeSupervisor:
         with trio.move_on_after(START_TIMEOUT_S):
             try:
                 await run.process.pipe.send_all(line)
-            except (trio.BrokenResourceError, trio.ClosedResourceError):
+            except trio.BrokenResourceError, trio.ClosedResourceError:
                 await run.ended.wait()  # the process has already exited, and `_watch_process` reports why
 
     def _why_cannot_start(self) -> ErrorWithAdvice | None:

@@ -82,7 +82,7 @@ def _selects_no_other_cluster(parsed: Parsed, directory: Path | None) -> bool:
         return True
     try:
         selected = select(Context(out=CollectedOutput(), place=place, machine=ThisMachine()), Scope.OWN_CLUSTER)
-    except (CommandFailed, NoCluster):
+    except CommandFailed, NoCluster:
         return False
     return directory is not None and is_same_directory(selected.directory, directory)
 

@@ -42,7 +42,7 @@ def _docker_contexts() -> list[str]:
     try:
         command = ("docker", "context", "ls", "--quiet")
         return subprocess.run(command, capture_output=True, text=True, timeout=TIMEOUT_S, check=True).stdout.split()
-    except (OSError, subprocess.SubprocessError):
+    except OSError, subprocess.SubprocessError:
         return []
 
 

@@ -137,7 +137,7 @@ class Course:
         messages = page.messages.filled(self._variables) if page.messages else None
         return attrs.evolve(page, text=text, notes=notes, filter=words, commands=commands, messages=messages)
 
-    def _generate_pages(self) -> Generator[Page, Turn, None]:
+    def _generate_pages(self) -> Generator[Page, Turn]:
         """Yield the lesson's pages in order. Each `yield` receives the result of turning that page."""
         lesson = self.lesson
         prediction = self.lesson.prediction
@@ -155,7 +155,7 @@ class Course:
             "end", closing_text, is_last=True, finishes=True, next_command=lesson.next_command, docker=lesson.docker
         )
 
-    def _step_pages(self) -> Generator[Page, Turn, None]:
+    def _step_pages(self) -> Generator[Page, Turn]:
         steps = self.lesson.steps
         for number, (step, next_step) in enumerate(zip_longest(steps, steps[1:]), 1):
             place = f"step {number}/{len(steps)}"

@@ -16,7 +16,7 @@ def finished_lessons() -> set[str]:
     """Return the names of the lessons that are done. A missing or damaged file has none."""
     try:
         return set(_progress_file().read_text(encoding="utf-8").split()).intersection(ORDER)
-    except (OSError, UnicodeDecodeError):
+    except OSError, UnicodeDecodeError:
         return set()
 
 

@@ -223,7 +223,7 @@ async def _await_earlier_outcomes(leadership: Leadership) -> None:
         try:
             await leadership.propose(barrier)
             return
-        except (ProposalRefused, OutcomeUnknown):
+        except ProposalRefused, OutcomeUnknown:
             await trio.sleep(RETRY_S)
 
 
@@ -232,5 +232,5 @@ async def _retry_until_accepted(attempt: Callable[[], Awaitable[None]]) -> None:
         try:
             await attempt()
             return
-        except (ProposalRefused, OutcomeUnknown):
+        except ProposalRefused, OutcomeUnknown:
             await trio.sleep(RETRY_S)

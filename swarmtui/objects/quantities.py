@@ -114,7 +114,7 @@ def parse_nano_cpus(text: str | float) -> int:
         if abs(cpus) > CPUS_MAX:
             raise OverflowError
         nano = int(cpus * 1_000_000_000)
-    except (ArithmeticError, ValueError):
+    except ArithmeticError, ValueError:
         raise ValueError(f'invalid CPU count {text!r}: expected a number such as "0.5"') from None
     if nano < 0 or 0 < nano < NANO_CPUS_MIN:
         raise ValueError(f"invalid CPU count {text!r}: expected at least 0.001, or 0 for none")

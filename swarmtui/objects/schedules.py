@@ -95,7 +95,7 @@ def _named_zone(name: str) -> tzinfo:
 
     try:
         return UTC if name == "UTC" else ZoneInfo(name)
-    except (KeyError, ValueError, OSError):
+    except KeyError, ValueError, OSError:
         raise ValueError(f"unknown time zone {name!r}: expected a name such as UTC or Europe/Berlin") from None
 
 
@@ -110,5 +110,5 @@ def _local_zone() -> tzinfo:
             return _named_zone(name)
         with open(name, "rb") as file:
             return ZoneInfo.from_file(file)
-    except (ValueError, OSError):
+    except ValueError, OSError:
         return datetime.now().astimezone().tzinfo or UTC

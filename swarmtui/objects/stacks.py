@@ -19,7 +19,7 @@ def stack_of(labels: Mapping[str, str]) -> str:
     """Return the stack named in these labels, or "". An invalid name is ignored, because it is used in paths."""
     try:
         return check_stack_name(labels[STACK_LABEL])
-    except (KeyError, ValueError):
+    except KeyError, ValueError:
         return ""
 
 

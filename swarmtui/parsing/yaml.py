@@ -45,7 +45,7 @@ def read_yaml(text: str, source: SourceFile, unquoted: Callable[[str], str] | No
         raise InvalidClusterFile("", f"invalid YAML: {why}", line=line, file=source.name) from None
     except YAMLError:
         raise InvalidClusterFile("", "invalid YAML: found unprintable characters", file=source.name) from None
-    except (ValueError, OverflowError, AssertionError):  # ruamel.yaml raises these for some invalid input
+    except ValueError, OverflowError, AssertionError:  # ruamel.yaml raises these for some invalid input
         why = "invalid YAML: bad %YAML version or \\U escape"
         raise InvalidClusterFile("", why, file=source.name) from None
     except RecursionError:

@@ -61,7 +61,7 @@ def sockets_by_process(processes: Iterable[int]) -> dict[int, list[Ends] | None]
                 sockets_by_pid[pid] = _connections(pid, (psutil.CONN_LISTEN, psutil.CONN_ESTABLISHED))
             else:
                 sockets_by_pid[pid] = [by_name[name] for name in linux_open_files(pid) if name in by_name]
-        except (PermissionError, psutil.AccessDenied):
+        except PermissionError, psutil.AccessDenied:
             sockets_by_pid[pid] = None
         except UNREADABLE:  # the process has exited
             continue

@@ -33,6 +33,6 @@ def has_undelivered_data(connection: _Socket) -> bool:
             is_queued = any(fcntl.ioctl(connection.fileno(), termios.TIOCOUTQ, bytes(4)))
         else:
             is_queued = connection.getsockopt(socket.SOL_SOCKET, SO_NWRITE) > 0
-    except (OSError, ValueError):  # ValueError means that the socket is closed
+    except OSError, ValueError:  # ValueError means that the socket is closed
         return False
     return is_queued and is_connected(connection)

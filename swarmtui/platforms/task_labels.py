@@ -46,7 +46,7 @@ def set_label(label: int) -> None:
     if hard == resource.RLIM_INFINITY:
         try:
             resource.setrlimit(_LIMIT, (label, hard))
-        except (OSError, ValueError, OverflowError):  # The label does not fit in this system's resource limits.
+        except OSError, ValueError, OverflowError:  # The label does not fit in this system's resource limits.
             return
 
 
@@ -56,7 +56,7 @@ def read_label(pid: int) -> int:
         return 0
     try:
         soft = resource.prlimit(pid, _LIMIT)[0]
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return 0
     # RLIM_INFINITY is outside this range: it is -1 before Python 3.15, and then the largest 64-bit number.
     return soft if IS_LABEL <= soft < 2 * IS_LABEL else 0

@@ -82,7 +82,7 @@ def _read_name_in_file(file: FileText, environment: Mapping[str, str]) -> Stated
             return None
         written = written_names[-1]
         name = interpolate(written, environment, set())
-    except (InvalidClusterFile, InvalidInterpolation):
+    except InvalidClusterFile, InvalidInterpolation:
         return None  # the error is reported when the whole project is read
     return StatedName(name, NameInFile(file.name, is_literal="$" not in written))
 
@@ -93,7 +93,7 @@ def may_hide_name(files: Sequence[FileText], environment: Mapping[str, str]) -> 
         for file in files:
             for written in _written_names(file):
                 interpolate(written, environment, set())
-    except (InvalidClusterFile, InvalidInterpolation):
+    except InvalidClusterFile, InvalidInterpolation:
         return True
     return False
 

@@ -160,7 +160,7 @@ def _reset(test: _Test) -> None:
 def _read_accepted_ports(config: pytest.Config) -> list[object]:
     try:
         ports = config.getini("swarmtui_accept_ports")
-    except (TypeError, pytest.UsageError):
+    except TypeError, pytest.UsageError:
         # In its own table, pytest 9 keeps TOML's types, and rejects numbers where a setting is a list of strings. No
         # type of setting accepts a list of numbers, so read the file directly.
         assert config.inipath is not None
@@ -172,7 +172,7 @@ def _read_accepted_ports(config: pytest.Config) -> list[object]:
 def _read_strict(config: pytest.Config) -> bool:
     try:
         return bool(config.getini("swarmtui_strict"))
-    except (TypeError, ValueError, pytest.UsageError):
+    except TypeError, ValueError, pytest.UsageError:
         raise pytest.fail.Exception("swarmtui_strict must be true or false", pytrace=False) from None
 
 

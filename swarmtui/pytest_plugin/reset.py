@@ -165,7 +165,7 @@ class Resetter:
         while True:
             try:
                 self._repair(starts)
-            except (NoHost, NoCluster):  # the test shut it down
+            except NoHost, NoCluster:  # the test shut it down
                 return False
             except ClientError:
                 if (

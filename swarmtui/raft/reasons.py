@@ -135,7 +135,7 @@ def reason_from_peer(name: str, operands: Mapping[str, Any]) -> Why:
     why = Why(name, **operands)
     try:
         str(why)
-    except (KeyError, IndexError, ValueError, AttributeError, TypeError):
+    except KeyError, IndexError, ValueError, AttributeError, TypeError:
         figures = " ".join(f"{key}={value}" for key, value in operands.items())
         return Why("peer-says", said=f"{name} {figures}".rstrip()[:SAID_LENGTH_MAX])
     return why

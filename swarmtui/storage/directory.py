@@ -121,7 +121,7 @@ def _check_format(path: Path, text: bytes) -> None:
         plain = json.loads(text)
         formats = [plain.get("format", 0), plain.get("manifest", {}).get("format", 0)]
         newest = max(number for number in formats if isinstance(number, int))
-    except (ValueError, AttributeError):
+    except ValueError, AttributeError:
         return  # decoding reports the malformed JSON later, with its position
     if newest > MANIFEST_FORMAT:
         raise NewerFormat(path, "manifest", newest, MANIFEST_FORMAT)

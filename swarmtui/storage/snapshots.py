@@ -230,7 +230,7 @@ class SnapshotFiles:
         path = self._path(mark)
         try:
             return path.name in self._snapshot_names() and self._read_mark(path) == mark
-        except (DamagedSnapshot, NewerFormat):
+        except DamagedSnapshot, NewerFormat:
             return False
 
     def close(self) -> None:

@@ -43,7 +43,7 @@ def raise_limit() -> None:
         try:
             resource.setrlimit(resource.RLIMIT_NOFILE, (limit, hard))
             return
-        except (OSError, ValueError):
+        except OSError, ValueError:
             continue  # the system allows less than the hard limit that it reports
 
 

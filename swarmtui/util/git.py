@@ -31,7 +31,7 @@ def linked_worktree_around(directory: Path) -> Path | None:
             return None
         git_directory = root / os.fsdecode((root / ".git").read_bytes()).removeprefix("gitdir:").strip()
         return root if (git_directory / "commondir").is_file() else None  # a submodule's has no such file
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return None
 
 
@@ -57,6 +57,6 @@ def _run_git(directory: Path, *arguments: str) -> str:
         completed = subprocess.run(
             command, stdin=subprocess.DEVNULL, capture_output=True, env=environment, timeout=TIMEOUT_S, check=True
         )
-    except (OSError, subprocess.SubprocessError):
+    except OSError, subprocess.SubprocessError:
         return ""
     return os.fsdecode(completed.stdout)

@@ -92,7 +92,7 @@ def needs_renewal(file: Path, now: float) -> bool:
     """Whether the certificate is unreadable, past half its lifetime, or not yet valid (a clock was or is wrong)."""
     try:
         certificate = x509.load_pem_x509_certificate(file.read_bytes())
-    except (ValueError, OSError):
+    except ValueError, OSError:
         return True
     valid_from = certificate.not_valid_before_utc.timestamp()
     valid_until = certificate.not_valid_after_utc.timestamp()
@@ -103,7 +103,7 @@ def is_issued_to(file: Path, role: PeerRole, node_id: str) -> bool:
     """Whether the file holds a certificate for this role and node."""
     try:
         subject = x509.load_pem_x509_certificate(file.read_bytes()).subject
-    except (ValueError, OSError):
+    except ValueError, OSError:
         return False
     has_role = _single_attribute(subject, NameOID.ORGANIZATIONAL_UNIT_NAME) == role
     return has_role and _single_attribute(subject, NameOID.COMMON_NAME) == node_id

@@ -189,7 +189,7 @@ class Connection:
         try:
             await self._send_directly(Goodbye(reason[:REASON_LENGTH_MAX], rule))
             await self._discard_input_briefly()
-        except (trio.BrokenResourceError, trio.ClosedResourceError):
+        except trio.BrokenResourceError, trio.ClosedResourceError:
             self._end(HUNG_UP)
         self._end(reason)
 
@@ -383,7 +383,7 @@ class Connection:
             try:
                 while await self._stream.receive_some():
                     continue
-            except (trio.BrokenResourceError, trio.ClosedResourceError):
+            except trio.BrokenResourceError, trio.ClosedResourceError:
                 return
 
     def _report_refusal(self, refusal: RefusedInput) -> None:

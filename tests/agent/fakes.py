@@ -146,7 +146,7 @@ class FakeSession:
     async def send(self, message: DispatchMessage) -> None:
         try:
             self._from_agent_send.send_nowait(message)
-        except (trio.BrokenResourceError, trio.ClosedResourceError):
+        except trio.BrokenResourceError, trio.ClosedResourceError:
             raise SessionLost("broken by the test") from None
 
     def __aiter__(self) -> FakeSession:
@@ -155,7 +155,7 @@ class FakeSession:
     async def __anext__(self) -> DispatchMessage:
         try:
             return await self._to_agent.receive()
-        except (trio.EndOfChannel, trio.ClosedResourceError):
+        except trio.EndOfChannel, trio.ClosedResourceError:
             raise StopAsyncIteration from None
 
     async def __aenter__(self) -> FakeSession:

@@ -71,7 +71,7 @@ def is_answered(port: int) -> bool:
         with closing(http.client.HTTPConnection("127.0.0.1", port, timeout=30)) as connection:
             connection.request("GET", "/cgi-bin/hello")
             return connection.getresponse().read() == b"hello\n"
-    except (OSError, http.client.HTTPException):
+    except OSError, http.client.HTTPException:
         time.sleep(RETRY_S)
         return False
 

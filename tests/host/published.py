@@ -134,7 +134,7 @@ class PublishedService:
                 await stream.send_all(request)
                 await stream.send_eof()
                 return b"".join([data async for data in stream])
-        except (OSError, trio.BrokenResourceError):
+        except OSError, trio.BrokenResourceError:
             return b""
 
 

@@ -236,7 +236,7 @@ def test_every_flipped_bit_is_refused_or_harmless(node: Node, make_node: type[No
         survivor = make_node(disk)
         try:
             survivor.open()
-        except (DamagedLog, NewerFormat):
+        except DamagedLog, NewerFormat:
             refused += 1
             continue
         assert survivor.storage.restored == expected, offset

@@ -148,7 +148,7 @@ class ContainerWorkload:
                 await self._start_after_steps()
             else:
                 await self._record_and_start()
-        except (StepFailed, TaskRejected):
+        except StepFailed, TaskRejected:
             with trio.CancelScope(shield=True):
                 await self._remove(may_keep=False)
             raise

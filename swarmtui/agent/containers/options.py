@@ -53,7 +53,7 @@ async def create_container(
     container = await engine.create(name, body, spec.platform)
     try:
         await recheck_volumes(engine, spec, config, env)
-    except (EngineAway, EngineRefused):
+    except EngineAway, EngineRefused:
         await engine.remove(container)
         raise
     return container

@@ -111,7 +111,7 @@ class Attachments:
                         self._receive(attachment)
             except BlockingIOError:
                 continue
-            except (OSError, frames.BadLauncherFrame):
+            except OSError, frames.BadLauncherFrame:
                 self._disconnect(attachment)
 
     def send_output(self, running: RunningTask, data: bytes) -> None:

@@ -230,7 +230,7 @@ class LauncherLink:
                 for frame in reader.feed(data):
                     if frame is not None:
                         self._handle_frame(frame)
-        except (trio.BrokenResourceError, trio.ClosedResourceError, BadLauncherFrame):
+        except trio.BrokenResourceError, trio.ClosedResourceError, BadLauncherFrame:
             return
 
     def _handle_frame(self, frame: Frame) -> None:
@@ -313,7 +313,7 @@ class LauncherLink:
         try:
             with trio.CancelScope(shield=True):  # Otherwise a cancellation could lose a started process.
                 child.pid = int((await self._request(frame))["pid"])
-        except (LauncherRefused, LauncherLost):
+        except LauncherRefused, LauncherLost:
             if self._children.get(task_id) is child:
                 del self._children[task_id]
             raise
@@ -331,7 +331,7 @@ class LauncherLink:
         try:
             with trio.CancelScope(shield=True):
                 await self._request({"do": "record", "task": task_id, "output": to_text(output)}, pipes)
-        except (LauncherRefused, LauncherLost):
+        except LauncherRefused, LauncherLost:
             if self._children.get(task_id) is child:
                 del self._children[task_id]
             raise

@@ -144,6 +144,6 @@ class LauncherFrameReader:
 def _parse(data: bytes) -> Frame | None:
     try:
         frame = json.loads(data.decode("utf-8", "surrogatepass"))
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return None
     return frame if isinstance(frame, dict) else None

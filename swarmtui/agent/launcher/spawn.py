@@ -125,7 +125,7 @@ def _exec_child(
         os.execve(argv[0], argv, env)
     except OSError as error:
         os.write(error_write, f"{step} {error.errno or 0}".encode())
-    except (ValueError, TypeError):  # For example, an argument contains a null byte.
+    except ValueError, TypeError:  # For example, an argument contains a null byte.
         os.write(error_write, f"{step} {errno.EINVAL}".encode())
     finally:
         os._exit(127)

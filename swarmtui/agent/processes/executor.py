@@ -257,7 +257,7 @@ class ProcessWorkload:
         """Apply an action, ignoring failure, because the task may have just exited."""
         try:
             await self._send_action(action)
-        except (LauncherRefused, LauncherLost):
+        except LauncherRefused, LauncherLost:
             return
 
     async def apply_action(self, action: TaskAction) -> None:

@@ -122,7 +122,7 @@ def _read_each(pids: Iterable[int], read: Callable[[psutil.Process], Iterable[T]
             if process.name() in ENGINE_CLIENTS:
                 return None
             found += read(process)
-        except (psutil.NoSuchProcess, FileNotFoundError, ProcessLookupError):
+        except psutil.NoSuchProcess, FileNotFoundError, ProcessLookupError:
             continue
         except UNREADABLE:  # For example, sudo started the process.
             return None

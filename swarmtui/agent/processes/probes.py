@@ -173,6 +173,6 @@ class _CommandProbe:
     async def _kill(self, child: Child) -> None:
         try:
             await self._launcher.kill(self._name)
-        except (LauncherRefused, LauncherLost):
+        except LauncherRefused, LauncherLost:
             return
         await child.wait()

@@ -129,7 +129,7 @@ class TaskDirectory:
                 cause=str(fields.get("cause", "")),
                 detail=str(fields.get("detail", "")),
             )
-        except (OSError, ValueError, KeyError, TypeError):
+        except OSError, ValueError, KeyError, TypeError:
             return None
 
 

@@ -64,7 +64,7 @@ async def check_http(connect: Connect, address: str) -> str:
         try:
             await stream.send_all(request.encode())
             status = await _read_http_status(stream)
-        except (trio.BrokenResourceError, OSError):
+        except trio.BrokenResourceError, OSError:
             status = 0
     if not status:
         return f"port {port} does not speak HTTP"

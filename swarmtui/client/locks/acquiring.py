@@ -143,7 +143,7 @@ class Contender:
                         return 0
             except Conflict:
                 pass  # another client acquired it after seeing an empty queue
-            except (NoHost, NoCluster):
+            except NoHost, NoCluster:
                 raise
             except ClientError as error:
                 # The waiter's key is absent if an earlier write of this client has committed after all.

@@ -94,7 +94,7 @@ class LockLease:
         self._may_exist = True
         try:
             self._version = (await self.state.transact(transaction)).index
-        except (Refused, TryAgain):
+        except Refused, TryAgain:
             self._may_exist = False
             raise
         self._extend_deadline(sent_at)

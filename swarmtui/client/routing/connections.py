@@ -119,7 +119,7 @@ class NodeConnections:
         with trio.move_on_after(timeout_s):
             try:
                 answer = await self.ask(node, GetStatus(), timeout_s)
-            except (NotReached, Unknown, Refused):
+            except NotReached, Unknown, Refused:
                 return None
             if isinstance(answer, NodeReport):
                 self._record_report(answer)
@@ -141,7 +141,7 @@ class NodeConnections:
             return False  # in slow motion the read would be late, and add messages to those that the user is watching
         try:
             answer = await self.ask(manager, GetKey("", timeout_s=timeout_s), timeout_s)
-        except (NotReached, Refused):
+        except NotReached, Refused:
             return False
         if not isinstance(answer, Records) or answer.stale:
             return False

@@ -62,7 +62,7 @@ async def _wait_for_recovery(context: Context) -> bool:
             await trio.sleep(POLL_S)
             try:
                 await context.swarm.snapshot(tasks=False)
-            except (NoSwarmLeader, SwarmUnreachable):
+            except NoSwarmLeader, SwarmUnreachable:
                 continue
             except SwarmRefused:
                 pass  # the engine responds again, and only the wait knows what its refusal means

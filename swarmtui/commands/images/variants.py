@@ -20,6 +20,6 @@ async def lacks_variant(shell: Mapping[str, str], image: str, platform: str) -> 
             if await engine.image(image) is None:
                 return False
             variant = await engine.image(image, platform)
-    except (NoEngine, EngineAway, EngineRefused):
+    except NoEngine, EngineAway, EngineRefused:
         return False
     return variant is None or not is_for_platform(variant, platform)

@@ -203,7 +203,7 @@ class LoadedProject:
 def has_cluster_files(directory: Path) -> bool:
     try:
         return any(directory.iterdir()) and not is_remainder(directory)
-    except (FileNotFoundError, NotADirectoryError):
+    except FileNotFoundError, NotADirectoryError:
         return False
     except OSError:
         return True  # the error is reported when the directory is read

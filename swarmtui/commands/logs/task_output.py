@@ -259,7 +259,7 @@ async def _refresh_sources(
     try:
         tables = await fetch(context, "node", "service", "task")
         return resolve(attrs.evolve(old_view, nodes=tables.nodes, services=tables.services, tasks=tables.tasks))
-    except (NoCluster, NoHost):
+    except NoCluster, NoHost:
         raise
     except ExpectedError:
         return []

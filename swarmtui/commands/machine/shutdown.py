@@ -127,7 +127,7 @@ async def _protect_volumes(address: str, directory: Path) -> str:
             with trio.fail_after(CONNECT_LIMIT_S):
                 await engine.ping()
             await adopt_volumes(engine, directory, {CLUSTER: read_manifest(directory).id}, hold=True)
-    except (EngineAway, trio.TooSlowError):
+    except EngineAway, trio.TooSlowError:
         pass  # the nodes cannot reach the engine either, and the next start adopts the volumes
     except (EngineRefused, OSError, UnreadableCluster) as error:
         return f"cannot keep anonymous volumes of containers that swarmtui 0.5.0 started: {error}"

@@ -80,7 +80,7 @@ async def find_port_problem(context: Context, start: Start) -> PortProblem | Non
     return None
 
 
-async def _find_evidence(context: Context, start: Start) -> AsyncGenerator[_Evidence, None]:
+async def _find_evidence(context: Context, start: Start) -> AsyncGenerator[_Evidence]:
     finders = [_unmovable_ports, _dependencies_of_other_clusters]
     if start.project.selection is not None:  # a temporary cluster has its own checks
         finders.append(_shared_networks)

@@ -34,7 +34,7 @@ def is_interactive() -> bool:
     """Whether this process was started from an interactive shell rather than by a script."""
     try:
         return os.getpgrp() == os.getpid() == os.tcgetpgrp(sys.stdin.fileno())
-    except (OSError, ValueError):  # standard input is closed or not a terminal
+    except OSError, ValueError:  # standard input is closed or not a terminal
         return False
 
 

@@ -86,7 +86,7 @@ def format_api_time(seconds: float) -> str:
         return NEVER
     try:
         moment = datetime.fromtimestamp(seconds, UTC)
-    except (ValueError, OverflowError, OSError):
+    except ValueError, OverflowError, OSError:
         return NEVER
     return moment.isoformat(timespec="microseconds").removesuffix("+00:00") + "Z"
 

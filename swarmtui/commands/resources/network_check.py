@@ -91,7 +91,7 @@ async def find_network_problem(
                 await find_network(engine, network, manifest, stack)
             for name, attachments in with_mac_address.items():
                 await enable_mac_addresses(engine, name, attachments)
-    except (NoEngine, EngineAway):
+    except NoEngine, EngineAway:
         pass  # each task reports an unreachable engine and repeats the check later
     except EngineRefused as error:
         return str(error)

@@ -99,7 +99,7 @@ def read_dot_env(directory: Path, shell: Mapping[str, str]) -> tuple[dict[str, s
     env = directory / ".env"
     try:
         parsed = read_env_file(decode_text(read_user_file(env)), shell)
-    except (FileNotFoundError, IsADirectoryError):  # a virtual environment is often named .env
+    except FileNotFoundError, IsADirectoryError:  # a virtual environment is often named .env
         return {}, []
     except UnfilledPipe as error:
         raise unfilled_pipe_error(env, error) from None

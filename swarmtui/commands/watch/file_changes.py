@@ -168,13 +168,13 @@ async def _start_watcher(scan: Callable[[], Awaitable[WatchedDirectories]]) -> t
         watcher = _Watcher(await scan())
         try:
             return watcher, await watcher.read()
-        except (FileNotFoundError, PermissionError):
+        except FileNotFoundError, PermissionError:
             retries += 1
             if retries > START_RETRIES_MAX:
                 raise
 
 
-async def _change_batches(scan: Callable[[], Awaitable[WatchedDirectories]]) -> AsyncGenerator[set[Path], None]:
+async def _change_batches(scan: Callable[[], Awaitable[WatchedDirectories]]) -> AsyncGenerator[set[Path]]:
     """Yield an empty batch as soon as the watcher runs, and then the changes."""
     try:
         watcher, changed = await _start_watcher(scan)

@@ -70,7 +70,7 @@ def load_custom_keys() -> tuple[list[CustomKey], list[str]]:
     try:
         content = read_user_file(platformdirs.user_config_path("swarmtui") / FILE_NAME)
         return parse_custom_keys(content.decode("utf-8-sig"))
-    except (FileNotFoundError, NotADirectoryError):
+    except FileNotFoundError, NotADirectoryError:
         return [], []
     except (OSError, ValueError, RecursionError) as error:
         return [], [f"cannot read {FILE_NAME}: {error}"]

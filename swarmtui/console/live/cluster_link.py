@@ -168,7 +168,7 @@ class ClusterLink:
             return ()
         try:
             return await self._trio.call(partial(fetch, self._cluster))
-        except (ClientError, CallFailed, TrioStopped):
+        except ClientError, CallFailed, TrioStopped:
             return ()
 
     def command_names(self) -> Sequence[str]:

@@ -53,6 +53,6 @@ class LogRequests:
                 answer = await self._cluster.ask(node, LogRange(first, last), RESPONSE_TIMEOUT_S)
                 if isinstance(answer, LogLines):
                     self._sink(LogSeen(node, answer))
-            except (ClientError, CallFailed):
+            except ClientError, CallFailed:
                 pass  # the screen repeats the request while it lacks these rows
             await trio.sleep(REQUEST_INTERVAL_S)

@@ -69,7 +69,7 @@ class RecordsFollower:
             async for change in cluster.stream(self.source, WatchRecords(TABLES)):
                 if isinstance(change, RecordsChanged):
                     self._on_change(change)
-        except (ClientError, CallFailed):
+        except ClientError, CallFailed:
             return  # the task that observes this node reports the failure
 
     def _on_change(self, change: RecordsChanged) -> None:

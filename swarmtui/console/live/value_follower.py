@@ -87,7 +87,7 @@ class ValueFollower:
     async def _read(self, node: str, key: str) -> ValuePeriod | None:
         try:
             answer: Records = await self._cluster.ask(node, GetKey(key, Consistency.STALE), READ_TIMEOUT_S)
-        except (ClientError, CallFailed):
+        except ClientError, CallFailed:
             self.forget_node(node)
             return None
         record = next(iter(answer.records), None)

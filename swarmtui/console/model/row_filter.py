@@ -33,7 +33,7 @@ class RowFilter:
                 try:
                     with warnings.catch_warnings(action="ignore"):
                         self._patterns[word] = re.compile(word, re.IGNORECASE | re.MULTILINE | re.DOTALL)
-                except (re.error, OverflowError, RecursionError, ValueError):
+                except re.error, OverflowError, RecursionError, ValueError:
                     self.problem = "invalid pattern"
 
     def select(self, rows: Iterable[T], columns_of: Callable[[T], Iterable[str]]) -> list[T]:

@@ -76,7 +76,7 @@ class ShareServer:
         self._connections += 1
         try:
             await self._handle_request(_ViewerConnection(stream))
-        except* (trio.BrokenResourceError, trio.TooSlowError, h11.RemoteProtocolError, OSError):
+        except* trio.BrokenResourceError, trio.TooSlowError, h11.RemoteProtocolError, OSError:
             pass  # the viewer left, stalled or does not speak HTTP
         finally:
             self._connections -= 1

@@ -51,6 +51,6 @@ def _run(command: str, data: bytes) -> bool:
     quiet = subprocess.DEVNULL
     try:
         subprocess.run(command.split(), input=data, stdout=quiet, stderr=quiet, timeout=PROGRAM_LIMIT_S, check=True)
-    except (OSError, subprocess.SubprocessError):
+    except OSError, subprocess.SubprocessError:
         return False
     return True

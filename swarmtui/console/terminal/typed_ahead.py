@@ -15,7 +15,7 @@ def take_typed_keys() -> bytes:
     try:
         descriptor = sys.stdin.fileno()
         usual = termios.tcgetattr(descriptor)
-    except (termios.error, OSError, ValueError):  # there is no terminal
+    except termios.error, OSError, ValueError:  # there is no terminal
         return b""
     without_waiting = termios.tcgetattr(descriptor)
     without_waiting[tty.LFLAG] &= ~termios.ICANON

@@ -27,7 +27,7 @@ class Marker(Generic[T]):
     def read(self) -> T | None:
         try:
             return self._decode(self.path.read_bytes())
-        except (OSError, ValueError, MalformedObject):
+        except OSError, ValueError, MalformedObject:
             return None
 
     def write(self, value: T | None, *, durable: bool = True) -> None:

@@ -35,7 +35,7 @@ def read_port_table(directory: Path, cluster_id: str) -> PortTable:
     path = directory / FILE_NAME
     try:
         table = decode_json(path.read_bytes(), PortTable)
-    except (FileNotFoundError, NotADirectoryError):
+    except FileNotFoundError, NotADirectoryError:
         return NO_MOVED_PORTS
     except OSError as error:
         raise UnreadablePortTable(f"cannot read {path}: {error.strerror}") from None

@@ -19,7 +19,7 @@ SyncedFiles = Mapping[str, str]
 def load_sync_list(directory: Path, service: str, image_id: str) -> SyncedFiles:
     try:
         return dict((json_marker(_synced_list_path(directory, service)).read() or {})[_digest(image_id)])
-    except (ValueError, KeyError, TypeError):
+    except ValueError, KeyError, TypeError:
         return {}
 
 

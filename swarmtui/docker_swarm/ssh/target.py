@@ -75,6 +75,6 @@ async def ask_ssh(arguments: list[str], environment: Mapping[str, str]) -> str |
         done = await trio.run_process(
             arguments, env=environment, capture_stdout=True, stderr=subprocess.DEVNULL, start_new_session=True
         )
-    except (OSError, subprocess.CalledProcessError):
+    except OSError, subprocess.CalledProcessError:
         return None
     return done.stdout.decode(errors="surrogateescape")

@@ -154,7 +154,7 @@ class ForkServer:
         try:
             while data := await self._control.recv(MESSAGE_BYTES_MAX):
                 self._receive(json.loads(data))
-        except (OSError, ValueError):
+        except OSError, ValueError:
             pass  # treated like the server's exit
         finally:
             self._is_gone = True
@@ -203,7 +203,7 @@ class ForkServer:
             await self._send({"fork": str(directory), "number": number}, descriptors)
             with trio.fail_after(FORK_TIMEOUT_S):
                 answer = await receive.receive()
-        except (trio.EndOfChannel, trio.TooSlowError):
+        except trio.EndOfChannel, trio.TooSlowError:
             raise ForkServerGone("the fork server is not responding") from None
         finally:
             self._pending.pop(number, None)

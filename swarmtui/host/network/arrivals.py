@@ -78,7 +78,7 @@ class AcceptQueue:
             await trio.lowlevel.wait_readable(self._socket)
             try:
                 accepted = accept_queued(self._socket.fileno())
-            except (BlockingIOError, ConnectionAbortedError):  # the caller has reset it
+            except BlockingIOError, ConnectionAbortedError:  # the caller has reset it
                 continue
             except OSError:
                 self.stop_waiters()

@@ -85,7 +85,7 @@ def _copy_chunk(source: int, flow: Flow) -> bool:
     sent = 0
     try:
         sent = os.write(flow.target.socket.fileno(), data)
-    except (ConnectionResetError, TimeoutError):
+    except ConnectionResetError, TimeoutError:
         flow.on_reset(flow.target)
     except OSError:
         pass  # the relay gets the same error when it sends the data, or waits for the full socket

@@ -229,7 +229,7 @@ class ByteRelay:
                 await _write_all(stream, data)
             else:
                 await stream.send_eof()
-        except (ConnectionResetError, TimeoutError):  # after a real end-of-file, the error is a broken pipe instead
+        except ConnectionResetError, TimeoutError:  # after a real end-of-file, the error is a broken pipe instead
             self._reset_streams.add(stream)
             self._begin_reset(stream, nursery)
         except BROKEN:

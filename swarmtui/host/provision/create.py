@@ -111,7 +111,7 @@ def create_cluster(
             try:
                 _write_and_sync(new_layout, manifest, plant, former, step)
                 _refuse_without_permissions(new_layout.directory)
-            except (OSError, DiskFailure, CreationFailed, KeyboardInterrupt):
+            except OSError, DiskFailure, CreationFailed, KeyboardInterrupt:
                 shutil.rmtree(new_layout.directory, ignore_errors=True)  # frees the space if the disk is full
                 raise
             if layout.directory.exists():
@@ -253,7 +253,7 @@ def _wrong_node_error(node_layout: NodeLayout, node: NodeEntry, manifest: Manife
     """
     try:
         birth = decode_json(node_layout.node_json.read_bytes(), NodeBirth)
-    except (OSError, MalformedObject):
+    except OSError, MalformedObject:
         return None
     if (birth.manifest.id, birth.node_id) == (manifest.id, node.id):
         return None

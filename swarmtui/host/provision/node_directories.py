@@ -138,7 +138,7 @@ def read_node_entry(layout: NodeLayout) -> NodeEntry | None:
     """Return the entry from a node's own `node.json`, or None if that file is missing or unreadable."""
     try:
         birth = decode_json(layout.node_json.read_bytes(), NodeBirth)
-    except (OSError, MalformedObject):
+    except OSError, MalformedObject:
         return None
     return birth.manifest.node(birth.node_id)
 

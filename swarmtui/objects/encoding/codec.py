@@ -264,7 +264,7 @@ def decode_first_writes(data: bytes, count: int) -> tuple[Transaction, int]:
     try:
         operations = _unpack(data)["operations"]
         writes = [operation for operation in operations if operation[TAG] != "Require"]
-    except (msgspec.DecodeError, TypeError, KeyError):
+    except msgspec.DecodeError, TypeError, KeyError:
         writes = []  # a single Put, or malformed data
     if len(writes) <= count:
         return decode(data, Transaction), 0

@@ -30,7 +30,7 @@ def decode_one_put(data: bytes) -> OnePut | None:
     """Decode a transaction in the compact form. Return None for any other data."""
     try:
         return _unpack_one_put(data)
-    except (msgspec.DecodeError, UnicodeError, RecursionError):
+    except msgspec.DecodeError, UnicodeError, RecursionError:
         return None
 
 

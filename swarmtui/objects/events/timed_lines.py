@@ -19,7 +19,7 @@ def encode_line(moment: float, value: object) -> bytes:
     """Encode one line, including its newline. Return b"" if the value cannot be encoded."""
     try:
         return _encode((moment, type(value).__name__, plain(value))) + b"\n"
-    except (OverflowError, UnicodeError, TypeError):
+    except OverflowError, UnicodeError, TypeError:
         return b""
 
 

@@ -112,7 +112,7 @@ def read_update_config(deploy: FileTable, key: str) -> UpdateConfig:
 def _parse_ratio(value: Any) -> float:
     try:
         ratio = -1.0 if isinstance(value, bool) else float(value)
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         ratio = -1.0
     if not 0 <= ratio <= 1:
         raise ValueError(f"must be a number from 0 to 1, not {describe_value(value)}")

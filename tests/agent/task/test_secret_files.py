@@ -34,7 +34,7 @@ def test_a_file_is_relabelled_but_not_the_target_of_a_link(tmp_path: Path) -> No
     path.touch()
     try:
         os.setxattr(path, LABEL_ATTRIBUTE, home_label)
-    except (OSError, AttributeError):
+    except OSError, AttributeError:
         pytest.skip("no SELinux label can be set here")
     (tmp_path / "link").symlink_to(path)
     label_for_containers(tmp_path / "link")

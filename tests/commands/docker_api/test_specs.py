@@ -107,7 +107,7 @@ def test_any_value_in_any_field_is_refused_or_survives_a_round_trip(runtime):
         for change in with_each_field(service_shape(True), value):
             try:
                 spec = read(overlaid(body(Args=["run"]), change), runtime)
-            except (ApiError, Refused):
+            except ApiError, Refused:
                 continue
             accepted += 1
             assert spec_json(read(spec_json(spec, MANIFEST), runtime), MANIFEST) == spec_json(spec, MANIFEST), change

@@ -55,7 +55,7 @@ async def test_a_bridge_port_opens_once_its_program_listens_and_only_to_its_netw
         try:
             async with await trio.open_tcp_stream(BRIDGE, called_port, local_address=caller) as stream:
                 return await stream.receive_some()
-        except (OSError, trio.BrokenResourceError):
+        except OSError, trio.BrokenResourceError:
             return None
 
     (tmp_path / BRIDGE_NAME).write_text(f"{BRIDGE}/31")

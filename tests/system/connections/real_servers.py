@@ -55,7 +55,7 @@ class RealServer:
                 connection.request("GET", "/")
                 response = connection.getresponse()
                 return response.read().decode() if response.status == 200 else f"status {response.status}"
-        except (OSError, http.client.HTTPException):
+        except OSError, http.client.HTTPException:
             return NO_ANSWER
 
     def set_broken(self, is_broken: bool) -> None:

@@ -104,7 +104,7 @@ def toml_line(data: bytes) -> None:
     assert 0 <= line_of(key_lines(text), text[:20]) <= lines
     try:
         found = tomllib.loads(text)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return
     for key in filter(PLAIN_KEY.fullmatch, found):
         assert 1 <= line_of(key_lines(text), key) <= lines

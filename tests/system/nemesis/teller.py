@@ -36,7 +36,7 @@ class Teller:
                 self.record.counts["transfer conflict"] += 1
             except Unknown:
                 self.record.counts["transfer unknown"] += 1
-            except (Refused, TryAgain):
+            except Refused, TryAgain:
                 self.record.counts["transfer refused"] += 1
                 await trio.sleep(REFUSED_S)
             await trio.sleep(self.rng.expovariate(1 / THINK_S))

@@ -71,7 +71,7 @@ def format_json_line(text: str) -> tuple[Line, ...]:
             text, object_pairs_hook=_Object, parse_int=_Number, parse_float=_Number, parse_constant=_Number
         )
         lines = _format_record(_with_flat_log_level(record.fields))
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return ()
     if len(lines) > LINES_MAX:
         rest = counted(len(lines) - LINES_MAX, "more line")

@@ -276,7 +276,7 @@ class ContainerFaults:
                         await ensure_images(engine, spec, os.environ, ignore_progress)
         except EngineAway as error:
             return str(error)
-        except (TaskRejected, trio.TooSlowError):
+        except TaskRejected, trio.TooSlowError:
             return f"the helper image {image} is missing and could not be pulled; get it with: docker pull {image}"
         return ""
 

@@ -131,7 +131,7 @@ def test_a_client_that_still_believes_in_a_deposed_leader_reads_nothing_stale(cl
                 try:
                     await other.kv.put("k", value)
                     return
-                except (NoQuorum, NoLeader):
+                except NoQuorum, NoLeader:
                     await trio.sleep(0.02)
 
     async def use(client: swarmtui.Cluster) -> None:

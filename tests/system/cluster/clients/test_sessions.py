@@ -34,7 +34,7 @@ def send(cluster: RealCluster, request: Transaction) -> Outcome:
                 for manager in client.managers():
                     try:
                         answer = await client.ask(manager.name, Propose.of(request, timeout_s=5.0))
-                    except (NotReached, Refused, Unknown):
+                    except NotReached, Refused, Unknown:
                         continue
                     assert isinstance(answer, Proposed)
                     (outcome,) = answer.outcomes

@@ -86,7 +86,7 @@ class Program:
         try:
             with self._within(CALL_LIMIT_S, "a write"):
                 version = await call
-        except (Refused, TryAgain, LockLost):
+        except Refused, TryAgain, LockLost:
             self._seen.refused.add(word)
             raise
         self._seen.acknowledged.append(Write(key, word, version))
